@@ -58,6 +58,17 @@ impl Session {
         Ok(Self::new(project, target, ClusterContext::connect(connection)?))
     }
 
+    /// Connects as without a manifest, with the credentials in the variables that services read, and attaches the project.
+    pub(crate) fn open_as_service(scope: &Scope, endpoints: &Endpoints) -> Result<Self, Failure> {
+        let servers = endpoints.bootstrap_servers.as_ref().ok_or_else(|| {
+            Failure::usage("`--login-from-env` needs the address of the brokers").help("set TOPOLOGY_BOOTSTRAP_SERVERS")
+        })?;
+        let project = Project::load(&scope.global)?;
+        project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
+        let context = ClusterContext::connect(connect::named(servers, endpoints))?;
+        Ok(Self::new(project, Target::new(None, &context.connection), context))
+    }
+
     /// Attaches a project to a connected cluster.
     pub(crate) fn new(project: Project, target: Target, mut context: ClusterContext) -> Self {
         context.topology = project.topology.clone().map(Arc::new);

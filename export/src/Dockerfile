@@ -27,5 +27,5 @@ USER 10001:10001
 # The service serves `/health`, `/ready` and `/metrics` on this port.
 ENV TOPOLOGY_HTTP_LISTEN=0.0.0.0:8080
 EXPOSE 8080
-HEALTHCHECK CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /ready HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '^HTTP/1.. 200' <&3"]
+HEALTHCHECK CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/${TOPOLOGY_HTTP_LISTEN##*:} && printf 'GET /ready HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '^HTTP/1.. 200' <&3"]
 ENTRYPOINT ["/usr/local/bin/service"]

@@ -2,13 +2,15 @@
 //!
 //! Internal topics are not part of the API, and are omitted.
 
+mod security;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::ir::{
-    Cluster, Environment, ExternalCluster, Granted, Payload, Registry, SaslMechanism, SchemaId, SchemaKind,
-    SecurityProtocol, Service, Side, SubjectNameStrategy, Topic, TopicId,
+    Cluster, Environment, ExternalCluster, Granted, Payload, Registry, SchemaId, SchemaKind, SecurityProtocol, Service,
+    Side, SubjectNameStrategy, Topic, TopicId,
 };
 use topology::source::FileId;
 use topology::template::Template;
@@ -72,14 +74,14 @@ fn servers(topology: &Topology) -> (Map<String, Value>, Map<String, Value>) {
     let (mut servers, mut logins) = (Map::new(), Map::new());
     for environment in &topology.environments {
         let Cluster::External(cluster) = &environment.cluster else { continue };
-        let login = cluster.security.sasl.as_ref().map(|sasl| login(sasl.mechanism));
+        let scheme = security::scheme(environment);
         for (address, number) in cluster.bootstrap_servers.value.iter().zip(1..) {
             let name =
                 if number == 1 { environment.name.to_string() } else { format!("{}-{number}", environment.name) };
             let mut server = server(environment, cluster, address);
-            if let Some((name, scheme)) = &login {
+            if let Some((name, scheme)) = &scheme {
                 server["security"] = json!([{ "$ref": format!("#/components/securitySchemes/{name}") }]);
-                logins.insert((*name).to_owned(), scheme.clone());
+                logins.insert(name.clone(), scheme.clone());
             }
             servers.insert(name, server);
         }
@@ -111,15 +113,6 @@ fn server(environment: &Environment, cluster: &ExternalCluster, address: &str) -
         server["bindings"] = json!({ "kafka": registry });
     }
     server
-}
-
-fn login(mechanism: SaslMechanism) -> (&'static str, Value) {
-    let kind = match mechanism {
-        SaslMechanism::Plain => "plain",
-        SaslMechanism::ScramSha256 => "scramSha256",
-        SaslMechanism::ScramSha512 => "scramSha512",
-    };
-    (kind, json!({ "type": kind }))
 }
 
 fn channel(topology: &Topology, topic: &Topic) -> Value {

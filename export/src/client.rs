@@ -4,22 +4,23 @@
 //! transactions. Credentials are only referenced, by the variables that `up` and the exports set.
 //!
 //! * `properties`: the librdkafka and Java formats.
+//! * `security`: certificates, passwords and tokens in those formats.
 //! * `dotenv`: the service's environment variables.
 
 mod dotenv;
+mod security;
 mod properties;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::ir::{
-    Cluster, Environment, Guarantee, Registry, Security, SecurityProtocol, Service, Side, Start, SubjectNameStrategy,
-    Topic, TopicId,
+    Environment, Guarantee, SecurityProtocol, Service, Side, Start, SubjectNameStrategy, Topic, TopicId,
 };
 use topology::source::Spanned;
 
-use crate::service;
+use crate::login;
 
 /// A client property and its value.
 type Property = (&'static str, String);
@@ -37,6 +38,8 @@ pub struct ClientSettings<'a> {
     pub bootstrap_servers: &'a str,
     /// The URL of the schema registry, without variables.
     pub registry_url: Option<&'a str>,
+    /// The values of the environment's authentication variables that are not secret, by name. Paths are absolute.
+    pub authentication: &'a BTreeMap<String, String>,
     /// The kind of client to configure. Default: all that the service needs.
     pub role: Option<Role>,
 }
@@ -80,10 +83,16 @@ pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String,
 impl ClientSettings<'_> {
     /// Renders one JSON document, with the librdkafka properties of each client.
     pub fn json(&self) -> String {
+        let (cluster, registry) = (self.librdkafka_login(), self.registry_login());
         let client = |role, own: Vec<Property>| {
-            self.has(role).then(|| object(self.librdkafka_connection().into_iter().chain(own).collect()))
+            self.has(role).then(|| object([self.connection(), cluster.properties.clone(), own].concat()))
         };
-        let registry = self.registry_url.map(|url| json!({ "url": url, "auto.register.schemas": false }));
+        let schema_registry = self.registry_url.map(|url| {
+            let mut config = object([owned(&[("url", url)]), registry.properties].concat());
+            config["auto.register.schemas"] = false.into();
+            config
+        });
+        let (secrets, notes) = ([cluster.secrets, registry.secrets].concat(), [cluster.notes, registry.notes].concat());
         let document = json!({
             "format_version": 1,
             "service": self.service.name,
@@ -91,8 +100,9 @@ impl ClientSettings<'_> {
             "consumer": client(Role::Consumer, consumer(self.service)),
             "producer": client(Role::Producer, librdkafka_producer(self.topology, self.service)),
             "transactional_id_prefix": transactional_id_prefix(self.service),
-            "schema_registry": registry,
-            "secret_variables": object(self.secret_variables()),
+            "schema_registry": schema_registry,
+            "secret_variables": object(secrets),
+            "notes": notes,
             "input_topics": topic_names(self.topology, self.service.reads()),
             "output_topics": topic_names(self.topology, self.service.writes()),
             "subjects": self.topics().map(|topic| {
@@ -107,48 +117,15 @@ impl ClientSettings<'_> {
         self.role.is_none_or(|wanted| wanted == role) && role.is_needed_by(self.service)
     }
 
-    fn security(&self) -> Option<&Security> {
-        match &self.environment.cluster {
-            Cluster::External(cluster) => Some(&cluster.security),
-            Cluster::Embedded(_) | Cluster::Kafka(_) => None,
-        }
-    }
-
     /// The connection properties that all clients name alike.
     fn connection(&self) -> Vec<Property> {
-        let protocol = match self.security().map(|security| security.protocol) {
+        let protocol = match login::security(self.environment).map(|security| security.protocol) {
             None | Some(SecurityProtocol::Plaintext) => "PLAINTEXT",
             Some(SecurityProtocol::Ssl) => "SSL",
             Some(SecurityProtocol::SaslPlaintext) => "SASL_PLAINTEXT",
             Some(SecurityProtocol::SaslSsl) => "SASL_SSL",
         };
-        let mut properties = owned(&[("bootstrap.servers", self.bootstrap_servers), ("security.protocol", protocol)]);
-        let sasl = self.security().and_then(|security| security.sasl.as_ref());
-        properties.extend(sasl.map(|sasl| ("sasl.mechanism", service::mechanism(sasl.mechanism).to_owned())));
-        properties
-    }
-
-    fn librdkafka_connection(&self) -> Vec<Property> {
-        let mut properties = self.connection();
-        properties.extend(service::ca_file(self.environment).map(|file| ("ssl.ca.location", file.to_owned())));
-        properties
-    }
-
-    fn has_registry_login(&self) -> bool {
-        matches!(self.environment.registry, Registry::External { credentials: Some(_), .. })
-    }
-
-    /// The secret settings, each with the variable that holds it.
-    fn secret_variables(&self) -> Vec<Property> {
-        let mut secrets = Vec::new();
-        if self.security().is_some_and(|security| security.sasl.is_some()) {
-            secrets.extend([("sasl.username", "TOPOLOGY_SASL_USERNAME"), ("sasl.password", "TOPOLOGY_SASL_PASSWORD")]);
-        }
-        if self.has_registry_login() {
-            secrets.push(("schema.registry.username", "TOPOLOGY_SCHEMA_REGISTRY_USERNAME"));
-            secrets.push(("schema.registry.password", "TOPOLOGY_SCHEMA_REGISTRY_PASSWORD"));
-        }
-        owned(&secrets)
+        owned(&[("bootstrap.servers", self.bootstrap_servers), ("security.protocol", protocol)])
     }
 
     /// The topics that the service reads or writes.

@@ -1,19 +1,25 @@
 //! Renders a Docker Compose file with the services, plus Kafka and a registry unless the environment has external ones.
+//!
+//! * `container`: the services and the console.
+//! * `secrets`: their variables and mounted files.
 
-use std::collections::BTreeMap;
+mod container;
+mod secrets;
 
-use codegen::crates::{ServiceCrates, service_crates};
+use std::collections::BTreeSet;
+
+use codegen::crates::service_crates;
 use serde_json::{Map, Value as Json, json};
 use topology::Topology;
-use topology::ir::{Cluster, Environment, Registry, Service};
+use topology::ir::{Cluster, Environment};
 use topology::yaml::Document;
 
 use crate::dockerfile::BuildContext;
-use crate::image::{ImagePattern, image};
+use crate::image::ImagePattern;
 use crate::resources::{Resources, TopicSpec};
-use crate::service::{self, SecretScope, Value, Variable};
+use crate::service::{self, Value};
 use crate::shell::quoted;
-use crate::{Credentials, Deployment, Error, File, registration};
+use crate::{Credentials, Deployment, Error, Exported, File, login, registration};
 
 const KAFKA: &str = "apache/kafka:4.3.1";
 /// The host port of the first broker; the others use consecutive ports.
@@ -21,11 +27,12 @@ const OUTSIDE: u32 = 19_092;
 const REGISTRY: u16 = 8081;
 /// The cluster id that the brokers require. It is not a secret.
 const CLUSTER_ID: &str = "dG9wb2xvZ3lfY29tcG9zZQ";
-const CA_PATH: &str = "/etc/topology/kafka/ca.crt";
 
 const HEADER: &str = "\
 Runs the system in containers. Put this file and the output of `topology export dockerfile` next to the manifest, then run:
   docker compose up --build";
+const CONSOLE_NOTE: &str =
+    "\nBuild the image of the console first, with the output of `topology export dockerfile --console`.";
 
 /// The start of the script that creates topics. Each call of `kafka-topics.sh` takes a second, so existing topics are
 /// skipped.
@@ -53,22 +60,41 @@ struct System<'t> {
     configs: Map<String, Json>,
     services: Map<String, Json>,
     volumes: Map<String, Json>,
+    /// The ports that are published on the host.
+    published: BTreeSet<u32>,
 }
 
 /// Renders `compose.yaml`.
-pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> Result<File, Error> {
-    let Deployment { topology, environment, resources, image, credentials } = deployment;
+pub fn export(deployment: Deployment<'_>, build: &BuildContext) -> Result<Exported, Error> {
+    let Deployment { topology, environment, resources, image, credentials, console } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let brokers = match &environment.cluster {
         Cluster::External(_) => 0,
         cluster => service::brokers(cluster),
     };
     let (configs, services, volumes) = (Map::new(), Map::new(), Map::new());
-    let mut system =
-        System { topology, environment, resources, image, credentials, build, brokers, configs, services, volumes };
-    system.check_secrets()?;
+    let mut system = System {
+        topology,
+        environment,
+        resources,
+        image,
+        credentials,
+        build,
+        brokers,
+        configs,
+        services,
+        volumes,
+        published: BTreeSet::new(),
+    };
+    system.check_secrets(console)?;
     system.kafka();
     system.registry();
+    let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(login::local_registry_note(topology, environment));
+    if let Some(console) = console {
+        system.console(console);
+        warnings.extend(crate::console::acl_note(topology).filter(|_| brokers == 0));
+    }
     let crates = service_crates(topology);
     for service in topology.deployed_services() {
         system.service(service, crates.iter().find(|crates| crates.service == service.name));
@@ -80,7 +106,9 @@ pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> Result<File, Er
             document[section] = entries.into();
         }
     }
-    Ok(File::new("compose.yaml", Document::new(document).note("", HEADER).to_string()))
+    let header = format!("{HEADER}{}", if console.is_some() { CONSOLE_NOTE } else { "" });
+    let file = File::new("compose.yaml", Document::new(document).note("", header).to_string());
+    Ok(Exported { files: vec![file], skipped: Vec::new(), warnings })
 }
 
 /// Escapes Compose's variable interpolation.
@@ -97,6 +125,11 @@ impl System<'_> {
     /// The name of an infrastructure container, distinct from all service names.
     fn other(&self, name: &str) -> String {
         service::free_name(self.topology, name)
+    }
+
+    /// Publishes a port on the host's loopback interface. If another container has its number, Docker chooses one.
+    fn publish(&mut self, port: u32) -> String {
+        if self.published.insert(port) { format!("127.0.0.1:{port}:{port}") } else { format!("127.0.0.1::{port}") }
     }
 
     fn broker(&self, number: u32) -> String {
@@ -123,7 +156,7 @@ impl System<'_> {
             let broker = json!({
                 "image": KAFKA,
                 "environment": self.settings(number, &voters.join(",")),
-                "ports": [format!("127.0.0.1:{outside}:{outside}")],
+                "ports": [self.publish(outside)],
                 "volumes": [format!("{name}:/var/lib/kafka/data")],
                 "healthcheck": { "test": ["CMD", "nc", "-z", "localhost", "9092"], "interval": "2s", "retries": 60 },
             });
@@ -184,12 +217,12 @@ impl System<'_> {
 
     /// Adds the registry and the container that registers the schemas.
     fn registry(&mut self) {
-        if !matches!(self.environment.registry, Registry::Local) || !service::has_schemas(self.topology) {
+        if !service::has_local_registry(self.topology, self.environment) {
             return;
         }
         let (registry, schemas) = (self.other("registry"), self.other("schemas"));
         let brokers = match Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
-            Value::Address(template, _) => service::substituted(&template, required),
+            Value::Template(template, _) => service::substituted(&template, required),
             _ => format!("PLAINTEXT://{}", self.bootstrap_servers().replace(',', ",PLAINTEXT://")),
         };
         let server = json!({
@@ -199,7 +232,7 @@ impl System<'_> {
                 "SCHEMA_REGISTRY_LISTENERS": format!("http://0.0.0.0:{REGISTRY}"),
                 "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": brokers,
             },
-            "ports": [format!("127.0.0.1:{REGISTRY}:{REGISTRY}")],
+            "ports": [self.publish(REGISTRY.into())],
             "depends_on": self.after_kafka(),
             "restart": "on-failure",
         });
@@ -229,99 +262,4 @@ impl System<'_> {
             _ => json!({ self.other("topics"): { "condition": "service_completed_successfully" } }),
         }
     }
-
-    fn service(&mut self, service: &Service, crates: Option<&ServiceCrates>) {
-        let mut container = json!({ "image": image(self.image, self.topology, service) });
-        if let Some(crates) = crates {
-            container["build"] = json!({
-                "context": self.build.context,
-                "dockerfile": self.build.project.join("Dockerfile"),
-                "args": { "SERVICE": crates.binary },
-            });
-        }
-        container["environment"] = self.variables(service);
-        let mut waits = self.after_kafka();
-        let schemas = self.other("schemas");
-        if self.services.contains_key(&schemas) {
-            waits[schemas] = json!({ "condition": "service_completed_successfully" });
-        }
-        if waits.as_object().is_some_and(|waits| !waits.is_empty()) {
-            container["depends_on"] = waits;
-        }
-        let mut volumes = Vec::new();
-        if service::has_sqlite(service) {
-            container["working_dir"] = service::STATE.into();
-        }
-        if service::has_volume(service) {
-            volumes.push(json!(format!("{}:{}", service.name, service::STATE)));
-            self.volumes.insert(service.name.to_string(), json!({}));
-        }
-        if let Some(file) = service::ca_file(self.environment) {
-            volumes.push(json!({ "type": "bind", "source": literal(file), "target": CA_PATH, "read_only": true }));
-        }
-        if !volumes.is_empty() {
-            container["volumes"] = volumes.into();
-        }
-        if service.instances.get() > 1 {
-            container["deploy"] = json!({ "replicas": service.instances });
-        }
-        container["stop_grace_period"] = "1m".into();
-        // A producer may finish and exit successfully.
-        container["restart"] = if service.reading().is_none() { "on-failure" } else { "unless-stopped" }.into();
-        self.services.insert(service.name.to_string(), container);
-    }
-
-    fn variables(&self, service: &Service) -> Json {
-        let registry = format!("http://{}:{REGISTRY}", self.other("registry"));
-        let mut variables =
-            service::variables(self.topology, self.environment, service, (&self.bootstrap_servers(), &registry));
-        if service::ca_file(self.environment).is_some() {
-            variables.push(Variable::text("SSL_CA_FILE", CA_PATH));
-        }
-        if service::has_state(service) {
-            variables.push(Variable::text("HTTP_STATE", "on"));
-            variables.push(Variable::state_dir(service::STATE));
-        }
-        variables.extend(self.credentials.http_token(self.topology, service));
-        if service.command().is_some_and(|command| command.ready.is_some()) {
-            variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{}", service::HTTP_PORT)));
-        }
-        let value = |Variable { name, value }| match value {
-            Value::Address(template, _) => (name, service::substituted(&template, required).into()),
-            Value::Literal(text) => (name, literal(&text).into()),
-            Value::External(scope, key) => (name, required(&secret(self.prefix(service, scope), &key)).into()),
-        };
-        variables.into_iter().map(value).collect::<Map<String, Json>>().into()
-    }
-
-    /// What precedes the key in the variable of a secret: the service, unless the secret is shared, and its kind.
-    fn prefix<'s>(&self, service: &'s Service, scope: SecretScope) -> [Option<&'s str>; 2] {
-        let own = Some(service.name.as_str());
-        match scope {
-            SecretScope::Cluster => [own.filter(|_| self.credentials.has_own_logins(self.topology)), Some("kafka")],
-            SecretScope::Http => [None, Some("topology_http")],
-            SecretScope::Registry => [None, Some("schema_registry")],
-            SecretScope::Service => [own, None],
-        }
-    }
-
-    /// Fails if two secrets would be read from one variable.
-    fn check_secrets(&self) -> Result<(), Error> {
-        let mut prefixes = BTreeMap::new();
-        for service in self.topology.deployed_services() {
-            for variable in service::variables(self.topology, self.environment, service, ("", "")) {
-                let Value::External(scope, key) = variable.value else { continue };
-                let prefix = self.prefix(service, scope);
-                if prefixes.insert(secret(prefix, &key), prefix).is_some_and(|other| other != prefix) {
-                    return Err(Error::NameCollision(secret(prefix, &key)));
-                }
-            }
-        }
-        Ok(())
-    }
-}
-
-/// The variable that holds a secret.
-fn secret(prefix: [Option<&str>; 2], key: &str) -> String {
-    prefix.into_iter().flatten().chain([key]).collect::<Vec<_>>().join("_").replace('-', "_").to_uppercase()
 }

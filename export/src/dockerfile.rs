@@ -1,13 +1,16 @@
-//! Renders one Dockerfile for all services, which are built once as a single workspace.
+//! Renders one Dockerfile for all services, which are built once as a single workspace, and one for the console.
 
+use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
 use topology::ir::{RuntimeSource, Service};
 
-use crate::File;
-use crate::image::{ImagePattern, image};
+use crate::image::{ImagePattern, image, named};
+use crate::login::{self, FileKind, LoginFile};
+use crate::shell::quoted;
+use crate::{File, console};
 
 const TEXT: &str = include_str!("Dockerfile");
 /// Build output, local state and secrets, which are excluded from the build context.
@@ -26,12 +29,16 @@ pub struct BuildContext {
 
 /// The build context of the project in `root`.
 pub fn context(topology: &Topology, root: &Path) -> BuildContext {
-    let above = match &topology.runtime {
-        RuntimeSource::Vendored => 0,
-        RuntimeSource::Path(path) => {
-            Path::new(path).components().take_while(|part| matches!(part, Component::ParentDir)).count()
-        }
-    };
+    match &topology.runtime {
+        RuntimeSource::Vendored => containing(root, &[]),
+        RuntimeSource::Path(path) => containing(root, &[path]),
+    }
+}
+
+/// The smallest context with `root` and these paths, which are relative to it.
+fn containing(root: &Path, paths: &[&str]) -> BuildContext {
+    let levels = |path| Path::new(path).components().take_while(|part| matches!(part, Component::ParentDir)).count();
+    let above = paths.iter().map(levels).max().unwrap_or(0);
     let parts: Vec<_> = root.components().collect();
     let context = if above == 0 { ".".to_owned() } else { vec![".."; above].join("/") };
     BuildContext { context, project: parts[parts.len().saturating_sub(above)..].iter().collect() }
@@ -51,7 +58,26 @@ pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) ->
     File::new("Dockerfile", text.replace("{{folder}}", folder.trim_end_matches('/')))
 }
 
-/// Renders the `.dockerignore` file that accompanies the Dockerfile.
-pub fn ignore_file() -> File {
-    File::new("Dockerfile.dockerignore", IGNORED)
+/// Renders the `.dockerignore` file that accompanies the Dockerfile. It also excludes the manifest's keys and tokens.
+pub fn ignore_file(topology: &Topology) -> File {
+    let logins = topology.environments.iter().flat_map(|own| [login::cluster(own, ""), login::registry(own, "")]);
+    let variables: Vec<_> = logins.flatten().collect();
+    let secret = login::files(&variables).filter(|file| matches!(file.kind, FileKind::Key | FileKind::Token));
+    let relative = secret.filter_map(LoginFile::literal_source).filter(|path| !path.starts_with('/'));
+    let patterns: BTreeSet<_> = relative.map(|path| format!("**/{}\n", path.trim_start_matches("../"))).collect();
+    File::new("Dockerfile.dockerignore", IGNORED.to_owned() + &String::from_iter(patterns))
+}
+
+/// Renders the Dockerfile of the console. `sources` are the manifest and the files that it reads, relative to `root`.
+pub fn console(topology: &Topology, root: &Path, sources: &[&str], pattern: Option<&ImagePattern>) -> File {
+    let BuildContext { context, project } = containing(root, sources);
+    let below = |parent: &str| quoted(format!("{parent}/{}", project.display()).trim_end_matches('/'));
+    let files: BTreeSet<String> = sources.iter().map(|path| quoted(path)).collect();
+    let text = include_str!("console.Dockerfile")
+        .replace("{{image}}", &named(pattern, topology, &console::client(topology).name))
+        .replace("{{context}}", &context)
+        .replace("{{source}}", &below("/context"))
+        .replace("{{folder}}", &below("/project"))
+        .replace("{{files}}", &Vec::from_iter(files).join(" \\\n    "));
+    File::new("console.Dockerfile", text)
 }

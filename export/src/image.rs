@@ -16,12 +16,13 @@ pub struct ImagePattern(String);
 
 /// The image name of a service: its `image`, or else one from the pattern.
 pub(crate) fn image(pattern: Option<&ImagePattern>, topology: &Topology, service: &Service) -> String {
-    if let Some(image) = &service.image {
-        return image.value.clone();
-    }
-    let service = &service.name;
+    service.image.as_ref().map_or_else(|| named(pattern, topology, service.name.as_str()), |image| image.value.clone())
+}
+
+/// The image name that the pattern gives a service or the console.
+pub(crate) fn named(pattern: Option<&ImagePattern>, topology: &Topology, service: &str) -> String {
     match pattern {
-        Some(ImagePattern(pattern)) => pattern.replace(SERVICE, service.as_str()),
+        Some(ImagePattern(pattern)) => pattern.replace(SERVICE, service),
         None => format!("{}:latest", name::workload(&format!("{}-{service}", topology.name.value))),
     }
 }

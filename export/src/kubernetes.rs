@@ -5,6 +5,8 @@
 //! * `scaling`: autoscaling on consumer lag with KEDA.
 //! * `registry`: a schema registry, unless the environment has an external one.
 //! * `network`: namespaces and network policies.
+//! * `console`: the web console.
+//! * `pod`: what all pods have in common.
 //! * `secrets`: the variables of a container, and the Secrets that they refer to.
 
 mod strimzi;
@@ -12,18 +14,20 @@ mod workload;
 mod scaling;
 mod registry;
 mod network;
+mod console;
+mod pod;
 mod secrets;
 
 use serde_json::{Value as Json, json};
 use topology::Topology;
-use topology::ir::{Cluster, Environment, Registry};
+use topology::ir::{Cluster, Environment};
 use topology::yaml::{Document, comment};
 
 pub use self::network::{Namespace, Placement};
 use self::strimzi::Kafka;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
-use crate::{Credentials, Deployment, Error, File, name, service};
+use crate::{Console, Credentials, Deployment, Error, Exported, File, login, name};
 
 /// The inputs shared by all resources.
 struct System<'t> {
@@ -32,79 +36,108 @@ struct System<'t> {
     resources: &'t Resources,
     image: Option<&'t ImagePattern>,
     credentials: Credentials,
+    console: Option<Console<'t>>,
     placement: Placement<'t>,
     /// The Kafka cluster, if Strimzi manages it.
     kafka: Option<Kafka>,
 }
 
-/// Every file that an export can have.
-pub const FILE_NAMES: [&str; 8] = [
-    "kafka.yaml",
-    "topics.yaml",
-    "users.yaml",
-    "registry.yaml",
-    "schemas.yaml",
-    "services.yaml",
-    "scaling.yaml",
-    "network.yaml",
-];
-
-/// The files of an export, and what they omit.
-#[derive(Debug)]
-pub struct Exported {
-    /// One file for each kind of resource; empty files are omitted.
-    pub files: Vec<File>,
-    /// What could not be exported, each with the reason and a remedy.
-    pub skipped: Vec<String>,
+/// The comment at the top of a file, and its resources.
+#[derive(Default)]
+struct Content {
+    header: String,
+    documents: Vec<Document>,
 }
 
-/// Renders the resources of a deployment.
+type Render<'t> = fn(&System<'t>) -> Result<Content, Error>;
+
+/// Every file that an export can have, in the order in which they are applied.
+fn files<'t>() -> [(&'static str, Render<'t>); 9] {
+    [
+        ("kafka.yaml", |system| Ok(system.kafka_file())),
+        ("topics.yaml", |system| Ok(system.topics_file())),
+        ("users.yaml", System::users_file),
+        ("registry.yaml", System::registry_file),
+        ("schemas.yaml", System::schemas_file),
+        ("services.yaml", System::services_file),
+        ("scaling.yaml", System::scaling_file),
+        ("network.yaml", |system| Ok(system.network_file())),
+        ("console.yaml", System::console_file),
+    ]
+}
+
+/// The name of every file that an export can have.
+pub fn file_names() -> impl Iterator<Item = &'static str> {
+    files().into_iter().map(|(name, _)| name)
+}
+
+/// Renders the resources of a deployment. A file without resources is omitted.
 pub fn export(deployment: Deployment<'_>, placement: Placement<'_>) -> Result<Exported, Error> {
-    let Deployment { topology, environment, resources, image, credentials } = deployment;
+    let Deployment { topology, environment, resources, image, credentials, console } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let kafka = Kafka::of(topology, environment, placement.namespace)?;
-    let system = System { topology, environment, resources, image, credentials, placement, kafka };
-    let (mut files, mut skipped) = (Vec::new(), Vec::from_iter(system.skipped_scaling()));
-    let mut file = |name: &str, head: String, documents: Vec<Document>| {
-        if !documents.is_empty() {
-            files.push(File { name: name.to_owned(), text: text(&head, &documents) });
+    let system = System { topology, environment, resources, image, credentials, console, placement, kafka };
+    let rendered = files().into_iter().map(|(name, render)| Ok(render(&system)?.into_file(name)));
+    let files = rendered.filter_map(Result::transpose).collect::<Result<_, Error>>()?;
+    let mut skipped: Vec<String> = system.skipped_scaling().into_iter().chain(system.skipped_schemas()).collect();
+    let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(login::local_registry_note(topology, environment));
+    match (&system.kafka, &environment.cluster) {
+        (Some(kafka), Cluster::External(_)) => {
+            skipped.extend(kafka.skipped_cluster().into_iter().chain(kafka.skipped_access(topology)));
+            warnings.extend(kafka.principal_note(topology));
         }
-    };
-    if let Some(kafka) = &system.kafka {
-        let cluster = "The Kafka cluster, for the Strimzi operator (https://strimzi.io).";
-        file("kafka.yaml", cluster.to_owned(), kafka.cluster(topology));
-        let topics = "The topics, for the Strimzi Topic Operator. An alternative to `topology apply`, which also asks for \
-             confirmation.";
-        file("topics.yaml", topics.to_owned(), kafka.topics(&resources.topics));
-        let users = "The users and their ACLs, for the Strimzi User Operator. It stores each password in a Secret named \
-             after the user.";
-        file("users.yaml", users.to_owned(), kafka.users(topology)?);
+        (Some(_), _) => {}
+        (None, _) => warnings.extend(console.and_then(|_| crate::console::acl_note(topology))),
     }
-    if matches!(environment.registry, Registry::Local) && service::has_schemas(topology) {
-        file("registry.yaml", registry::HEADER.to_owned(), system.registry_documents());
-    } else if system.kafka.is_some() && !resources.subjects.is_empty() {
-        if resources.subjects.values().any(|subject| subject.version.pointer("/references/0").is_some()) {
-            skipped.push(registry::REFERENCES.to_owned());
-        } else {
-            file("schemas.yaml", registry::SCHEMAS_HEADER.to_owned(), system.registration().into());
-        }
-    }
-    let services =
-        topology.deployed_services().map(|service| system.service(service)).collect::<Result<Vec<_>, _>>()?;
-    file("services.yaml", system.secrets()?, services.into_iter().flatten().collect());
-    file("scaling.yaml", scaling::HEADER.to_owned(), system.scaling()?);
-    file("network.yaml", network::HEADER.to_owned(), system.network_policies());
-    let external = system.kafka.iter().filter(|_| matches!(environment.cluster, Cluster::External(_)));
-    skipped.extend(external.flat_map(|kafka| kafka.skipped(topology)));
-    Ok(Exported { files, skipped })
+    Ok(Exported { files, skipped, warnings })
 }
 
-fn text(head: &str, documents: &[Document]) -> String {
-    let head: String = head.lines().map(|line| comment(line) + "\n").collect();
-    head + &documents.iter().map(|document| format!("---\n{document}")).collect::<String>()
+impl Content {
+    fn new(header: &str, documents: impl IntoIterator<Item = Document>) -> Self {
+        Self { header: header.to_owned(), documents: documents.into_iter().collect() }
+    }
+
+    fn into_file(self, name: &str) -> Option<File> {
+        let header = self.header.lines().map(|line| comment(line) + "\n");
+        let text: String = header.chain(self.documents.iter().map(|document| format!("---\n{document}"))).collect();
+        (!self.documents.is_empty()).then(|| File::new(name, text))
+    }
 }
 
 impl System<'_> {
+    fn kafka_file(&self) -> Content {
+        let header = "The Kafka cluster, for the Strimzi operator (https://strimzi.io).";
+        Content::new(header, self.kafka.iter().flat_map(|kafka| kafka.cluster(self.topology)))
+    }
+
+    fn topics_file(&self) -> Content {
+        let header = "The topics, for the Strimzi Topic Operator. An alternative to `topology apply`, which also asks for \
+             confirmation.";
+        Content::new(header, self.kafka.iter().flat_map(|kafka| kafka.topics(&self.resources.topics)))
+    }
+
+    fn users_file(&self) -> Result<Content, Error> {
+        let Some(kafka) = &self.kafka else { return Ok(Content::default()) };
+        let header = "The users and their ACLs, for the Strimzi User Operator. It stores each password or certificate in a \
+             Secret named after the user.";
+        let console = self.console.map(|_| crate::console::acls(self.topology, self.resources)).unwrap_or_default();
+        Ok(Content::new(header, kafka.users(self.topology, &console)?))
+    }
+
+    /// A Deployment with one pod, and the Service for its port `http`.
+    fn single_replica(&self, (part, kind): (&str, &str), pod: &Json, port: u16) -> [Document; 2] {
+        let (metadata, selector) = (self.metadata(part, kind), self.selector(part));
+        let template = json!({ "metadata": { "labels": self.labels(part, kind) }, "spec": pod });
+        let spec = json!({ "replicas": 1, "selector": { "matchLabels": selector }, "template": template });
+        let address =
+            json!({ "selector": selector, "ports": [{ "name": "http", "port": port, "targetPort": "http" }] });
+        [
+            Document::new(json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec })),
+            Document::new(json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": address })),
+        ]
+    }
+
     /// The resource name of a service or another component.
     fn name(&self, part: &str) -> String {
         name::workload(&format!("{}-{part}", self.topology.name.value))

@@ -5,6 +5,7 @@
 //!
 //! * [`Deployment`], [`resources`]: the inputs of the deployment formats.
 //! * `service`: the environment variables, ports and instance limits of a service, for every format.
+//! * `login`, [`Console`]: the credentials of a client, and the console, for every format.
 //! * [`dockerfile`], [`ImagePattern`]: the container images.
 //! * `registration`: the script that registers schemas where `topology apply` is not run.
 //! * [`kubernetes`], [`compose`], [`systemd`], [`asyncapi`], [`grafana`]: one module for each format.
@@ -13,6 +14,8 @@
 
 pub mod resources;
 mod service;
+mod login;
+mod console;
 mod image;
 pub mod dockerfile;
 mod registration;
@@ -29,6 +32,7 @@ use topology::Topology;
 use topology::ir::Environment;
 use topology::name::{PrincipalName, ServiceName};
 
+pub use self::console::Console;
 pub use self::image::ImagePattern;
 use self::resources::Resources;
 
@@ -45,6 +49,19 @@ pub struct Deployment<'a> {
     pub image: Option<&'a ImagePattern>,
     /// Which secrets the services get.
     pub credentials: Credentials,
+    /// The console, if it is deployed too.
+    pub console: Option<Console<'a>>,
+}
+
+/// The files of a deployment, and what they leave to the operator.
+#[derive(Debug)]
+pub struct Exported {
+    /// The files.
+    pub files: Vec<File>,
+    /// What could not be exported, each with the reason and a remedy.
+    pub skipped: Vec<String>,
+    /// What is exported but does not work without a further step, each with a remedy.
+    pub warnings: Vec<String>,
 }
 
 /// Exceptions to the secrets that a deployment has by default.
@@ -74,7 +91,7 @@ impl File {
 /// Something in the manifest that the target format cannot express, and that must not be skipped.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
-    /// Strimzi users support only SCRAM-SHA-512.
+    /// Strimzi has no users for this SASL mechanism.
     #[error("environment `{environment}` authenticates with `{mechanism}`, which Strimzi users do not support")]
     UnsupportedMechanism {
         /// The name of the environment.
@@ -92,7 +109,7 @@ pub enum Error {
     #[error("a quota of `{0}` exceeds Strimzi's maximum of 2,147,483,647")]
     QuotaTooLarge(PrincipalName),
     /// Two different things would get the same name.
-    #[error("the export would use the name `{0}` for two different services or secrets")]
+    #[error("the export would use the name `{0}` for two different services, users or secrets")]
     NameCollision(String),
     /// Pods do not share a volume.
     #[error("`{0}` has an SQLite outbox and several instances, but each pod would have its own database")]
@@ -104,7 +121,7 @@ impl Error {
     pub fn help(&self) -> &'static str {
         match self {
             Self::UnsupportedMechanism { .. } => "set `mechanism: scram-sha-512`",
-            Self::NameCollision(_) => "rename one of the services or settings",
+            Self::NameCollision(_) => "rename one of the services, principals or settings",
             Self::QuotaTooLarge(_) => "lower the quota to less than 2GiB, or remove it",
             Self::ReplicatedSqlite(_) => "set `instances: 1` in this environment, or use `outbox: postgres`",
             Self::UnsupportedPrincipal(_) => {

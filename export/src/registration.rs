@@ -9,24 +9,8 @@ use crate::resources::Resources;
 /// The image that runs the script.
 pub(crate) const IMAGE: &str = "curlimages/curl:8.15.0";
 
-/// The start of the script. The credentials reach curl through a file descriptor, so they are in no process list.
-const HEAD: &str = r#"set -eu
-cd "$(dirname "$0")"
-REGISTRY=${REGISTRY%/}
-login=
-if [ -n "${REGISTRY_USERNAME:-}" ]; then
-  login="Authorization: Basic $(printf '%s:%s' "$REGISTRY_USERNAME" "$REGISTRY_PASSWORD" | base64 | tr -d '\n')"
-fi
-request() {
-  curl --silent --show-error --retry 60 --retry-connrefused --retry-delay 2 -H @/dev/fd/3 "$@" 3<<END
-$login
-END
-}
-ask() {
-  request --fail-with-body -X "$1" -H 'Content-Type: application/json' --data "@$3" "$REGISTRY$2"
-  echo
-}
-"#;
+/// The start of the script, which logs in.
+const HEAD: &str = include_str!("register.sh");
 
 /// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that exists. They run
 /// before any schema is registered. Any answer other than a version or 404 ends the script.

@@ -6,16 +6,14 @@
 use std::num::NonZeroU32;
 
 use topology::Topology;
-use topology::ir::{
-    Cluster, Database, Environment, Registry, SaslMechanism, Security, SecurityProtocol, Service, ServiceKind,
-    SettingKind,
-};
+use topology::ir::{Cluster, Database, Environment, Port, Registry, Service, ServiceKind, SettingKind};
 use topology::template::Template;
 
+use crate::login::{self, LoginFile};
 use crate::{Credentials, client};
 
-/// The HTTP port of a service in its container.
-pub(crate) const HTTP_PORT: u16 = 8080;
+/// The default HTTP port of a service in its container.
+const HTTP_PORT: u16 = 8080;
 
 /// The state directory of a processor in its container.
 pub(crate) const STATE: &str = "/var/lib/topology";
@@ -24,6 +22,8 @@ pub(crate) const REGISTRY_IMAGE: &str = "confluentinc/cp-schema-registry:8.0.0";
 
 /// The variable with the bootstrap servers.
 pub(crate) const BOOTSTRAP_SERVERS: &str = "TOPOLOGY_BOOTSTRAP_SERVERS";
+/// The variable with the CA certificates of the brokers.
+pub(crate) const CA_FILE: &str = "TOPOLOGY_SSL_CA_FILE";
 
 /// An environment variable of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,8 +37,10 @@ pub(crate) struct Variable {
 pub(crate) enum Value {
     /// A value from the manifest.
     Literal(String),
-    /// An address with `${VARIABLE}`s, and its key in a Secret.
-    Address(Template, &'static str),
+    /// A value with `${VARIABLE}`s that is not secret, such as an address, and its key in a Secret.
+    Template(Template, String),
+    /// The path of a file that the operator provides.
+    File(LoginFile),
     /// A value that the operator provides, by scope and key.
     External(SecretScope, String),
 }
@@ -59,14 +61,18 @@ pub(crate) enum SecretScope {
 impl Value {
     /// The bootstrap servers, which may contain variables.
     pub(crate) fn bootstrap_servers(servers: &str, environment: &Environment) -> Self {
-        Self::address(servers, environment, "bootstrap-servers")
+        Self::plain(Template::new(servers, environment.declared), "bootstrap-servers")
     }
 
-    fn address(text: &str, environment: &Environment, key: &'static str) -> Self {
-        let template = Template::new(text, environment.declared);
-        let has_variables = template.variables().next().is_some();
-        if has_variables { Self::Address(template, key) } else { Self::Literal(text.to_owned()) }
+    /// A value that is not secret.
+    pub(crate) fn plain(template: Template, key: &str) -> Self {
+        literal(&template).map_or_else(|| Self::Template(template, key.to_owned()), Self::Literal)
     }
+}
+
+/// The text of a template that has no variables.
+pub(crate) fn literal(template: &Template) -> Option<String> {
+    template.fill(|_| None).ok()
 }
 
 /// A template with each variable in the syntax of another tool.
@@ -84,7 +90,7 @@ impl Variable {
         Self::text("STATE_FOLDER", path)
     }
 
-    fn external(name: &str, owner: SecretScope, key: &str) -> Self {
+    pub(crate) fn external(name: &str, owner: SecretScope, key: &str) -> Self {
         Self { name: format!("TOPOLOGY_{name}"), value: Value::External(owner, key.to_owned()) }
     }
 }
@@ -96,13 +102,9 @@ pub(crate) fn variables(
     service: &Service,
     (brokers, registry): (&str, &str),
 ) -> Vec<Variable> {
-    let brokers = Value::bootstrap_servers(brokers, environment);
-    let mut variables = vec![Variable { name: BOOTSTRAP_SERVERS.to_owned(), value: brokers }];
-    if let Cluster::External(cluster) = &environment.cluster {
-        variables.extend(login(&cluster.security));
-    }
+    let mut variables = login::cluster(environment, brokers);
     if has_schemas(topology) {
-        variables.extend(self::registry(environment, registry));
+        variables.extend(login::registry(environment, registry));
     }
     variables.extend(settings(environment, service));
     if !is_generated(service) {
@@ -120,57 +122,6 @@ impl Credentials {
         let is_needed = !self.no_http_token && (asks || has_state(service));
         is_needed.then(|| Variable::external("HTTP_TOKEN", SecretScope::Http, "token"))
     }
-
-    /// Whether each service needs its own Kafka login, because ACLs are granted to different principals.
-    pub(crate) fn has_own_logins(self, topology: &Topology) -> bool {
-        let mut principals = topology.deployed_services().map(|service| topology.principal(service));
-        let differ = principals.next().is_some_and(|first| principals.any(|other| other != first));
-        !self.shared_login && topology.access.is_some() && differ
-    }
-}
-
-/// The variables for Kafka authentication and encryption.
-fn login(security: &Security) -> Vec<Variable> {
-    let protocol = match security.protocol {
-        SecurityProtocol::Plaintext => return Vec::new(),
-        SecurityProtocol::Ssl => "ssl",
-        SecurityProtocol::SaslPlaintext => "sasl_plaintext",
-        SecurityProtocol::SaslSsl => "sasl_ssl",
-    };
-    let mut variables = vec![Variable::text("SECURITY_PROTOCOL", protocol)];
-    if let Some(sasl) = &security.sasl {
-        variables.push(Variable::text("SASL_MECHANISM", mechanism(sasl.mechanism)));
-        variables.push(Variable::external("SASL_USERNAME", SecretScope::Cluster, "username"));
-        variables.push(Variable::external("SASL_PASSWORD", SecretScope::Cluster, "password"));
-    }
-    variables
-}
-
-pub(crate) fn mechanism(mechanism: SaslMechanism) -> &'static str {
-    match mechanism {
-        SaslMechanism::Plain => "PLAIN",
-        SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
-        SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
-    }
-}
-
-/// The variables for the schema registry; `local` is the URL of the exported one.
-pub(crate) fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
-    match &environment.registry {
-        Registry::Absent => Vec::new(),
-        Registry::Local => vec![Variable::text("SCHEMA_REGISTRY_URL", local)],
-        Registry::External { url, credentials } => {
-            let mut variables = vec![Variable {
-                name: "TOPOLOGY_SCHEMA_REGISTRY_URL".to_owned(),
-                value: Value::address(&url.value, environment, "schema-registry-url"),
-            }];
-            if credentials.is_some() {
-                variables.push(Variable::external("SCHEMA_REGISTRY_USERNAME", SecretScope::Registry, "username"));
-                variables.push(Variable::external("SCHEMA_REGISTRY_PASSWORD", SecretScope::Registry, "password"));
-            }
-            variables
-        }
-    }
 }
 
 /// The settings that the environment defines, and those that have no default. Only generated code knows the defaults,
@@ -187,7 +138,7 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
         let name = setting.name.as_str();
         let variable = format!("SETTING_{}", name.to_uppercase());
         // A value without variable references can be exported literally.
-        let text = known(name).and_then(|known| known.value.fill(|_| None).ok());
+        let text = known(name).and_then(|known| literal(&known.value));
         match (known(name), text) {
             (_, Some(text)) if setting.kind != SettingKind::Secret => Some(Variable::text(&variable, text)),
             (None, _) if setting.default.is_some() && is_generated(service) => None,
@@ -245,12 +196,32 @@ pub(crate) fn has_volume(service: &Service) -> bool {
     has_state(service) || has_sqlite(service)
 }
 
-/// The CA file for the brokers' certificates, if the environment has one.
-pub(crate) fn ca_file(environment: &Environment) -> Option<&str> {
-    match &environment.cluster {
-        Cluster::External(cluster) => cluster.security.ca_file.as_deref(),
-        Cluster::Embedded(_) | Cluster::Kafka(_) => None,
+/// The ports of a service's container by name: those that it declares, and that of `TOPOLOGY_HTTP_LISTEN`.
+pub(crate) fn ports(service: &Service) -> Vec<(&str, u16)> {
+    let declared = &service.workload.ports;
+    let mut ports: Vec<_> = declared.iter().map(|(name, port)| (name.as_str(), port.value.number)).collect();
+    if ready_path(service).is_some() && !declared.contains_key(Port::HTTP) {
+        let free = (HTTP_PORT..=u16::MAX).find(|number| ports.iter().all(|(_, taken)| taken != number));
+        ports.extend(free.map(|number| (Port::HTTP, number)));
     }
+    ports
+}
+
+/// The port of `TOPOLOGY_HTTP_LISTEN` in a service's container, if it has one.
+pub(crate) fn http_port(service: &Service) -> Option<u16> {
+    ports(service).into_iter().find(|(name, _)| *name == Port::HTTP).map(|(_, number)| number)
+}
+
+/// The variables for the HTTP port and the state of a service in a container.
+pub(crate) fn container_variables(service: &Service) -> Vec<Variable> {
+    let listen = http_port(service).map(|port| Variable::text("HTTP_LISTEN", format!("0.0.0.0:{port}")));
+    let state = has_state(service).then(|| [Variable::text("HTTP_STATE", "on"), Variable::state_dir(STATE)]);
+    listen.into_iter().chain(state.into_iter().flatten()).collect()
+}
+
+/// Whether the export includes a schema registry.
+pub(crate) fn has_local_registry(topology: &Topology, environment: &Environment) -> bool {
+    matches!(environment.registry, Registry::Local) && has_schemas(topology)
 }
 
 /// `wanted`, with a suffix if a service already has that name.

@@ -1,13 +1,16 @@
 //! Renders systemd units, for deployments without containers.
 
-use std::fmt::Write as _;
+mod environment;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use codegen::crates::service_crates;
 use topology::Topology;
-use topology::ir::{Cluster, Command, Environment, Service};
+use topology::ir::{Command, Environment, Port, Service};
 
-use crate::service::{self, Value, Variable};
-use crate::{Error, File};
+use crate::login::{self, Client};
+use crate::service::{self, Variable};
+use crate::{Console, Credentials, Deployment, Error, Exported, File, console};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
 const FIRST_PORT: u16 = 18_080;
@@ -16,20 +19,23 @@ const FIRST_PORT: u16 = 18_080;
 struct System<'t> {
     topology: &'t Topology,
     environment: &'t Environment,
+    credentials: Credentials,
     /// The directory of the executables.
     programs: String,
-    /// The directory of the environment files with external values.
+    /// The directory of the environment files and certificates that the operator provides.
     given: String,
 }
 
 /// Renders a unit for each service instance, and a target that groups them.
-pub fn files(topology: &Topology, environment: &Environment) -> Result<Vec<File>, Error> {
+pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
+    let Deployment { topology, environment, credentials, console, .. } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let name = &topology.name.value;
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
-    let system = System { topology, environment, programs, given };
+    let system = System { topology, environment, credentials, programs, given };
     let mut files = vec![system.target()];
-    let mut port = FIRST_PORT;
+    let listeners = listeners(topology, console);
+    let mut free = (FIRST_PORT..=u16::MAX).filter(|port| !listeners.contains_key(port));
     let crates = service_crates(topology);
     for service in topology.deployed_services() {
         let binary = crates.iter().find(|crates| crates.service == service.name).map(|crates| &crates.binary);
@@ -39,15 +45,43 @@ pub fn files(topology: &Topology, environment: &Environment) -> Result<Vec<File>
             (None, None) => continue,
         };
         for number in 1..=service.instances.get() {
-            let unit = system.unit(service, &start, (number, port));
-            if files.iter().any(|known| known.name == unit.name) {
-                return Err(Error::NameCollision(unit.name));
-            }
-            files.push(unit);
-            port = port.saturating_add(1);
+            let declared = declared_ports(service, number).find(|(name, _)| *name == Port::HTTP);
+            let port = declared.map(|(_, port)| port).or_else(|| free.next()).unwrap_or(u16::MAX);
+            files.push(system.instance(service, &start, (number, port)));
         }
     }
-    Ok(files)
+    files.extend(console.map(|console| system.console(console)));
+    let mut names = BTreeSet::new();
+    if let Some(twice) = files.iter().find(|file| !names.insert(&file.name)) {
+        return Err(Error::NameCollision(twice.name.clone()));
+    }
+    let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(console.and_then(|_| console::acl_note(topology)));
+    warnings.extend(listeners.iter().filter(|(_, units)| units.len() > 1).map(|(port, units)| {
+        format!("several units listen on port {port}: {}\n    help: run them on different hosts", units.join(", "))
+    }));
+    Ok(Exported { files, skipped: Vec::new(), warnings })
+}
+
+/// The declared ports of an instance. Only `http` can differ between instances, because the unit sets it.
+fn declared_ports(service: &Service, number: u32) -> impl Iterator<Item = (&str, u16)> {
+    service.workload.ports.iter().map(move |(name, port)| {
+        let offset = if name == Port::HTTP { u16::try_from(number - 1).unwrap_or(u16::MAX) } else { 0 };
+        (name.as_str(), port.value.number.saturating_add(offset))
+    })
+}
+
+/// The instances that listen on each declared port.
+fn listeners(topology: &Topology, console: Option<Console<'_>>) -> BTreeMap<u16, Vec<String>> {
+    let mut listeners = BTreeMap::from_iter(console.map(|_| (console::PORT, vec![console::client(topology).name])));
+    for service in topology.deployed_services() {
+        for number in 1..=service.instances.get() {
+            for (_, port) in declared_ports(service, number) {
+                listeners.entry(port).or_default().push(format!("{}{}", service.name, suffix(service, number)));
+            }
+        }
+    }
+    listeners
 }
 
 impl System<'_> {
@@ -84,77 +118,78 @@ impl System<'_> {
     }
 
     /// The unit of one instance, which the lines of `start` start. Instances are numbered from 1.
-    fn unit(&self, service: &Service, start: &str, (number, port): (u32, u16)) -> File {
-        let (system, name) = (&self.topology.name.value, &service.name);
-        let suffix = Self::suffix(service, number);
-        let unit = format!("{system}-{name}{suffix}.service");
-        let doc = service.doc.as_ref().map(|doc| format!(": {}", doc.split_whitespace().collect::<Vec<_>>().join(" ")));
-        let mut text = format!(
-            "# /etc/systemd/system/{unit}\n[Unit]\nDescription={} {name}{suffix} of {system}{}\n\
-             Wants=network-online.target\nAfter=network-online.target\nPartOf={system}.target\n\n[Service]\nType=exec\n",
-            capital(service.noun()),
-            doc.unwrap_or_default().replace('%', "%%").replace('\\', r"\\"),
-        );
-        let mut add = |line: &str| writeln!(text, "{line}").expect("a String takes everything");
-        add(start);
-        let (known, given) = self.variables(service, number, port);
-        for (name, value) in known {
-            add(&format!("Environment={}", quoted(&format!("{name}={value}").replace('%', "%%"))));
-        }
-        if !given.is_empty() {
-            add(&format!("# This file must define {}, one per line, and be readable only by root.", given.join(", ")));
-            add(&format!("EnvironmentFile={}/{name}.env", self.given));
-        }
-        if service::has_state(service) {
-            add(&format!("StateDirectory={system}/{name}{suffix}"));
-        }
+    fn instance(&self, service: &Service, start: &str, (number, port): (u32, u16)) -> File {
+        let (system, name, suffix) = (&self.topology.name.value, &service.name, suffix(service, number));
+        let listen = service::http_port(service).map(|_| Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
+        let mut own = Vec::from_iter(listen);
+        own.push(Variable::text("INSTANCE", (number - 1).to_string()));
+        let state = service::has_state(service).then(|| format!("{system}/{name}{suffix}"));
+        own.extend(state.as_ref().map(|state| Variable::state_dir(format!("/var/lib/{state}"))));
+        let client = Client::of(self.topology, service);
+        let mut lines = vec![start.to_owned()];
+        lines.extend(self.environment_lines(&client, own));
+        lines.extend(state.map(|state| format!("StateDirectory={state}")));
         if service::has_sqlite(service) {
             // A dynamic user with a fixed name lets the instances share the database.
             let user = crate::name::user(&format!("{system}-{name}"));
-            add("# Give the SQLite database a relative path, so that it is stored in the state directory.");
-            add(&format!("User={user}\nStateDirectory={system}/{name}\nWorkingDirectory=%S/{system}/{name}"));
+            lines.push(
+                "# Give the SQLite database a relative path, so that it is stored in the state directory.".to_owned(),
+            );
+            lines.push(format!("User={user}\nStateDirectory={system}/{name}\nWorkingDirectory=%S/{system}/{name}"));
         }
+        lines.extend(resource_controls(service));
+        self.unit(&client, &suffix, &lines)
+    }
+
+    fn console(&self, console: Console<'_>) -> File {
+        let (client, programs) = (console::client(self.topology), &self.programs);
+        let arguments = console.arguments(self.environment, "127.0.0.1");
+        let words: Vec<_> = arguments.iter().map(|word| quoted(&word.replace('$', "$$").replace('%', "%%"))).collect();
+        let start = format!(
+            "# Install `topology`, the manifest and the files that it reads in {programs}.\n\
+             WorkingDirectory={programs}\nExecStart={programs}/topology {}",
+            words.join(" ")
+        );
+        self.unit(&client, "", &[vec![start], self.environment_lines(&client, Vec::new())].concat())
+    }
+
+    /// A unit with these lines in its `[Service]` section.
+    fn unit(&self, client: &Client<'_>, suffix: &str, lines: &[String]) -> File {
+        let (system, name) = (&self.topology.name.value, &client.name);
+        let unit = format!("{system}-{name}{suffix}.service");
+        let title =
+            client.service.map_or("Console".to_owned(), |own| format!("{} {name}{suffix}", capital(own.noun())));
+        let doc = client.service.and_then(|service| service.doc.as_ref());
+        let doc = doc.map(|doc| format!(": {}", doc.split_whitespace().collect::<Vec<_>>().join(" ")));
         // A producer may finish and exit successfully.
-        add(if service.reading().is_none() { "Restart=on-failure" } else { "Restart=always" });
-        text += SANDBOX;
-        text += &format!("\n[Install]\nWantedBy={system}.target\n");
+        let restart = if client.service.is_some_and(|own| own.reading().is_none()) { "on-failure" } else { "always" };
+        let text = format!(
+            "# /etc/systemd/system/{unit}\n[Unit]\nDescription={title} of {system}{}\n\
+             Wants=network-online.target\nAfter=network-online.target\nPartOf={system}.target\n\n\
+             [Service]\nType=exec\n{}\nRestart={restart}\n{SANDBOX}\n[Install]\nWantedBy={system}.target\n",
+            doc.unwrap_or_default().replace('%', "%%").replace('\\', r"\\"),
+            lines.join("\n"),
+        );
         File { name: unit, text }
     }
+}
 
-    /// The literal variables of an instance, and the names of the external ones.
-    fn variables(&self, service: &Service, number: u32, port: u16) -> (Vec<(String, String)>, Vec<String>) {
-        let brokers = match &self.environment.cluster {
-            Cluster::External(cluster) => cluster.bootstrap_servers.value.join(","),
-            Cluster::Embedded(_) | Cluster::Kafka(_) => "localhost:9092".to_owned(),
-        };
-        let addresses = (&*brokers, "http://localhost:8081");
-        let mut variables = service::variables(self.topology, self.environment, service, addresses);
-        if let Some(file) = service::ca_file(self.environment) {
-            variables.push(Variable::text("SSL_CA_FILE", file));
-        }
-        if service::ready_path(service).is_some() {
-            variables.push(Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
-        }
-        variables.push(Variable::text("INSTANCE", (number - 1).to_string()));
-        if service::has_state(service) {
-            let folder =
-                format!("/var/lib/{}/{}{}", self.topology.name.value, service.name, Self::suffix(service, number));
-            variables.push(Variable::state_dir(folder));
-        }
-        let (mut known, mut given) = (Vec::new(), Vec::new());
-        for Variable { name, value } in variables {
-            match value {
-                Value::Literal(text) => known.push((name, text)),
-                Value::Address(..) | Value::External(..) => given.push(name),
-            }
-        }
-        (known, given)
-    }
+/// The instance suffix in unit and directory names.
+fn suffix(service: &Service, number: u32) -> String {
+    if service.instances.get() == 1 { String::new() } else { format!("-{number}") }
+}
 
-    /// The instance suffix in unit and directory names.
-    fn suffix(service: &Service, number: u32) -> String {
-        if service.instances.get() == 1 { String::new() } else { format!("-{number}") }
-    }
+/// The declared resources. A request of one core is systemd's default weight of 100.
+fn resource_controls(service: &Service) -> impl Iterator<Item = String> {
+    let ([cpu, cpu_limit], [memory, memory_limit]) =
+        (service.workload.cpu.amounts(), service.workload.memory.amounts());
+    let lines = [
+        cpu.map(|cpu| format!("CPUWeight={}", cpu.0.div_ceil(10).min(10_000))),
+        cpu_limit.map(|cpu| format!("CPUQuota={}%", cpu.0.div_ceil(10))),
+        memory.map(|bytes| format!("MemoryLow={}", bytes.0)),
+        memory_limit.map(|bytes| format!("MemoryMax={}", bytes.0)),
+    ];
+    lines.into_iter().flatten()
 }
 
 /// The sandbox of every unit: a dynamic user that can write only its state directory.

@@ -29,6 +29,9 @@ pub(crate) struct ConsoleArgs {
     /// leaders. By default the console is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
+    /// Connect with the `TOPOLOGY_*` variables of a service instead of the environment's addresses and credentials.
+    #[arg(long)]
+    pub(crate) login_from_env: bool,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

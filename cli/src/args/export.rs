@@ -24,6 +24,9 @@ pub(crate) enum ExportCommand {
         /// Write network policies that admit only the services themselves and this namespace, such as Prometheus's. Repeatable.
         #[arg(long, value_name = "NAMESPACE")]
         allow_from: Vec<Namespace>,
+        /// Include the read-only console. It requires a token, and is not exposed outside the cluster.
+        #[arg(long)]
+        console: bool,
         #[command(flatten)]
         credentials: ExportCredentials,
         #[command(flatten)]
@@ -33,6 +36,9 @@ pub(crate) enum ExportCommand {
     },
     /// Write a Dockerfile that builds the image of each service
     Dockerfile {
+        /// Write `console.Dockerfile` instead, which builds the image of the console.
+        #[arg(long)]
+        console: bool,
         #[command(flatten)]
         image: ExportImage,
         #[command(flatten)]
@@ -40,6 +46,9 @@ pub(crate) enum ExportCommand {
     },
     /// Write a Docker Compose file for the services, plus Kafka and a registry unless they are external
     Compose {
+        /// Include the read-only console. It requires a token, and is published only on the loopback interface.
+        #[arg(long)]
+        console: bool,
         #[command(flatten)]
         credentials: ExportCredentials,
         #[command(flatten)]
@@ -49,6 +58,9 @@ pub(crate) enum ExportCommand {
     },
     /// Write a systemd unit for each service instance
     Systemd {
+        /// Include the read-only console. It requires a token, and is reachable only on the loopback interface.
+        #[arg(long)]
+        console: bool,
         #[command(flatten)]
         output: ExportOutput,
     },

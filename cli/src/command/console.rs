@@ -39,7 +39,8 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
         bootstrap_servers: bootstrap_servers.filter(is_named),
         registry_url: registry_url.filter(is_named),
     };
-    let loaded = Loaded::new(Session::open(scope, &endpoints)?, &scope.global)?;
+    let open = if args.login_from_env { Session::open_as_service } else { Session::open };
+    let loaded = Loaded::new(open(scope, &endpoints)?, &scope.global)?;
     let allows_writes = args.allow_writes;
     let client_runtime = client_runtime()?;
     let actions: Arc<RwLock<()>> = Arc::default();

@@ -1,9 +1,12 @@
 //! `env`: prints the Kafka client settings of a service, for the selected or the running environment.
 
+use std::collections::BTreeMap;
+use std::path::Path;
+
 use export::client::{ClientSettings, Role};
 use provision::connection;
 use topology::Topology;
-use topology::ir::{Cluster, Environment, Registry, Service};
+use topology::ir::{AuthVariable, AuthVariableKind, Cluster, Environment, Registry, Service};
 
 use crate::args::{ClientKind, EnvArgs, EnvFormat};
 use crate::command::Scope;
@@ -30,7 +33,9 @@ pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> 
     let (bootstrap_servers, registry_url) = (bootstrap_servers.as_str(), registry_url.as_deref());
     warn_of_override("TOPOLOGY_BOOTSTRAP_SERVERS", Some(bootstrap_servers), scope.terminal);
     warn_of_override("TOPOLOGY_SCHEMA_REGISTRY_URL", registry_url, scope.terminal);
-    let settings = ClientSettings { topology, environment, service, bootstrap_servers, registry_url, role };
+    let authentication = &authentication(environment, &project.root)?;
+    let settings =
+        ClientSettings { topology, environment, service, bootstrap_servers, registry_url, authentication, role };
     scope.terminal.result(&match args.format {
         EnvFormat::Librdkafka => settings.librdkafka(),
         EnvFormat::Java => settings.java(),
@@ -85,6 +90,19 @@ fn addresses(environment: &Environment, running: Option<&Endpoints>) -> Result<(
             .help("move them to `registry.username` and `registry.password`"));
     }
     Ok((servers, registry))
+}
+
+/// The values of the authentication variables that may be printed.
+fn authentication(environment: &Environment, root: &Path) -> Result<BTreeMap<String, String>, Failure> {
+    let filled = |AuthVariable { name, value, kind }| {
+        let text = value.fill(lookup).map_err(|missing| {
+            Failure::usage(missing.to_string())
+                .help(format!("set it: environment `{}` uses it for {name}", environment.name))
+        })?;
+        Ok((name, if kind == AuthVariableKind::File { root.join(text).display().to_string() } else { text }))
+    };
+    let variables = environment.authentication.variables().into_iter();
+    variables.filter(|variable| variable.kind != AuthVariableKind::Secret).map(filled).collect()
 }
 
 /// Other commands follow the variables that override an environment. This one prints their values, so it must not read them.

@@ -4,7 +4,10 @@ mod resources;
 
 use std::path::Path;
 
-use export::{Deployment, File, asyncapi, compose, dockerfile, grafana, kubernetes, systemd};
+use export::{
+    Console, Credentials, Deployment, Exported, File, ImagePattern, asyncapi, compose, dockerfile, grafana, kubernetes,
+    systemd,
+};
 use topology::Topology;
 use topology::ir::{Cluster, Environment};
 
@@ -20,43 +23,50 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     let topology = project.compliant(scope.terminal)?;
     let environment = || project::environment(topology, &scope.global);
     let unsupported = |error: export::Error| Failure::findings(error.to_string()).help(error.help());
+    let manifest = &project.manifest.to_string_lossy();
     match command {
         ExportCommand::Grafana { folder } => write(folder, &grafana::files(topology), scope)?,
-        ExportCommand::Kubernetes { namespace, allow_from, credentials, image, output } => {
+        ExportCommand::Kubernetes { namespace, allow_from, console, credentials, image, output } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
             let (image, credentials) = (image.name.as_ref(), credentials.get());
-            let deployment = Deployment { topology, environment, resources, image, credentials };
+            let console = console.then_some(Console { manifest });
+            let deployment = Deployment { topology, environment, resources, image, credentials, console };
             let placement = kubernetes::Placement { namespace: namespace.as_ref(), allow_from };
             let exported = kubernetes::export(deployment, placement).map_err(unsupported)?;
-            put(&exported.files, output, scope)?;
+            deliver(&exported, output, scope)?;
             warn_of_omissions(topology, environment, scope);
             warn_of_stale_files(&exported.files, output, scope);
-            for what in exported.skipped {
-                scope.terminal.report(&format!("skipped: {what}"));
-            }
         }
-        ExportCommand::Dockerfile { image, output } => {
+        ExportCommand::Dockerfile { console: true, image, output } => {
+            put(&[console_dockerfile(&project, topology, image.name.as_ref())?], output, scope)?;
+        }
+        ExportCommand::Dockerfile { console: false, image, output } => {
             if !codegen::is_rust_project(topology) {
                 return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")
                     .help("build the image of a service with `command` yourself, and name it with `image`"));
             }
             let mut files = vec![dockerfile::file(topology, &project.root, image.name.as_ref())];
             // On stdout, a second file would corrupt the Dockerfile.
-            files.extend(output.folder.as_ref().map(|_| dockerfile::ignore_file()));
+            files.extend(output.folder.as_ref().map(|_| dockerfile::ignore_file(topology)));
             put(&files, output, scope)?;
         }
-        ExportCommand::Compose { credentials, image, output } => {
+        ExportCommand::Compose { console, credentials, image, output } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
             let (image, credentials) = (image.name.as_ref(), credentials.get());
-            let deployment = Deployment { topology, environment, resources, image, credentials };
-            let file = compose::file(deployment, &dockerfile::context(topology, &project.root));
-            put(&[file.map_err(unsupported)?], output, scope)?;
+            let console = console.then_some(Console { manifest });
+            let deployment = Deployment { topology, environment, resources, image, credentials, console };
+            let exported = compose::export(deployment, &dockerfile::context(topology, &project.root));
+            deliver(&exported.map_err(unsupported)?, output, scope)?;
             warn_of_omissions(topology, environment, scope);
         }
-        ExportCommand::Systemd { output } => {
-            put(&systemd::files(topology, environment()?).map_err(unsupported)?, output, scope)?;
+        ExportCommand::Systemd { console, output } => {
+            let environment = environment()?;
+            let resources = &resources::of(topology, environment);
+            let (credentials, console) = (Credentials::default(), console.then_some(Console { manifest }));
+            let deployment = Deployment { topology, environment, resources, image: None, credentials, console };
+            deliver(&systemd::export(deployment).map_err(unsupported)?, output, scope)?;
         }
         ExportCommand::Asyncapi { api_version, format, output } => {
             let format = match format {
@@ -67,6 +77,29 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
         }
     }
     Ok(ExitStatus::Clean)
+}
+
+fn console_dockerfile(project: &Project, topology: &Topology, image: Option<&ImagePattern>) -> Result<File, Failure> {
+    let sources: Vec<&str> = project.sources.iter().map(|(_, source)| source.path()).collect();
+    if let Some(path) = sources.iter().find(|path| Path::new(path).is_absolute()) {
+        return Err(Failure::findings(format!(
+            "the console's image cannot include `{path}`, because the path is absolute"
+        ))
+        .help("write the path relative to the manifest"));
+    }
+    Ok(dockerfile::console(topology, &project.root, &sources, image))
+}
+
+/// Outputs the files of a deployment, and reports what they leave to the user.
+fn deliver(exported: &Exported, output: &ExportOutput, scope: &Scope) -> Result<(), Failure> {
+    put(&exported.files, output, scope)?;
+    for what in &exported.skipped {
+        scope.terminal.report(&format!("skipped: {what}"));
+    }
+    for what in &exported.warnings {
+        scope.terminal.report(&format!("warning: {what}"));
+    }
+    Ok(())
 }
 
 /// Names the external topics that a newly created cluster lacks, and the subject modes that no export sets.
@@ -87,7 +120,7 @@ fn warn_of_omissions(topology: &Topology, environment: &Environment, scope: &Sco
 
 /// Names the files of an earlier export that this one has not replaced, which `kubectl apply` would still apply.
 fn warn_of_stale_files(written: &[File], output: &ExportOutput, scope: &Scope) {
-    let others = kubernetes::FILE_NAMES.iter().filter(|name| written.iter().all(|file| file.name != **name));
+    let others = kubernetes::file_names().filter(|name| written.iter().all(|file| file.name != *name));
     for path in others.filter_map(|name| Some(output.folder.as_ref()?.join(name))).filter(|path| path.exists()) {
         scope
             .terminal

@@ -4,6 +4,7 @@ use topology::ir::Registry;
 use topology::template::Template;
 
 use super::{ClientSettings, service_variables};
+use crate::login;
 use crate::service::{self, SecretScope, Value, Variable};
 
 impl ClientSettings<'_> {
@@ -14,7 +15,6 @@ impl ClientSettings<'_> {
         let mut variables = service::variables(topology, environment, service, (self.bootstrap_servers, registry));
         variables.retain(|variable| variable.name != "TOPOLOGY_SCHEMA_REGISTRY_URL");
         variables.extend(self.registry_url.map(|url| Variable::text("SCHEMA_REGISTRY_URL", url)));
-        variables.extend(service::ca_file(environment).map(|file| Variable::text("SSL_CA_FILE", file)));
         if service::is_generated(service) {
             let described = service_variables(topology, service).into_iter();
             variables.extend(described.map(|(name, text)| Variable { name, value: Value::Literal(text) }));
@@ -23,10 +23,17 @@ impl ClientSettings<'_> {
     }
 
     fn line(&self, Variable { name, value }: &Variable) -> String {
+        if let Some(text) = self.authentication.get(name) {
+            return format!("{name}={}\n", quoted(text));
+        }
+        let secret = self.environment.authentication.variables().into_iter().find(|known| known.name == *name);
         let template = match value {
             Value::Literal(text) => return format!("{name}={}\n", quoted(text)),
-            Value::Address(template, _) => Some(template),
-            Value::External(scope, key) => self.source(*scope, key),
+            Value::Template(template, _) => Some(template),
+            Value::File(file) => file.source.as_ref(),
+            Value::External(scope, key) => {
+                secret.as_ref().map(|secret| &secret.value).or_else(|| self.source(*scope, key))
+            }
         };
         match template.and_then(only_variable) {
             Some(variable) => format!("{name}=\"${{{variable}}}\"\n"),
@@ -37,7 +44,9 @@ impl ClientSettings<'_> {
     /// What the manifest gives as an external value.
     fn source(&self, scope: SecretScope, key: &str) -> Option<&Template> {
         let (username, password) = match (scope, &self.environment.registry) {
-            (SecretScope::Cluster, _) => self.security()?.sasl.as_ref().map(|sasl| (&sasl.username, &sasl.password))?,
+            (SecretScope::Cluster, _) => {
+                login::security(self.environment)?.sasl.as_ref().map(|sasl| (&sasl.username, &sasl.password))?
+            }
             (SecretScope::Registry, Registry::External { credentials: Some((username, password)), .. }) => {
                 (username, password)
             }

@@ -1,24 +1,26 @@
 //! Renders client settings as librdkafka or Java properties.
 
-use topology::ir::{SaslMechanism, Side, SubjectNameStrategy};
+use topology::ir::{Side, SubjectNameStrategy};
 
 use super::{
     ClientSettings, Property, Role, consumer, largest_record, librdkafka_producer, owned, transactional_id_prefix,
 };
-use crate::service;
-
-const ENV_PROVIDER: &str = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
 
 impl ClientSettings<'_> {
     /// Renders librdkafka properties. What librdkafka does not accept, such as the registry, is in comments.
     pub fn librdkafka(&self) -> String {
         let mut notes = self.notes();
-        let secrets = self.secret_variables().into_iter();
+        let (cluster, registry) = (self.librdkafka_login(), self.registry_login());
+        let secrets = cluster.secrets.iter().chain(&registry.secrets);
         notes.extend(secrets.map(|(name, variable)| format!("Set {name} from the environment variable {variable}.")));
         notes.extend(self.registry_url.map(|url| {
             format!("The schema registry is at {url}. Set auto.register.schemas to false on every serializer.")
         }));
-        let mut properties = self.librdkafka_connection();
+        notes.extend(
+            registry.properties.iter().map(|(name, value)| format!("Set {name}={value} on the registry client.")),
+        );
+        notes.extend([cluster.notes, registry.notes].concat());
+        let mut properties = [self.connection(), cluster.properties].concat();
         if self.has(Role::Consumer) {
             properties.extend(consumer(self.service));
         }
@@ -31,9 +33,9 @@ impl ClientSettings<'_> {
 
     /// Renders properties for the Java clients and Confluent's serializers.
     pub fn java(&self) -> String {
-        let mut notes = self.notes();
-        let mut properties = self.connection();
-        properties.extend(self.java_security());
+        let login = self.java_login();
+        let mut notes = [self.notes(), login.notes].concat();
+        let mut properties = [self.connection(), login.properties].concat();
         if self.has(Role::Consumer) {
             properties.extend(consumer(self.service));
         }
@@ -57,32 +59,6 @@ impl ClientSettings<'_> {
             }
         }
         render(&notes, &properties, java_escaped)
-    }
-
-    fn java_security(&self) -> Vec<Property> {
-        let mut properties = Vec::new();
-        if let Some(file) = service::ca_file(self.environment) {
-            properties.extend([("ssl.truststore.type", "PEM"), ("ssl.truststore.location", file)]);
-        }
-        if !self.secret_variables().is_empty() {
-            properties.extend([("config.providers", "env"), ("config.providers.env.class", ENV_PROVIDER)]);
-        }
-        if self.has_registry_login() {
-            let login = "${env:TOPOLOGY_SCHEMA_REGISTRY_USERNAME}:${env:TOPOLOGY_SCHEMA_REGISTRY_PASSWORD}";
-            properties.extend([("basic.auth.credentials.source", "USER_INFO"), ("basic.auth.user.info", login)]);
-        }
-        let mut properties = owned(&properties);
-        if let Some(sasl) = self.security().and_then(|security| security.sasl.as_ref()) {
-            let module = if sasl.mechanism == SaslMechanism::Plain {
-                "plain.PlainLoginModule"
-            } else {
-                "scram.ScramLoginModule"
-            };
-            let login = r#"username="${env:TOPOLOGY_SASL_USERNAME}" password="${env:TOPOLOGY_SASL_PASSWORD}""#;
-            let config = format!("org.apache.kafka.common.security.{module} required {login};");
-            properties.push(("sasl.jaas.config", config));
-        }
-        properties
     }
 
     /// What the application must know, but no property expresses.

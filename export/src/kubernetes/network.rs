@@ -3,13 +3,14 @@
 use std::str::FromStr;
 
 use serde_json::{Value as Json, json};
-use topology::ir::Service;
+use topology::ir::{Port, Service};
 use topology::yaml::Document;
 
-use super::System;
-use crate::name;
+use super::{Content, System};
+use crate::login::Client;
+use crate::{name, service};
 
-pub(super) const HEADER: &str = "\
+const HEADER: &str = "\
 Admits connections to the services only from each other and from the listed namespaces.
 The network plugin of the cluster must enforce NetworkPolicies.";
 
@@ -18,7 +19,7 @@ The network plugin of the cluster must enforce NetworkPolicies.";
 pub struct Placement<'a> {
     /// The namespace. Default: the one that `kubectl` selects.
     pub namespace: Option<&'a Namespace>,
-    /// The namespaces whose pods may connect to the services. If it is empty, no policy restricts them.
+    /// The namespaces whose pods may connect to the services. If it is empty, only the `allow_from` of a port restricts them.
     pub allow_from: &'a [Namespace],
 }
 
@@ -42,24 +43,53 @@ impl FromStr for Namespace {
 }
 
 impl System<'_> {
-    pub(super) fn network_policies(&self) -> Vec<Document> {
-        let own = json!({ "app.kubernetes.io/part-of": name::label(self.topology.name.value.as_str()) });
-        let others = self.placement.allow_from.iter().map(|namespace| {
-            json!({ "namespaceSelector": { "matchLabels": { "kubernetes.io/metadata.name": namespace.as_str() } } })
-        });
-        let peers: Json = [json!({ "podSelector": { "matchLabels": own } })].into_iter().chain(others).collect();
-        let policy = |service: &Service| {
-            Document::new(json!({
-                "apiVersion": "networking.k8s.io/v1",
-                "kind": "NetworkPolicy",
-                "metadata": self.metadata(service.name.as_str(), service.noun()),
-                "spec": {
-                    "podSelector": { "matchLabels": self.selector(service.name.as_str()) },
-                    "policyTypes": ["Ingress"],
-                    "ingress": [{ "from": peers }],
-                },
-            }))
-        };
-        self.topology.deployed_services().filter(|_| !self.placement.allow_from.is_empty()).map(policy).collect()
+    pub(super) fn network_file(&self) -> Content {
+        let policy = |service| Some(self.network_policy(&Client::of(self.topology, service), &self.ingress(service)?));
+        Content::new(HEADER, self.topology.deployed_services().filter_map(policy))
     }
+
+    /// The ingress rules of a service; `None` if nothing restricts it.
+    fn ingress(&self, service: &Service) -> Option<Vec<Json>> {
+        let (declared, is_restricted) = (&service.workload.ports, !self.placement.allow_from.is_empty());
+        if !is_restricted && declared.values().all(|port| port.value.allow_from.is_none()) {
+            return None;
+        }
+        let own = json!({ "app.kubernetes.io/part-of": name::label(self.topology.name.value.as_str()) });
+        let peers = [vec![json!({ "podSelector": { "matchLabels": own } })], self.allowed_namespaces()].concat();
+        let of_ports = service::ports(service).into_iter().filter_map(|(name, number)| {
+            let mut rule = json!({ "ports": [{ "protocol": "TCP", "port": number }] });
+            // A rule without peers admits every client.
+            match declared.get(name).and_then(|port| port.value.allow_from.as_deref()) {
+                None if is_restricted => return None,
+                Some([]) => return None,
+                Some(clients) if clients.iter().all(|client| client != Port::ANY_CLIENT) => {
+                    rule["from"] = clients.iter().map(|client| namespace_peer(client)).collect();
+                }
+                _ => {}
+            }
+            Some(rule)
+        });
+        Some([json!({ "from": peers })].into_iter().chain(of_ports).collect())
+    }
+
+    /// The peers that may connect to every pod.
+    pub(super) fn allowed_namespaces(&self) -> Vec<Json> {
+        self.placement.allow_from.iter().map(|namespace| namespace_peer(namespace.as_str())).collect()
+    }
+
+    pub(super) fn network_policy(&self, client: &Client<'_>, ingress: &[Json]) -> Document {
+        let mut spec =
+            json!({ "podSelector": { "matchLabels": self.selector(&client.name) }, "policyTypes": ["Ingress"] });
+        if !ingress.is_empty() {
+            spec["ingress"] = ingress.into();
+        }
+        let metadata = self.metadata(&client.name, client.noun());
+        Document::new(
+            json!({ "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec }),
+        )
+    }
+}
+
+fn namespace_peer(namespace: &str) -> Json {
+    json!({ "namespaceSelector": { "matchLabels": { "kubernetes.io/metadata.name": namespace } } })
 }

@@ -1,25 +1,20 @@
 //! Renders a schema registry for environments without an external one, and the Job that registers the schemas.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value as Json, json};
+use topology::ir::{Registry, TokenSource};
 use topology::yaml::Document;
 
-use super::System;
-use super::secrets::{REGISTRY_LOGIN, from_secret, literal};
-use crate::service::{self, REGISTRY_IMAGE, Variable};
-use crate::{name, registration};
+use super::pod::{append, mount, mount_tmp, security_context};
+use super::{Content, System};
+use crate::service::{self, REGISTRY_IMAGE, Value, Variable};
+use crate::{Error, login, name, registration};
 
-/// The header of `registry.yaml`.
-pub(super) const HEADER: &str = "\
-A schema registry, and a Job that registers the schemas of the manifest.";
+const HEADER: &str = "A schema registry, and a Job that registers the schemas of the manifest.";
+const SCHEMAS_HEADER: &str =
+    "A Job that registers the schemas of the manifest in the existing registry. Omit it if you run `topology apply`.";
 
-/// The header of `schemas.yaml`.
-pub(super) const SCHEMAS_HEADER: &str = "\
-A Job that registers the schemas of the manifest in the existing registry. Omit it if you run `topology apply`.";
-
-/// Why the Job is omitted. It refers to the latest version of a subject, which in a shared registry may be another one.
-pub(super) const REFERENCES: &str =
-    "the registration of the schemas, because some have references\n    help: register them with `topology apply`";
-
+/// The user of the registry image.
+const USER: u32 = 1000;
 const PORT: u16 = 8081;
 
 impl System<'_> {
@@ -37,78 +32,107 @@ impl System<'_> {
         format!("http://{}:{PORT}", self.registry())
     }
 
-    pub(super) fn registry_documents(&self) -> Vec<Document> {
-        let part = self.registry_part();
-        let (metadata, selector) = (self.metadata(&part, "registry"), self.selector(&part));
-        let text = |name: &str, value: String| json!({ "name": format!("SCHEMA_REGISTRY_{name}"), "value": value });
-        let host = json!({ "fieldRef": { "fieldPath": "status.podIP" } });
-        let brokers = match self.bootstrap_key() {
-            Some(key) => self.address_variable("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS", key),
-            None => text("KAFKASTORE_BOOTSTRAP_SERVERS", format!("PLAINTEXT://{}", self.bootstrap_servers())),
+    pub(super) fn registry_file(&self) -> Result<Content, Error> {
+        if !service::has_local_registry(self.topology, self.environment) {
+            return Ok(Content::default());
+        }
+        let brokers = match Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
+            Value::Literal(servers) => Value::Literal(format!("PLAINTEXT://{servers}")),
+            template => template,
         };
+        let listeners = Value::Literal(format!("http://0.0.0.0:{PORT}"));
+        let variables = [("KAFKASTORE_BOOTSTRAP_SERVERS", brokers), ("LISTENERS", listeners)]
+            .map(|(name, value)| Variable { name: format!("SCHEMA_REGISTRY_{name}"), value });
         let container = json!({
             "name": "registry",
             "image": REGISTRY_IMAGE,
-            "env": [
-                brokers,
-                text("LISTENERS", format!("http://0.0.0.0:{PORT}")),
-                json!({ "name": "SCHEMA_REGISTRY_HOST_NAME", "valueFrom": host }),
-            ],
             "ports": [{ "name": "http", "containerPort": PORT }],
             "readinessProbe": { "httpGet": { "path": "/subjects", "port": "http" } },
             "resources": { "requests": { "cpu": "100m", "memory": "768Mi" }, "limits": { "memory": "1Gi" } },
         });
-        // The registry would mistake the service link variable of its port for a setting.
-        let pod = json!({ "enableServiceLinks": false, "containers": [container] });
-        let template = json!({ "metadata": { "labels": self.labels(&part, "registry") }, "spec": pod });
-        let spec = json!({ "replicas": 1, "selector": { "matchLabels": selector }, "template": template });
-        let address =
-            json!({ "selector": selector, "ports": [{ "name": "http", "port": PORT, "targetPort": "http" }] });
+        let mut pod = self.pod(None, container, &variables)?;
+        let host = json!({ "fieldRef": { "fieldPath": "status.podIP" } });
+        append(&mut pod["containers"][0]["env"], json!({ "name": "SCHEMA_REGISTRY_HOST_NAME", "valueFrom": host }));
+        // The image writes its configuration when it starts.
+        pod["securityContext"] = security_context(USER);
+        pod["containers"][0]["securityContext"]["readOnlyRootFilesystem"] = false.into();
+        let [deployment, address] = self.single_replica((&self.registry_part(), "registry"), &pod, PORT);
         let image = "Any registry with Confluent's REST API works, including `topology registry serve`.";
-        [
-            Document::new(json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec }))
-                .note("/spec/template/spec/containers/0/image", image),
-            Document::new(json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": address })),
-        ]
-        .into_iter()
-        .chain(self.registration())
-        .collect()
+        let documents = [deployment.note("/spec/template/spec/containers/0/image", image), address];
+        Ok(Content::new(HEADER, documents.into_iter().chain(self.registration()?)))
     }
 
-    /// A `ConfigMap` with the schemas and the script, and the Job that runs it. A Job runs only once, so their name
-    /// includes a hash of the content.
-    pub(super) fn registration(&self) -> [Document; 2] {
+    pub(super) fn schemas_file(&self) -> Result<Content, Error> {
+        if !self.needs_schema_job() || self.skipped_schemas().is_some() {
+            return Ok(Content::default());
+        }
+        let header = SCHEMAS_HEADER.to_owned() + &self.setup(&[(None, self.script_variables())])?;
+        Ok(Content::new(&header, self.registration()?))
+    }
+
+    /// Whether the export replaces `topology apply` for an existing registry.
+    fn needs_schema_job(&self) -> bool {
+        let is_external = matches!(self.environment.registry, Registry::External { .. });
+        is_external && self.kafka.is_some() && !self.resources.subjects.is_empty()
+    }
+
+    /// Why the Job for an existing registry is omitted.
+    pub(super) fn skipped_schemas(&self) -> Option<String> {
+        // The Job refers to the latest version of a subject, which in a shared registry may be another one.
+        let why = if self.resources.subjects.values().any(|subject| subject.version.pointer("/references/0").is_some())
+        {
+            "some have references"
+        } else if let Some(TokenSource::Command(_)) = login::registry_token(self.environment) {
+            "the image of the Job does not have the token command"
+        } else {
+            return None;
+        };
+        self.needs_schema_job().then(|| {
+            format!("the registration of the schemas, because {why}\n    help: register them with `topology apply`")
+        })
+    }
+
+    /// A `ConfigMap` with the schemas and the script, and the Job that runs it. A Job runs only once and cannot be
+    /// changed, so their name includes a hash of the content.
+    fn registration(&self) -> Result<Vec<Document>, Error> {
         let parts = registration::parts(self.topology, self.resources);
         let texts: String = parts.iter().map(|part| part.text.as_str()).collect();
-        let data: Map<String, Value> = parts.into_iter().map(|part| (part.name, part.text.into())).collect();
-        let variables = service::registry(self.environment, &self.registry_url());
-        let variables: Value = variables.iter().map(|variable| self.script_variable(variable)).collect();
-        let name = self.name(&format!("schemas-{:08x}", name::hash(&format!("{texts}{variables}"))));
+        let data: Map<String, Json> = parts.into_iter().map(|part| (part.name, part.text.into())).collect();
         let container = json!({
             "name": "register",
             "image": registration::IMAGE,
             "command": ["sh", "/schemas/register.sh"],
-            "env": variables,
-            "volumeMounts": [{ "name": "schemas", "mountPath": "/schemas", "readOnly": true }],
+            "resources": { "requests": { "cpu": "50m", "memory": "32Mi" }, "limits": { "memory": "128Mi" } },
         });
-        let volume = json!({ "name": "schemas", "configMap": { "name": name } });
-        let pod = json!({ "restartPolicy": "OnFailure", "containers": [container], "volumes": [volume] });
-        let template = json!({ "metadata": { "labels": self.labels("schemas", "registry") }, "spec": pod });
-        let mut metadata = self.metadata("schemas", "registry");
-        metadata["name"] = name.into();
+        // With the labels of a service, the pod would receive that service's traffic.
+        let part = service::free_name(self.topology, "schemas");
+        let (mut pod, mut metadata) =
+            (self.pod(None, container, &self.script_variables())?, self.metadata(&part, "registry"));
+        pod["restartPolicy"] = "OnFailure".into();
+        mount_tmp(&mut pod);
+        let account = self.service_account(&mut pod, &metadata);
+        metadata["name"] = self.name(&format!("{part}-{:08x}", name::hash(&format!("{texts}{pod}")))).into();
+        let volume = json!({ "name": "schemas", "configMap": { "name": metadata["name"] } });
+        mount(&mut pod, json!({ "name": "schemas", "mountPath": "/schemas", "readOnly": true }), Some(volume));
+        let template = json!({ "metadata": { "labels": metadata["labels"] }, "spec": pod });
         let job =
             json!({ "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": { "template": template } });
         let schemas = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data });
-        [Document::new(schemas), Document::new(job)]
+        Ok(account.into_iter().chain([schemas, job].map(Document::new)).collect())
     }
 
-    /// A service's registry variable under the name that the script reads.
-    fn script_variable(&self, Variable { name, value }: &Variable) -> Value {
-        let name = name.trim_start_matches("TOPOLOGY_SCHEMA_").trim_end_matches("_URL");
-        match value {
-            service::Value::Literal(text) => json!({ "name": name, "value": literal(text) }),
-            service::Value::Address(_, key) => self.address_variable(name, key),
-            service::Value::External(_, key) => from_secret(name, &self.name(REGISTRY_LOGIN), key),
-        }
+    /// A service's registry variables under the names that the script reads.
+    fn script_variables(&self) -> Vec<Variable> {
+        let registry = login::registry(self.environment, &self.registry_url());
+        let all = self.adapted([registry, login::cluster(self.environment, "")].concat());
+        // Like a service, the Job trusts the CA of the brokers unless the registry has its own.
+        let needs_cluster_ca = self.environment.authentication.registry.ca_file.is_none()
+            && matches!(&self.environment.registry, Registry::External { url, .. } if !url.value.starts_with("http://"));
+        let renamed =
+            all.into_iter().filter_map(|Variable { name, value }| match name.strip_prefix("TOPOLOGY_SCHEMA_") {
+                Some(name) => Some(Variable { name: name.trim_end_matches("_URL").to_owned(), value }),
+                None => (needs_cluster_ca && name == service::CA_FILE).then_some(Variable { name, value }),
+            });
+        renamed.collect()
     }
 }

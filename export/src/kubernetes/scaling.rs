@@ -1,14 +1,16 @@
 //! Renders the KEDA resources that scale services on consumer lag.
 
+mod authentication;
+
 use serde_json::{Value as Json, json};
-use topology::ir::{Cluster, SecurityProtocol, Service, Start};
+use topology::ir::{Service, Start};
 use topology::yaml::Document;
 
-use super::{Kafka, System};
+use super::{Content, System};
 use crate::Error;
-use crate::service::{self, SecretScope, Value};
+use crate::service::{self, Value};
 
-pub(super) const HEADER: &str = "\
+const HEADER: &str = "\
 Scales each consuming service on its consumer lag, with KEDA (https://keda.sh).
 Without KEDA, omit this file and set `replicas` on each of these services.";
 
@@ -19,13 +21,14 @@ const LAG_THRESHOLD: &str = "1000";
 impl System<'_> {
     /// The minimum and maximum replica counts of a service; `None` if it is not autoscaled.
     pub(super) fn replica_range(&self, service: &Service) -> Option<(u32, u32)> {
-        self.scalable_range(service).filter(|_| self.brokers_for_keda().is_some())
+        self.scalable_range(service)
+            .filter(|_| self.brokers_for_keda().is_some() && self.unsupported_by_keda().is_none())
     }
 
     /// The trigger parameter with the brokers, and its value. KEDA runs in its own namespace, where the short name of a Service
     /// does not resolve; `None` if the namespace that completes the name is unknown.
     fn brokers_for_keda(&self) -> Option<(&'static str, String)> {
-        if self.bootstrap_key().is_some() {
+        if let Value::Template(..) = Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
             return Some(("bootstrapServersFromEnv", service::BOOTSTRAP_SERVERS.to_owned()));
         }
         let qualified = |server: &str| match server.rsplit_once(':') {
@@ -41,6 +44,12 @@ impl System<'_> {
     /// Why services that could be autoscaled are not.
     pub(super) fn skipped_scaling(&self) -> Option<String> {
         let is_wanted = self.topology.deployed_services().any(|service| self.scalable_range(service).is_some());
+        if let Some(unsupported) = self.unsupported_by_keda().filter(|_| is_wanted) {
+            return Some(format!(
+                "autoscaling, because KEDA cannot authenticate with {unsupported}\n    \
+                 help: set `instances` to the number of replicas that each service needs"
+            ));
+        }
         (is_wanted && self.brokers_for_keda().is_none()).then(|| {
             let servers = self.bootstrap_servers();
             format!("autoscaling, because KEDA cannot resolve `{servers}` from its own namespace\n    help: pass `--namespace`")
@@ -53,21 +62,28 @@ impl System<'_> {
         (min < max).then_some((min, max))
     }
 
-    pub(super) fn scaling(&self) -> Result<Vec<Document>, Error> {
+    pub(super) fn scaling_file(&self) -> Result<Content, Error> {
         let mut documents = Vec::new();
         for service in self.topology.deployed_services() {
-            if let Some(range) = self.replica_range(service) {
-                documents.extend(self.authentication(service)?);
-                documents.push(self.scaled(service, range));
+            let Some(range) = self.replica_range(service) else { continue };
+            let topics = service::assigned_topics(self.topology, service);
+            let mut triggers: Vec<Json> = topics.iter().map(|(topic, _)| self.trigger(service, topic)).collect();
+            if let Some(spec) = self.authentication(service)? {
+                let metadata = self.metadata(service.name.as_str(), service.noun());
+                for trigger in &mut triggers {
+                    trigger["authenticationRef"] = json!({ "name": metadata["name"] });
+                }
+                documents.push(Document::new(
+                    json!({ "apiVersion": API, "kind": "TriggerAuthentication", "metadata": metadata, "spec": spec }),
+                ));
             }
+            documents.push(self.scaled(service, range, &triggers));
         }
-        Ok(documents)
+        Ok(Content::new(HEADER, documents))
     }
 
-    fn scaled(&self, service: &Service, (min, max): (u32, u32)) -> Document {
+    fn scaled(&self, service: &Service, (min, max): (u32, u32), triggers: &[Json]) -> Document {
         let name = service.name.as_str();
-        let topics = service::assigned_topics(self.topology, service);
-        let triggers: Vec<Json> = topics.iter().map(|(topic, _)| self.trigger(service, topic)).collect();
         let kind = if service::has_state(service) { "StatefulSet" } else { "Deployment" };
         let spec = json!({
             "scaleTargetRef": { "apiVersion": "apps/v1", "kind": kind, "name": self.name(name) },
@@ -93,66 +109,7 @@ impl System<'_> {
             "lagThreshold": LAG_THRESHOLD,
             "offsetResetPolicy": if is_latest { "latest" } else { "earliest" },
         });
-        let mut trigger = json!({ "type": "kafka" });
-        if let Cluster::External(cluster) = &self.environment.cluster {
-            if matches!(cluster.security.protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl) {
-                metadata["tls"] = "enable".into();
-            }
-            if let Some(sasl) = &cluster.security.sasl {
-                metadata["sasl"] = mechanism(sasl.mechanism).into();
-            }
-        }
-        trigger["metadata"] = metadata;
-        if self.needs_authentication() {
-            trigger["authenticationRef"] = json!({ "name": self.name(service.name.as_str()) });
-        }
-        trigger
-    }
-
-    fn needs_authentication(&self) -> bool {
-        let Cluster::External(cluster) = &self.environment.cluster else { return false };
-        cluster.security.sasl.is_some() || self.ca_volume().is_some()
-    }
-
-    /// KEDA uses the credentials of the service, which is allowed to describe its own group.
-    fn authentication(&self, service: &Service) -> Result<Option<Document>, Error> {
-        if !self.needs_authentication() {
-            return Ok(None);
-        }
-        let mut secrets = Vec::new();
-        let mut refer = |parameter: &str, name: &str, key: &str| {
-            secrets.push(json!({ "parameter": parameter, "name": name, "key": key }));
-        };
-        let mut spec = json!({});
-        for variable in self.variables(service) {
-            let Value::External(SecretScope::Cluster, key) = variable.value else { continue };
-            if self.has_users() && key == "username" {
-                // Strimzi's Secret has no user name, so it is read from the container's environment.
-                spec["env"] = json!([{ "parameter": "username", "name": variable.name, "containerName": "service" }]);
-                continue;
-            }
-            refer(&key, &self.secret(service, SecretScope::Cluster)?, &key);
-        }
-        if let Some(authority) = self.kafka.as_ref().and_then(Kafka::ca_secret) {
-            refer("ca", &authority, "ca.crt");
-        } else if self.ca_volume().is_some() {
-            spec["configMapTargetRef"] = json!([{ "parameter": "ca", "name": self.name("kafka-ca"), "key": "ca.crt" }]);
-        }
-        if !secrets.is_empty() {
-            spec["secretTargetRef"] = secrets.into();
-        }
-        let metadata = self.metadata(service.name.as_str(), service.noun());
-        let object = json!({ "apiVersion": API, "kind": "TriggerAuthentication", "metadata": metadata, "spec": spec });
-        Ok(Some(Document::new(object)))
-    }
-}
-
-/// KEDA's name for a SASL mechanism.
-fn mechanism(mechanism: topology::ir::SaslMechanism) -> &'static str {
-    use topology::ir::SaslMechanism;
-    match mechanism {
-        SaslMechanism::Plain => "plaintext",
-        SaslMechanism::ScramSha256 => "scram_sha256",
-        SaslMechanism::ScramSha512 => "scram_sha512",
+        self.add_security(&mut metadata);
+        json!({ "type": "kafka", "metadata": metadata })
     }
 }

@@ -1,143 +1,185 @@
-//! Renders the variables of a container, and the commands that create the Secrets that they refer to.
+//! Maps the variables and files of a container to Secrets and `ConfigMaps`, and renders the commands that create those.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
-use topology::ir::Service;
 
-use super::{Kafka, System, strimzi};
+use super::strimzi::Login;
+use super::{Kafka, System};
 use crate::Error;
+use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
 
-/// The suffix of the Secret with the addresses that the manifest takes from variables.
+/// The suffix of the Secret with the values, mostly addresses, that the manifest takes from variables.
 const ADDRESSES: &str = "kafka-addresses";
-/// The suffix of the Secret with the credentials of the schema registry.
-pub(super) const REGISTRY_LOGIN: &str = "registry-login";
+/// Where Kubernetes itself mounts and rotates the token of a pod's service account.
+pub(super) const ACCOUNT_TOKEN: &str = "/var/run/secrets/kubernetes.io/serviceaccount/token";
+
+/// The key of a Secret or `ConfigMap` that holds a value or a file.
+pub(super) struct Source {
+    pub(super) provider: Provider,
+    pub(super) name: String,
+    pub(super) key: String,
+}
+
+/// The kind of object that a [`Source`] names.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Provider {
+    ConfigMap,
+    Secret,
+    /// A Secret that Strimzi creates.
+    Strimzi,
+}
 
 impl System<'_> {
-    /// The connection variables and settings of a service.
-    pub(super) fn variables(&self, service: &Service) -> Vec<Variable> {
+    /// The connection variables and settings of a client.
+    pub(super) fn variables(&self, client: &Client<'_>) -> Result<Vec<Variable>, Error> {
         let addresses = (&*self.bootstrap_servers(), &*self.registry_url());
-        let mut variables = service::variables(self.topology, self.environment, service, addresses);
-        variables.extend(self.credentials.http_token(self.topology, service));
+        let mut variables = self.adapted(client.variables(self.topology, self.environment, addresses));
+        match self.login() {
+            Some(login @ Login::Password) => {
+                for variable in variables.iter_mut().filter(|variable| variable.name == "TOPOLOGY_SASL_USERNAME") {
+                    variable.value = Value::Literal(login.user_name(&client.principal)?);
+                }
+            }
+            // The keys that Strimzi issues are not encrypted.
+            Some(Login::Certificate) => variables.retain(|variable| variable.name != "TOPOLOGY_SSL_KEY_PASSWORD"),
+            Some(Login::Token) | None => {}
+        }
+        variables.extend(client.service.and_then(|service| self.credentials.http_token(self.topology, service)));
+        Ok(variables)
+    }
+
+    /// Variables with the files that Strimzi and Kubernetes provide.
+    pub(super) fn adapted(&self, mut variables: Vec<Variable>) -> Vec<Variable> {
+        if self.ca_secret().is_some() && self.environment.authentication.cluster.ca_file.is_none() {
+            let file = LoginFile { scope: SecretScope::Cluster, kind: FileKind::Ca, source: None };
+            variables.push(Variable { name: service::CA_FILE.to_owned(), value: Value::File(file) });
+        }
+        for Variable { value, .. } in &mut variables {
+            if matches!(value, Value::File(file) if file.literal_source().as_deref() == Some(ACCOUNT_TOKEN)) {
+                *value = Value::Literal(ACCOUNT_TOKEN.to_owned());
+            }
+        }
         variables
     }
 
-    /// The name of the Secret that holds the external values of a scope.
-    pub(super) fn secret(&self, service: &Service, owner: SecretScope) -> Result<String, Error> {
-        Ok(match owner {
-            SecretScope::Cluster if self.has_users() => strimzi::user_name(&self.topology.principal(service))?,
-            SecretScope::Cluster if self.credentials.has_own_logins(self.topology) => {
-                self.name(&format!("{}-kafka-login", service.name))
-            }
-            SecretScope::Http => self.name("http-token"),
-            SecretScope::Cluster => self.name("kafka-login"),
-            SecretScope::Registry => self.name(REGISTRY_LOGIN),
-            // The suffix avoids the Secret that Strimzi names after the service's user.
-            SecretScope::Service => self.name(&format!("{}-settings", service.name)),
-        })
+    /// How the users of a Strimzi cluster authenticate.
+    pub(super) fn login(&self) -> Option<Login> {
+        self.kafka.as_ref()?.login
     }
 
-    pub(super) fn has_users(&self) -> bool {
-        self.kafka.as_ref().is_some_and(Kafka::has_users)
+    fn ca_secret(&self) -> Option<String> {
+        self.kafka.as_ref().and_then(Kafka::ca_secret)
+    }
+
+    /// Where a value is stored; `None` for a literal. Without a client, it is a value of the schema Job.
+    pub(super) fn source(&self, client: Option<&Client<'_>>, value: &Value) -> Result<Option<Source>, Error> {
+        if let Some((name, key)) = self.issued(client, value)? {
+            return Ok(Some(Source { provider: Provider::Strimzi, name, key: key.to_owned() }));
+        }
+        let owner = client.and_then(|client| self.credentials.owner(self.topology, client));
+        let own = |owner: Option<&str>, suffix| owner.into_iter().chain([suffix]).collect::<Vec<_>>().join("-");
+        let (suffix, key): (String, &str) = match value {
+            Value::Literal(_) => return Ok(None),
+            Value::Template(_, key) => (ADDRESSES.to_owned(), key),
+            Value::File(file) => (file.volume_for(owner), file.name()),
+            Value::External(SecretScope::Cluster, key) => (own(owner, "kafka-login"), key),
+            Value::External(SecretScope::Registry, key) => ("registry-login".to_owned(), key),
+            Value::External(SecretScope::Http, key) => ("http-token".to_owned(), key),
+            // The suffix avoids the Secret that Strimzi names after the service's user.
+            Value::External(SecretScope::Service, key) => (own(client.map(|own| own.name.as_str()), "settings"), key),
+        };
+        let is_public = matches!(value, Value::File(file) if file.kind == FileKind::Ca);
+        let provider = if is_public { Provider::ConfigMap } else { Provider::Secret };
+        Ok(Some(Source { provider, name: self.name(&suffix), key: key.to_owned() }))
+    }
+
+    /// The Secret and the key of a value that Strimzi issues. The Secret of a user has the user's name.
+    fn issued(&self, client: Option<&Client<'_>>, value: &Value) -> Result<Option<(String, &'static str)>, Error> {
+        let (login, key) = match value {
+            Value::External(SecretScope::Cluster, key) if key == "password" => (Login::Password, "password"),
+            Value::File(LoginFile { scope: SecretScope::Cluster, kind, .. }) => match kind {
+                FileKind::Ca => return Ok(self.ca_secret().map(|name| (name, "ca.crt"))),
+                FileKind::Certificate => (Login::Certificate, "user.crt"),
+                FileKind::Key => (Login::Certificate, "user.key"),
+                FileKind::Token => return Ok(None),
+            },
+            _ => return Ok(None),
+        };
+        let user = client.filter(|_| self.login() == Some(login));
+        user.map(|client| Ok((login.user_name(&client.principal)?, key))).transpose()
     }
 
     /// A variable as an `env` entry of a container.
-    pub(super) fn variable(&self, service: &Service, variable: &Variable) -> Result<Json, Error> {
+    pub(super) fn variable(&self, client: Option<&Client<'_>>, variable: &Variable) -> Result<Json, Error> {
         let Variable { name, value } = variable;
         Ok(match value {
             Value::Literal(text) => json!({ "name": name, "value": literal(text) }),
-            Value::Address(_, key) => self.address_variable(name, key),
-            // A Strimzi user has the same name as its Secret.
-            Value::External(SecretScope::Cluster, key) if self.has_users() && key == "username" => {
-                json!({ "name": name, "value": strimzi::user_name(&self.topology.principal(service))? })
+            Value::File(file) => json!({ "name": name, "value": file.path() }),
+            Value::Template(..) | Value::External(..) => {
+                let reference = self.source(client, value)?.map(|from| json!({ "name": from.name, "key": from.key }));
+                json!({ "name": name, "valueFrom": { "secretKeyRef": reference } })
             }
-            Value::External(owner, key) => from_secret(name, &self.secret(service, *owner)?, key),
         })
     }
 
-    /// An `env` entry that reads an address from the Secret of addresses.
-    pub(super) fn address_variable(&self, name: &str, key: &str) -> Json {
-        from_secret(name, &self.name(ADDRESSES), key)
-    }
-
-    /// The key of the bootstrap servers in the Secret of addresses, if they contain variables.
-    pub(super) fn bootstrap_key(&self) -> Option<&'static str> {
-        match Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
-            Value::Address(_, key) => Some(key),
-            Value::Literal(_) | Value::External(..) => None,
-        }
-    }
-
-    /// The header of `services.yaml`: the commands that create the Secrets and the `ConfigMap` that the services need.
-    pub(super) fn secrets(&self) -> Result<String, Error> {
-        let mut secrets: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        let mut addresses = BTreeMap::new();
-        for service in self.topology.deployed_services() {
-            for variable in self.variables(service) {
-                if let Value::Address(template, key) = &variable.value {
-                    addresses.insert(*key, service::substituted(template, |name| format!("<{name}>")));
-                }
-                if let Value::External(owner, key) = variable.value
-                    && !(owner == SecretScope::Cluster && self.has_users())
-                {
-                    let value = if owner == SecretScope::Http { "$(openssl rand -hex 32)" } else { "..." };
-                    let keys = secrets.entry(self.secret(service, owner)?).or_default();
-                    keys.insert(format!(" --from-literal={key}={value}"));
-                }
+    /// The comment with the commands that create what the pods of one file need.
+    pub(super) fn setup(&self, pods: &[(Option<&Client<'_>>, Vec<Variable>)]) -> Result<String, Error> {
+        let mut objects: BTreeMap<(Provider, String), BTreeSet<String>> = BTreeMap::new();
+        for (client, variables) in pods {
+            for variable in variables {
+                let Some(Source { provider, name, key }) = self.source(*client, &variable.value)? else { continue };
+                objects.entry((provider, name)).or_default().insert(format!(" {}", argument(variable, &key)));
             }
         }
         let kubectl =
             self.placement.namespace.map_or("kubectl".to_owned(), |own| format!("kubectl -n {}", own.as_str()));
-        let mut head = "The services. Build their images with the output of `topology export dockerfile`.".to_owned();
-        if let Some(file) = self.ca_file() {
-            head += &format!(
-                "\n\n\
-                 Create a ConfigMap with the CA certificates of the brokers:\n  \
-                 {kubectl} create configmap {} --from-file=ca.crt={file}",
-                self.name("kafka-ca")
-            );
-        }
+        let commands = objects.into_iter().filter_map(|((provider, name), arguments)| {
+            let kind = if provider == Provider::ConfigMap { "configmap" } else { "secret generic" };
+            (provider != Provider::Strimzi)
+                .then(|| format!("{kubectl} create {kind} {name}{}", String::from_iter(arguments)))
+        });
+        let mut text = paragraph("Create these first, and replace each `...` and <VARIABLE> with its value:", commands);
         if let Some(namespace) = self.kafka.as_ref().and_then(|kafka| kafka.remote_secrets(self.placement.namespace)) {
-            head += &format!(
+            text += &format!(
                 "\n\nStrimzi creates the Secrets of users and of its CA in namespace `{namespace}`. Copy those that the pods \
                  below refer to."
             );
         }
-        if !addresses.is_empty() {
-            let literal = |(key, value)| format!(" {}", quoted(&format!("--from-literal={key}={value}")));
-            head += &format!(
-                "\n\nCreate a Secret with the addresses, and replace each <VARIABLE> with its value:\n  \
-                 {kubectl} create secret generic {}{}",
-                self.name(ADDRESSES),
-                addresses.into_iter().map(literal).collect::<String>()
-            );
-        }
-        if !secrets.is_empty() {
-            head += "\n\nCreate these Secrets first:";
-        }
-        for (name, keys) in secrets {
-            let keys: String = keys.into_iter().collect();
-            head += &format!("\n  {kubectl} create secret generic {name}{keys}");
-        }
-        Ok(head)
+        let clients = pods.iter().filter_map(|(client, _)| *client).filter(|_| login::uses_iam(self.environment));
+        let roles = clients.map(|client| {
+            format!("{kubectl} annotate serviceaccount {} eks.amazonaws.com/role-arn=...", self.name(&client.name))
+        });
+        Ok(text
+            + &paragraph("After the first apply, give each ServiceAccount its IAM role, and restart the pods:", roles))
     }
+}
 
-    /// The CA file of an external cluster, quoted so that it fits on one line.
-    pub(super) fn ca_file(&self) -> Option<String> {
-        let file = service::ca_file(self.environment)
-            .filter(|_| self.kafka.as_ref().is_none_or(|kafka| kafka.ca_secret().is_none()))?;
-        Some(Json::from(file).to_string())
+/// A heading with its commands; empty without commands.
+fn paragraph(heading: &str, commands: impl Iterator<Item = String>) -> String {
+    let commands: Vec<String> = commands.collect();
+    if commands.is_empty() { String::new() } else { format!("\n\n{heading}\n  {}", commands.join("\n  ")) }
+}
+
+/// The argument of `kubectl create` for the value of a variable.
+fn argument(Variable { name, value }: &Variable, key: &str) -> String {
+    let shown = |template| service::substituted(template, |name| format!("<{name}>"));
+    match value {
+        Value::Template(template, _) => quoted(&format!("--from-literal={key}={}", shown(template))),
+        Value::File(LoginFile { kind: FileKind::Ca, source: Some(path), .. }) => {
+            quoted(&format!("--from-file={key}={}", shown(path)))
+        }
+        Value::File(_) => format!("--from-file={key}=..."),
+        _ if matches!(name.as_str(), "TOPOLOGY_HTTP_TOKEN" | "TOPOLOGY_CONSOLE_TOKEN") => {
+            format!("--from-literal={key}=$(openssl rand -hex 32)")
+        }
+        _ => format!("--from-literal={key}=..."),
     }
 }
 
 /// Escapes Kubernetes' expansion of `$(NAME)` and `$$`.
 pub(super) fn literal(text: &str) -> String {
     if text.contains("$(") || text.contains("$$") { text.replace('$', "$$") } else { text.to_owned() }
-}
-
-/// An `env` entry that reads a key of a Secret.
-pub(super) fn from_secret(name: &str, secret: &str, key: &str) -> Json {
-    json!({ "name": name, "valueFrom": { "secretKeyRef": { "name": secret, "key": key } } })
 }

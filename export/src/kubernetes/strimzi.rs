@@ -4,15 +4,19 @@
 //! `shop-kafka-bootstrap`, so the bootstrap address of an environment identifies its Strimzi cluster.
 
 mod acls;
+mod login;
+
+use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::access::DeclaredAcl;
-use topology::ir::{Clients, Cluster, Environment, Limit, SaslMechanism, Security, SecurityProtocol, Trait, Usage};
+use topology::ir::{Clients, Cluster, Environment, Limit, Security, SecurityProtocol, Trait, Usage};
 use topology::name::PrincipalName;
 use topology::yaml::Document;
 
 use self::acls::principals;
+pub(super) use self::login::Login;
 use super::Namespace;
 use crate::resources::TopicSpec;
 use crate::{Error, name, service};
@@ -31,6 +35,10 @@ pub(super) struct Kafka {
     port: u16,
     /// The security settings of clients.
     security: Option<Security>,
+    /// How clients authenticate, if they do.
+    pub(super) login: Option<Login>,
+    /// What the listener requires that only a `custom` listener of Strimzi supports.
+    custom_listener: Option<&'static str>,
     /// Whether the cluster is named after this topology, and so is exported with it.
     is_own: bool,
     brokers: u32,
@@ -52,6 +60,8 @@ impl Kafka {
                 namespace,
                 port: 9092,
                 security: None,
+                login: None,
+                custom_listener: None,
                 is_own: true,
                 brokers,
             }));
@@ -67,10 +77,12 @@ impl Kafka {
             return Ok(None);
         };
         let security = &cluster.security;
-        if let Some(sasl) = security.sasl.as_ref().filter(|sasl| sasl.mechanism != SaslMechanism::ScramSha512) {
-            let mechanism = if sasl.mechanism == SaslMechanism::Plain { "plain" } else { "scram-sha-256" };
-            return Err(Error::UnsupportedMechanism { environment: environment.name.to_string(), mechanism });
-        }
+        let login = Login::of(environment)?;
+        let custom_listener = match (login, &environment.authentication.cluster.certificate) {
+            (Some(Login::Token), _) => Some("OAUTHBEARER"),
+            (Some(Login::Password), Some(_)) => Some("both a password and a certificate"),
+            _ => None,
+        };
         let (second, is_internal) = (labels.next(), labels.next().is_none_or(|third| third == "svc"));
         Ok(Some(Self {
             name: name.to_owned(),
@@ -78,6 +90,8 @@ impl Kafka {
             namespace: second.filter(|_| is_internal).map(str::to_owned).or(namespace),
             port: port.parse().unwrap_or(9092),
             security: (security.protocol != SecurityProtocol::Plaintext).then(|| security.clone()),
+            login,
+            custom_listener,
             is_own: is_internal && name == own,
             brokers,
         }))
@@ -88,9 +102,9 @@ impl Kafka {
         format!("{}-kafka-bootstrap:{}", self.name, self.port)
     }
 
-    /// Whether clients authenticate.
-    pub(super) fn has_users(&self) -> bool {
-        self.security.as_ref().is_some_and(|security| security.sasl.is_some())
+    /// Whether the export defines the cluster.
+    fn is_defined(&self) -> bool {
+        self.is_own && self.custom_listener.is_none()
     }
 
     fn is_encrypted(&self) -> bool {
@@ -123,7 +137,7 @@ impl Kafka {
 
     /// The `Kafka` resource and its node pools, if the cluster belongs to this topology.
     pub(super) fn cluster(&self, topology: &Topology) -> Vec<Document> {
-        if !self.is_own {
+        if !self.is_defined() {
             return Vec::new();
         }
         let pool = |role: &str, replicas: u32, size: &str| {
@@ -147,8 +161,8 @@ impl Kafka {
             "type": "internal",
             "tls": self.is_encrypted(),
         });
-        if self.has_users() {
-            listener["authentication"] = json!({ "type": "scram-sha-512" });
+        if let Some(login) = self.login {
+            listener = login.applied_to(listener);
         }
         let replicas = self.brokers.min(3);
         let in_sync = replicas.saturating_sub(1).max(1);
@@ -163,8 +177,9 @@ impl Kafka {
                 "transaction.state.log.min.isr": in_sync,
             },
         });
-        if self.has_users() && topology.access.is_some() {
-            kafka["authorization"] = json!({ "type": "simple", "superUsers": [administrator(topology)] });
+        if let Some(login) = self.login.filter(|_| topology.access.is_some()) {
+            let user = format!("{}{}", login.prefix(), administrator(topology, login));
+            kafka["authorization"] = json!({ "type": "simple", "superUsers": [user] });
         }
         json!({ "kafka": kafka, "entityOperator": { "topicOperator": {}, "userOperator": {} } })
     }
@@ -190,34 +205,58 @@ impl Kafka {
         Document::new(self.resource("KafkaTopic", &resource, &spec))
     }
 
-    /// A `KafkaUser` with its ACLs for each principal in the manifest.
-    pub(super) fn users(&self, topology: &Topology) -> Result<Vec<Document>, Error> {
-        if !self.has_users() {
-            return Ok(Vec::new());
-        }
+    /// A `KafkaUser` with its ACLs for each principal in the manifest and in `others`.
+    pub(super) fn users(&self, topology: &Topology, others: &[DeclaredAcl]) -> Result<Vec<Document>, Error> {
+        let is_managed = |login: &Login| *login != Login::Token || topology.access.is_some();
+        let Some(login) = self.login.filter(is_managed) else { return Ok(Vec::new()) };
         acls::check_denials(topology)?;
-        let users = principals(topology);
-        let users = users.iter().map(|(principal, acls)| self.user(topology, principal, acls));
-        users.chain(self.is_own.then(|| Ok(self.administrator(topology)))).collect()
+        let (users, mut names) = (principals(topology, others), BTreeSet::new());
+        for principal in users.keys() {
+            if let Some(name) = names.replace(login.user_name(principal)?) {
+                return Err(Error::NameCollision(name));
+            }
+        }
+        let users = users.iter().map(|(principal, acls)| self.user(topology, (login, principal), acls));
+        users.chain(self.is_defined().then(|| Ok(self.administrator(topology, login)))).collect()
     }
 
     /// The super user for `topology` commands.
-    fn administrator(&self, topology: &Topology) -> Document {
-        let spec = json!({ "authentication": { "type": "scram-sha-512" } });
-        let document = Document::new(self.resource("KafkaUser", &administrator(topology), &spec));
-        document.note("/metadata/name", "A super user. Use it as the `username` for commands such as `topology plan`.")
+    fn administrator(&self, topology: &Topology, login: Login) -> Document {
+        let spec = login.applied_to(json!({}));
+        let document = Document::new(self.resource("KafkaUser", &administrator(topology, login), &spec));
+        document.note("/metadata/name", "A super user. Use its credentials for commands such as `topology plan`.")
+    }
+
+    /// Why a cluster that is named after the topology is not exported.
+    pub(super) fn skipped_cluster(&self) -> Option<String> {
+        let (name, required) = (&self.name, self.custom_listener.filter(|_| self.is_own)?);
+        Some(format!(
+            "the Kafka cluster, because the manifest does not describe the broker settings for {required}\n    \
+             help: define the `Kafka` resource `{name}` yourself, with a listener whose authentication is `custom`"
+        ))
+    }
+
+    /// The warning for principals that differ from the subjects of Strimzi's certificates.
+    pub(super) fn principal_note(&self, topology: &Topology) -> Option<String> {
+        let login = self.login.filter(|login| *login == Login::Certificate && topology.access.is_some())?;
+        let other = principals(topology, &[]).into_keys().find(|user| !user.as_str().starts_with("User:CN="))?;
+        let user = login.user_name(&other).ok()?;
+        Some(format!(
+            "Strimzi grants the ACLs of `{other}` to its certificate, `User:CN={user}`, so `topology plan` will report them as \
+             missing\n    help: write every `principal` of this environment as `User:CN=NAME`"
+        ))
     }
 
     /// The parts of `access` that these resources cannot express.
-    pub(super) fn skipped(&self, topology: &Topology) -> Vec<String> {
+    pub(super) fn skipped_access(&self, topology: &Topology) -> Vec<String> {
         let Some(access) = &topology.access else { return Vec::new() };
-        if !self.has_users() {
+        if self.login.is_none() {
             let help = "set `protocol: sasl_ssl` and `mechanism: scram-sha-512` under `security`";
             return vec![format!(
                 "all of `access`, because clients of this environment do not authenticate\n    help: {help}"
             )];
         }
-        let written: Vec<Clients> = principals(topology).keys().filter_map(clients).collect();
+        let written: Vec<Clients> = principals(topology, &[]).keys().filter_map(clients).collect();
         let others = access.quotas.iter().filter(|quota| !written.contains(&quota.value.clients));
         let why = "because Strimzi supports only per-user quotas for its own users\n    \
              help: set it with `topology apply`";
@@ -226,8 +265,13 @@ impl Kafka {
             .collect()
     }
 
-    fn user(&self, topology: &Topology, principal: &PrincipalName, acls: &[DeclaredAcl]) -> Result<Document, Error> {
-        let mut spec = json!({ "authentication": { "type": "scram-sha-512" } });
+    fn user(
+        &self,
+        topology: &Topology,
+        (login, principal): (Login, &PrincipalName),
+        acls: &[DeclaredAcl],
+    ) -> Result<Document, Error> {
+        let mut spec = login.applied_to(json!({}));
         let (rules, reasons): (Vec<Value>, Vec<String>) = acls::rules(acls).unzip();
         if topology.access.is_some() {
             spec["authorization"] = json!({ "type": "simple", "acls": rules });
@@ -238,7 +282,7 @@ impl Kafka {
             }
             spec["quotas"] = quota.into();
         }
-        let mut document = Document::new(self.resource("KafkaUser", &user_name(principal)?, &spec));
+        let mut document = Document::new(self.resource("KafkaUser", &login.user_name(principal)?, &spec));
         if topology.access.is_some() {
             for (index, reasons) in reasons.into_iter().enumerate() {
                 document = document.note(&format!("/spec/authorization/acls/{index}"), reasons);
@@ -249,10 +293,10 @@ impl Kafka {
 }
 
 /// The name of the super user, distinct from all principals in the manifest.
-fn administrator(topology: &Topology) -> String {
-    let taken = principals(topology);
+fn administrator(topology: &Topology, login: Login) -> String {
+    let taken = principals(topology, &[]);
     let mut name = format!("{}-admin", name::cluster(topology.name.value.as_str()));
-    while taken.keys().any(|principal| principal.as_str().strip_prefix("User:") == Some(&name)) {
+    while taken.keys().any(|principal| login.user_name(principal).is_ok_and(|user| user == name)) {
         name += "-cluster";
     }
     name
@@ -262,15 +306,6 @@ fn administrator(topology: &Topology) -> String {
 fn clients(principal: &PrincipalName) -> Option<Clients> {
     let name = principal.as_str().strip_prefix("User:")?.to_owned();
     Some(Clients([(Trait::User, Some(name))].into()))
-}
-
-/// The resource name of a principal, which Strimzi also uses as the SASL user name.
-pub(super) fn user_name(principal: &PrincipalName) -> Result<String, Error> {
-    let user = principal.as_str().strip_prefix("User:").unwrap_or_default();
-    if name::resource(user) == user {
-        return Ok(user.to_owned());
-    }
-    Err(Error::UnsupportedPrincipal(principal.clone()))
 }
 
 /// The user quota of a principal. Strimzi has no client id quotas.

@@ -4,20 +4,18 @@
 //! `SQLite` outbox has the only copy of its data, and is never deleted.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Medium, Service};
+use topology::ir::{Medium, MemorySize, Millicores, Service};
 use topology::yaml::Document;
 
-use super::{Kafka, System};
+use super::pod::{append, mount, mount_tmp};
+use super::{Content, System};
 use crate::Error;
 use crate::image::image;
-use crate::service::{self, HTTP_PORT, STATE, Variable};
+use crate::login::Client;
+use crate::service::{self, STATE, Variable};
 
-/// The mount path of the CA certificates.
-const CA_PATH: &str = "/etc/topology/kafka";
-/// An unprivileged user id that has no account in the image.
-const USER: u32 = 10_001;
-
-const RESOURCES_NOTE: &str = "These are starting values. Adjust them to the measured usage.";
+const HEADER: &str = "The services. Build their images with the output of `topology export dockerfile`.";
+const RESOURCES_NOTE: &str = "Adjust these to the measured usage, with `resources` in the manifest.";
 const STATE_API_NOTE: &str =
     "Without TOPOLOGY_HTTP_TOKEN, any client that reaches the port can read state and send commands.";
 const SQLITE_NOTE: &str =
@@ -27,8 +25,17 @@ const PRODUCER_NOTE: &str =
     "A Deployment restarts a producer that exits. Use a Job if this producer is meant to finish.";
 
 impl System<'_> {
+    pub(super) fn services_file(&self) -> Result<Content, Error> {
+        let services = || self.topology.deployed_services();
+        let documents = services().map(|service| self.service(service)).collect::<Result<Vec<_>, _>>()?;
+        let clients: Vec<_> = services().map(|service| Client::of(self.topology, service)).collect();
+        let pods = clients.iter().map(|client| Ok((Some(client), self.variables(client)?)));
+        let header = HEADER.to_owned() + &self.setup(&pods.collect::<Result<Vec<_>, Error>>()?)?;
+        Ok(Content::new(&header, documents.into_iter().flatten()))
+    }
+
     /// The resources of a service.
-    pub(super) fn service(&self, service: &Service) -> Result<Vec<Document>, Error> {
+    fn service(&self, service: &Service) -> Result<Vec<Document>, Error> {
         let name = service.name.as_str();
         let (has_volume, has_sqlite) = (service::has_volume(service), service::has_sqlite(service));
         if has_sqlite && service.instances.get() > 1 {
@@ -48,7 +55,8 @@ impl System<'_> {
             spec["serviceName"] = self.name(name).into();
             spec["podManagementPolicy"] = "Parallel".into();
         }
-        spec["template"] = self.pod(service)?;
+        spec["template"] = self.template(service)?;
+        let account = self.service_account(&mut spec["template"]["spec"], &metadata);
         let environment = spec["template"]["spec"]["containers"][0]["env"].as_array();
         let open = environment.and_then(|known| known.iter().position(|known| known["name"] == "TOPOLOGY_HTTP_STATE"));
         if service::has_state(service) {
@@ -73,8 +81,9 @@ impl System<'_> {
         if has_sqlite {
             document = document.note("/spec/volumeClaimTemplates", SQLITE_NOTE);
         }
-        let mut documents = vec![document];
-        if has_volume {
+        let mut documents = Vec::from_iter(account);
+        documents.push(document);
+        if has_volume || !service.workload.ports.is_empty() {
             documents.push(self.address(service));
         }
         if service.instances.get() > 1 || self.replica_range(service).is_some() {
@@ -94,25 +103,52 @@ impl System<'_> {
         }))
     }
 
-    /// The headless Service that gives stateful pods their DNS names.
+    /// The Service for the declared ports. That of a `StatefulSet` is headless, which gives the pods their DNS names.
     fn address(&self, service: &Service) -> Document {
-        let name = service.name.as_str();
-        let port = json!({ "name": "http", "port": HTTP_PORT, "targetPort": "http" });
-        let spec = json!({ "clusterIP": "None", "selector": self.selector(name), "ports": [port] });
+        let (name, is_headless) = (service.name.as_str(), service::has_volume(service));
+        let mut ports = service::ports(service);
+        ports.retain(|(name, _)| is_headless || service.workload.ports.contains_key(*name));
+        let mut spec = if is_headless { json!({ "clusterIP": "None" }) } else { json!({}) };
+        spec["selector"] = self.selector(name);
+        spec["ports"] =
+            ports.iter().map(|(name, port)| json!({ "name": name, "port": port, "targetPort": name })).collect();
         let metadata = self.metadata(name, service.noun());
         Document::new(json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec }))
     }
 
-    fn pod(&self, service: &Service) -> Result<Json, Error> {
-        let name = service.name.as_str();
-        let mut container = json!({
-            "name": "service",
-            "image": image(self.image, self.topology, service),
-            "imagePullPolicy": "IfNotPresent",
-            "env": self.environment_of(service)?,
-        });
+    fn template(&self, service: &Service) -> Result<Json, Error> {
+        let client = Client::of(self.topology, service);
+        let mut variables = self.variables(&client)?;
+        variables.extend(service::container_variables(service));
+        variables.push(Variable::text("LOG_FORMAT", "json"));
+        let mut pod = self.pod(Some(&client), self.container(service), &variables)?;
+        let name = json!({ "fieldRef": { "fieldPath": "metadata.name" } });
+        append(&mut pod["containers"][0]["env"], json!({ "name": "TOPOLOGY_INSTANCE", "valueFrom": name }));
+        pod["terminationGracePeriodSeconds"] = 60.into();
+        if service::has_volume(service) {
+            mount(&mut pod, json!({ "name": "state", "mountPath": STATE }), None);
+        }
+        let mut metadata = json!({ "labels": self.labels(&client.name, service.noun()) });
+        if service::is_generated(service) {
+            metadata["annotations"] = json!({
+                "prometheus.io/scrape": "true",
+                "prometheus.io/port": service::http_port(service).map(|port| port.to_string()),
+                "prometheus.io/path": "/metrics",
+            });
+        } else {
+            // The JVM and many libraries need a temporary directory.
+            mount_tmp(&mut pod);
+        }
+        Ok(json!({ "metadata": metadata, "spec": pod }))
+    }
+
+    fn container(&self, service: &Service) -> Json {
+        let image = image(self.image, self.topology, service);
+        let mut container = json!({ "name": "service", "image": image, "imagePullPolicy": "IfNotPresent" });
+        for (name, number) in service::ports(service) {
+            append(&mut container["ports"], json!({ "name": name, "containerPort": number }));
+        }
         if let Some(path) = service::ready_path(service) {
-            container["ports"] = json!([{ "name": "http", "containerPort": HTTP_PORT }]);
             container["readinessProbe"] = json!({ "httpGet": { "path": path, "port": "http" } });
         }
         if service::is_generated(service) {
@@ -123,88 +159,27 @@ impl System<'_> {
             container["workingDir"] = STATE.into();
         }
         container["resources"] = resources(service);
-        container["securityContext"] = json!({
-            "allowPrivilegeEscalation": false,
-            "readOnlyRootFilesystem": true,
-            "capabilities": { "drop": ["ALL"] },
-        });
-        let mounts = self.mounts(service);
-        if !mounts.is_empty() {
-            container["volumeMounts"] = mounts.into();
-        }
-        let mut spec = json!({
-            // Service link variables could be mistaken for misspelt settings.
-            "enableServiceLinks": false,
-            "automountServiceAccountToken": false,
-            "terminationGracePeriodSeconds": 60,
-            "securityContext": {
-                "runAsNonRoot": true,
-                "runAsUser": USER,
-                "runAsGroup": USER,
-                "fsGroup": USER,
-                "seccompProfile": { "type": "RuntimeDefault" },
-            },
-            "containers": [container],
-        });
-        // The root file system is read-only, but the JVM and many libraries need a temporary directory.
-        let temporary = service.command().map(|_| json!({ "name": "tmp", "emptyDir": {} }));
-        let volumes: Vec<Json> = self.ca_volume().into_iter().chain(temporary).collect();
-        if !volumes.is_empty() {
-            spec["volumes"] = volumes.into();
-        }
-        let mut metadata = json!({ "labels": self.labels(name, service.noun()) });
-        if service::is_generated(service) {
-            metadata["annotations"] = json!({
-                "prometheus.io/scrape": "true",
-                "prometheus.io/port": HTTP_PORT.to_string(),
-                "prometheus.io/path": "/metrics",
-            });
-        }
-        Ok(json!({ "metadata": metadata, "spec": spec }))
-    }
-
-    fn environment_of(&self, service: &Service) -> Result<Vec<Json>, Error> {
-        let mut variables = self.variables(service);
-        if self.ca_volume().is_some() {
-            variables.push(Variable::text("SSL_CA_FILE", format!("{CA_PATH}/ca.crt")));
-        }
-        if service::ready_path(service).is_some() {
-            variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{HTTP_PORT}")));
-        }
-        if service::has_state(service) {
-            variables.push(Variable::text("HTTP_STATE", "on"));
-            variables.push(Variable::state_dir(STATE));
-        }
-        variables.push(Variable::text("LOG_FORMAT", "json"));
-        let mut known =
-            variables.iter().map(|variable| self.variable(service, variable)).collect::<Result<Vec<_>, _>>()?;
-        let name = json!({ "fieldRef": { "fieldPath": "metadata.name" } });
-        known.push(json!({ "name": "TOPOLOGY_INSTANCE", "valueFrom": name }));
-        Ok(known)
-    }
-
-    fn mounts(&self, service: &Service) -> Vec<Json> {
-        let authorities =
-            self.ca_volume().map(|_| json!({ "name": "kafka-ca", "mountPath": CA_PATH, "readOnly": true }));
-        let state = service::has_volume(service).then(|| json!({ "name": "state", "mountPath": STATE }));
-        let temporary = service.command().map(|_| json!({ "name": "tmp", "mountPath": "/tmp" }));
-        authorities.into_iter().chain(state).chain(temporary).collect()
-    }
-
-    /// The volume with the brokers' CA certificates, unless the system's are used.
-    pub(super) fn ca_volume(&self) -> Option<Json> {
-        if let Some(secret) = self.kafka.as_ref().and_then(Kafka::ca_secret) {
-            return Some(json!({ "name": "kafka-ca", "secret": { "secretName": secret } }));
-        }
-        self.ca_file().map(|_| json!({ "name": "kafka-ca", "configMap": { "name": self.name("kafka-ca") } }))
+        container
     }
 }
 
-/// Memory has a limit, because a pod that exhausts a node gets others killed. CPU has none, because a limit throttles
-/// the service even on an idle node.
+/// The declared amounts, completed with defaults that do not contradict them.
+///
+/// By default memory has a limit, because a pod that exhausts a node gets others killed. CPU has none, because a limit
+/// throttles the service even on an idle node.
 fn resources(service: &Service) -> Json {
-    let (asked, max) = if service::has_state(service) { ("512Mi", "2Gi") } else { ("128Mi", "512Mi") };
-    json!({ "requests": { "cpu": "100m", "memory": asked }, "limits": { "memory": max } })
+    let mebibytes = if service::has_state(service) { [512, 2048] } else { [128, 512] };
+    let [default_memory, default_limit] = mebibytes.map(|count: u64| MemorySize(count << 20));
+    let [memory, memory_limit] = service.workload.memory.amounts();
+    let memory_limit = memory_limit.unwrap_or(default_limit.max(memory.unwrap_or_default()));
+    let memory = memory.unwrap_or(default_memory.min(memory_limit));
+    let [cpu, cpu_limit] = service.workload.cpu.amounts();
+    let cpu = cpu.unwrap_or(cpu_limit.into_iter().fold(Millicores(100), Ord::min));
+    let mut limits = json!({ "memory": memory_limit.to_string() });
+    if let Some(limit) = cpu_limit {
+        limits["cpu"] = limit.to_string().into();
+    }
+    json!({ "requests": { "cpu": cpu.to_string(), "memory": memory.to_string() }, "limits": limits })
 }
 
 fn claim(service: &Service) -> Json {

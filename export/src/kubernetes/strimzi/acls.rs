@@ -12,11 +12,11 @@ use topology::name::PrincipalName;
 
 use crate::Error;
 
-/// Every user that the manifest names, with its ACLs. Each also gets the denials of `User:*`.
-pub(super) fn principals(topology: &Topology) -> BTreeMap<PrincipalName, Vec<DeclaredAcl>> {
+/// Every user that the manifest names, or that `others` do, with its ACLs. Each also gets the denials of `User:*`.
+pub(super) fn principals(topology: &Topology, others: &[DeclaredAcl]) -> BTreeMap<PrincipalName, Vec<DeclaredAcl>> {
     let mut users: BTreeMap<PrincipalName, Vec<DeclaredAcl>> = BTreeMap::new();
     let declared = access::declared(topology);
-    for known in declared.iter().filter(|known| is_supported(&known.acl)) {
+    for known in declared.iter().chain(others).filter(|known| is_supported(&known.acl)) {
         if let Ok(principal) = known.acl.principal.parse() {
             users.entry(principal).or_default().push(known.clone());
         }

@@ -1,0 +1,91 @@
+//! Derives what the console needs in any deployment: its command line, variables and ACLs.
+//!
+//! An exported console is read-only and always requires a token, because it shows the content of records.
+
+use topology::Topology;
+use topology::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource, Right};
+use topology::ir::{Environment, Registry, Service};
+
+use crate::login::{self, Client};
+use crate::resources::Resources;
+use crate::service::{self, SecretScope, Variable};
+
+pub(crate) const PORT: u16 = 8090;
+
+/// The console of a deployment.
+#[derive(Clone, Copy, Debug)]
+pub struct Console<'a> {
+    /// The file name of the manifest, which is in the console's working directory.
+    pub manifest: &'a str,
+}
+
+impl Console<'_> {
+    /// The arguments of `topology`.
+    pub(crate) fn arguments(self, environment: &Environment, listen: &str) -> Vec<String> {
+        let options = [("manifest", self.manifest), ("env", environment.name.as_str()), ("listen", listen)];
+        let options = options.map(|(name, value)| format!("--{name}={value}"));
+        ["console", "--login-from-env"]
+            .map(str::to_owned)
+            .into_iter()
+            .chain(options)
+            .chain([format!("--port={PORT}")])
+            .collect()
+    }
+}
+
+pub(crate) fn client(topology: &Topology) -> Client<'static> {
+    let name = service::free_name(topology, "console");
+    let principal = format!("User:{}-{name}", topology.name.value).parse();
+    Client { name, principal: principal.expect("letters, digits and `-` are allowed"), service: None }
+}
+
+/// The variables, which replace the addresses and credentials of the manifest.
+pub(crate) fn variables(
+    topology: &Topology,
+    environment: &Environment,
+    (brokers, registry): (&str, &str),
+) -> Vec<Variable> {
+    let mut variables = login::cluster(environment, brokers);
+    if service::has_schemas(topology) || matches!(environment.registry, Registry::External { .. }) {
+        variables.extend(login::registry(environment, registry));
+    }
+    variables.push(Variable::external("CONSOLE_TOKEN", SecretScope::Service, "token"));
+    variables
+}
+
+/// The ACLs with which it can read the topology's own topics, and change nothing.
+pub(crate) fn acls(topology: &Topology, resources: &Resources) -> Vec<DeclaredAcl> {
+    use Operation::{Describe, DescribeConfigs, Read};
+    let (principal, mut acls) = (client(topology).principal, Vec::new());
+    let mut allow = |resource, name: &str, pattern, operations: &[Operation]| {
+        acls.extend(operations.iter().map(|&operation| DeclaredAcl {
+            acl: Acl::granted(principal.as_str(), Right { resource, name: name.to_owned(), pattern, operation }),
+            reason: "the console shows it".to_owned(),
+            place: topology.name.location,
+        }));
+    };
+    allow(Resource::Cluster, "kafka-cluster", Pattern::Literal, &[Describe, DescribeConfigs]);
+    for name in resources.topics.iter().map(|topic| topic.name.as_str()).chain(["__topology_claims"]) {
+        allow(Resource::Topic, name, Pattern::Literal, &[Read, DescribeConfigs]);
+    }
+    for topic in topology.topics.iter().filter(|topic| topic.external.is_some()) {
+        allow(Resource::Topic, topic.name.as_str(), Pattern::Literal, &[Describe, DescribeConfigs]);
+    }
+    // The prefix covers the group that records which dead letters were replayed.
+    for group in topology.services.iter().filter_map(Service::group) {
+        allow(Resource::Group, group.as_str(), Pattern::Prefixed, &[Describe]);
+    }
+    acls
+}
+
+/// The note for a console to which the manifest grants nothing, although it manages ACLs.
+pub(crate) fn acl_note(topology: &Topology) -> Option<String> {
+    let principal = client(topology).principal;
+    let has_acls = access::declared(topology).iter().any(|known| known.acl.principal == principal.as_str());
+    (topology.access.is_some() && !has_acls).then(|| {
+        format!(
+            "the console needs ACLs, and `access` has none for `{principal}`\n    help: under `access.acls`, allow \
+             `read` on the topics, `describe` on the groups and the cluster, and `describe_configs` on the topics and the cluster"
+        )
+    })
+}

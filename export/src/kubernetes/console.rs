@@ -1,0 +1,41 @@
+//! Renders the console: a Deployment, a Service inside the cluster, and a policy that admits only the listed namespaces.
+
+use serde_json::json;
+
+use super::secrets::literal;
+use super::{Content, System};
+use crate::console::{self, PORT};
+use crate::{Error, image};
+
+impl System<'_> {
+    pub(super) fn console_file(&self) -> Result<Content, Error> {
+        let Some(options) = self.console else { return Ok(Content::default()) };
+        let client = console::client(self.topology);
+        let (metadata, variables) = (self.metadata(&client.name, client.noun()), self.variables(&client)?);
+        let container = json!({
+            "name": "console",
+            "image": image::named(self.image, self.topology, &client.name),
+            "imagePullPolicy": "IfNotPresent",
+            "args": options.arguments(self.environment, "0.0.0.0").iter().map(|word| literal(word)).collect::<Vec<_>>(),
+            "ports": [{ "name": "http", "containerPort": PORT }],
+            // Every path requires the token.
+            "readinessProbe": { "tcpSocket": { "port": "http" } },
+            "resources": { "requests": { "cpu": "100m", "memory": "128Mi" }, "limits": { "memory": "512Mi" } },
+        });
+        let mut pod = self.pod(Some(&client), container, &variables)?;
+        let mut documents = Vec::from_iter(self.service_account(&mut pod, &metadata));
+        documents.extend(self.single_replica((&client.name, client.noun()), &pod, PORT));
+        // A rule without peers would admit every client.
+        let peers = self.allowed_namespaces();
+        let rule = (!peers.is_empty()).then(|| json!({ "from": peers }));
+        documents.push(self.network_policy(&client, rule.as_slice()));
+        let namespace = self.placement.namespace.map(|own| format!(" -n {}", own.as_str())).unwrap_or_default();
+        let header = format!(
+            "The read-only console. Build its image with the output of `topology export dockerfile --console`. Open it with:\n  \
+             kubectl{namespace} port-forward service/{} {PORT}{}",
+            self.name(&client.name),
+            self.setup(&[(Some(&client), variables)])?
+        );
+        Ok(Content::new(&header, documents))
+    }
+}
