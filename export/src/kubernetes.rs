@@ -49,6 +49,8 @@ struct Content {
     documents: Vec<Document>,
 }
 
+const SERVICES: &str = "services.yaml";
+
 type Render<'t> = fn(&System<'t>) -> Result<Content, Error>;
 
 /// Every file that an export can have, in the order in which they are applied.
@@ -59,7 +61,7 @@ fn files<'t>() -> [(&'static str, Render<'t>); 9] {
         ("users.yaml", System::users_file),
         ("registry.yaml", System::registry_file),
         ("schemas.yaml", System::schemas_file),
-        ("services.yaml", System::services_file),
+        (SERVICES, System::services_file),
         ("scaling.yaml", System::scaling_file),
         ("network.yaml", |system| Ok(system.network_file())),
         ("console.yaml", System::console_file),
@@ -77,8 +79,7 @@ pub fn export(deployment: Deployment<'_>, placement: Placement<'_>) -> Result<Ex
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let kafka = Kafka::of(topology, environment, placement.namespace)?;
     let system = System { topology, environment, resources, image, credentials, console, placement, kafka };
-    let rendered = files().into_iter().map(|(name, render)| Ok(render(&system)?.into_file(name)));
-    let files = rendered.filter_map(Result::transpose).collect::<Result<_, Error>>()?;
+    let files = system.render()?;
     let mut skipped: Vec<String> = system.skipped_scaling().into_iter().chain(system.skipped_schemas()).collect();
     let mut warnings = login::notes(Deployment { topology, ..deployment });
     warnings.extend(login::local_registry_note(topology, environment));
@@ -98,14 +99,25 @@ impl Content {
         Self { header: header.to_owned(), documents: documents.into_iter().collect() }
     }
 
-    fn into_file(self, name: &str) -> Option<File> {
+    fn into_file(self, name: &str) -> File {
         let header = self.header.lines().map(|line| comment(line) + "\n");
         let text: String = header.chain(self.documents.iter().map(|document| format!("---\n{document}"))).collect();
-        (!self.documents.is_empty()).then(|| File::new(name, text))
+        File::new(name, text)
     }
 }
 
 impl System<'_> {
+    /// The files that have resources. The setup commands are at the top of the services, or else of the first file.
+    fn render(&self) -> Result<Vec<File>, Error> {
+        let rendered = files().into_iter().map(|(name, render)| Ok((name, render(self)?)));
+        let mut rendered = rendered.collect::<Result<Vec<_>, Error>>()?;
+        rendered.retain(|(_, content)| !content.documents.is_empty());
+        if let Some((_, content)) = rendered.iter_mut().min_by_key(|(name, _)| *name != SERVICES) {
+            content.header += &self.setup()?;
+        }
+        Ok(rendered.into_iter().map(|(name, content)| content.into_file(name)).collect())
+    }
+
     fn kafka_file(&self) -> Content {
         let header = "The Kafka cluster, for the Strimzi operator (https://strimzi.io).";
         Content::new(header, self.kafka.iter().flat_map(|kafka| kafka.cluster(self.topology)))

@@ -1,9 +1,13 @@
 //! What `topology export` writes for those who run a system elsewhere.
 
+mod api_server;
+mod console;
 mod deployments;
+mod logins;
+mod workloads;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use topology_tests::binary::{repository, run};
@@ -49,6 +53,19 @@ processors:
 access:
   grants: [{ principal: "User:analytics", read: [invoices] }]
 "#;
+
+/// The environments of [`fixture`].
+const LOGINS: [&str; 5] = ["strimzi-tls", "strimzi-token", "oidc", "command", "msk"];
+
+/// A project with ports, resources and every kind of login.
+fn fixture() -> PathBuf {
+    repository().join("tests/fixtures/exports").canonicalize().expect("the repository has it")
+}
+
+fn kubernetes(folder: &Path, words: &[&str]) -> Vec<serde_json::Value> {
+    let all = exported(folder, &[&["kubernetes"], words].concat());
+    all.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+}
 
 fn exported(folder: &Path, words: &[&str]) -> String {
     run(folder, &[&["export"], words].concat()).expect_code(0).stdout
@@ -126,7 +143,8 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
     let (secured, written) = (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("it can be made"));
     let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
     let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
-    for (folder, environment) in systems {
+    let logins = fixture();
+    for (folder, environment) in systems.into_iter().chain([(&*logins, "strimzi-tls")]) {
         let to = written.path().join(environment);
         for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
             exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
@@ -157,9 +175,13 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
 
 #[test]
 fn systemd_finds_nothing_against_the_units() {
-    let with_outbox = SECURED.replace("instances: 2", "instances: 2, outbox: sqlite");
+    let with_outbox = SECURED.replace(
+        "instances: 2",
+        "instances: 2, outbox: sqlite, resources: { requests: &r { cpu: 1, memory: 1Gi }, limits: *r }",
+    );
+    let with_outbox = with_outbox.replace("sasl_ssl,", "sasl_ssl, cert_file: a.crt, key_file: a.key,");
     let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("it can be made"));
-    exported(folder.path(), &["systemd", "-o", &units.path().to_string_lossy()]);
+    exported(folder.path(), &["systemd", "--console", "-o", &units.path().to_string_lossy()]);
     let files: Vec<_> = fs::read_dir(units.path()).expect("it is there").flatten().map(|file| file.path()).collect();
     for file in &files {
         // It looks whether the program is installed.
@@ -170,7 +192,7 @@ fn systemd_finds_nothing_against_the_units() {
         fs::write(file, text.lines().map(line).collect::<String>()).expect("a temporary folder is writable");
     }
     let (_, complaints) = printed(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
-    assert!(files.len() == 5 && !complaints.contains("shop"), "{files:?}: {complaints}");
+    assert!(files.len() == 6 && !complaints.contains("shop"), "{files:?}: {complaints}");
 }
 
 /// The makers of AsyncAPI publish a schema, which `cargo xtask test` fetches.
@@ -181,7 +203,7 @@ fn an_asyncapi_document_is_one() {
         let text = fs::read(file).expect("the package is installed");
         jsonschema::validator_for(&serde_json::from_slice(&text).expect("it is JSON")).expect("it is a schema")
     });
-    for example in ["shop", "parcels", "warehouse", "bank"] {
+    for example in ["shop", "parcels", "warehouse", "bank", "../tests/fixtures/exports"] {
         let text = exported(&repository().join("examples").join(example), &["asyncapi", "--format", "json"]);
         let document = serde_json::from_str(&text).expect("it is JSON");
         let errors = specification.iter().flat_map(|specification| specification.iter_errors(&document));

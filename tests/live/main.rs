@@ -9,6 +9,7 @@ mod changes;
 mod checkouts;
 mod console;
 mod ends;
+mod exports;
 mod faults;
 mod flow;
 mod formats;
@@ -41,6 +42,9 @@ const CLAIMS: &[Claim] = &[
     ("kafkas_own_tool_sees_the_topics_as_declared", flow::kafkas_own_tool_sees_the_topics_as_declared),
     ("a_plan_after_up_is_empty", flow::a_plan_after_up_is_empty),
     ("a_second_client_library_exchanges_records", flow::a_second_client_library_exchanges_records),
+    ("the_shop_starts_from_its_kubernetes_export", exports::the_shop_starts_from_its_kubernetes_export),
+    ("the_shop_starts_from_its_compose_export", exports::the_shop_starts_from_its_compose_export),
+    ("the_shop_starts_from_its_systemd_export", exports::the_shop_starts_from_its_systemd_export),
     ("a_change_is_planned_applied_and_gone", changes::a_change_is_planned_applied_and_gone),
     ("an_expression_that_rustc_rejects_is_shown_in_the_manifest", changes::an_expression_that_rustc_rejects_is_shown),
     ("tests_of_the_manifest_pass_or_show_what_came", tests::tests_of_the_manifest_pass_or_show_what_came),

@@ -3,6 +3,7 @@
 //! * [`binary`]: where `topology` is, and one run of it with everything that it said.
 //! * [`project`]: copies of projects that a test may change.
 //! * [`up`]: a running `topology up`, its lines, and how it is stopped.
+//! * [`deployed`]: the containers and units of an export, as local processes.
 //! * [`browser`]: a browser, and what its page complains about.
 //! * [`kafka`]: Apache Kafka itself, to be compared with.
 //! * [`jars`]: Java libraries, to be compared with.
@@ -20,6 +21,7 @@
 pub mod acls;
 pub mod binary;
 pub mod browser;
+pub mod deployed;
 pub mod fields;
 pub mod jars;
 pub mod kafka;

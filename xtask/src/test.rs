@@ -47,9 +47,12 @@ pub(crate) fn run() -> Result<(), String> {
     run_with(Vec::new())
 }
 
-/// Runs everything with many seeds and kills. A variable that is already set keeps its value.
+/// Runs everything with many seeds and kills, and with a Kubernetes API server. A variable that is already set keeps its value.
 pub(crate) fn run_long() -> Result<(), String> {
-    run_with(LONG.map(|(name, value)| (name, std::env::var_os(name).unwrap_or_else(|| value.into()))).into())
+    let mut variables =
+        Vec::from(LONG.map(|(name, value)| (name, std::env::var_os(name).unwrap_or_else(|| value.into()))));
+    variables.extend(tools::kubernetes()?.map(|home| ("TOPOLOGY_TEST_KUBERNETES", home.into())));
+    run_with(variables)
 }
 
 /// Does what precedes the tests. It needs none of the programs that they run, so CI downloads those meanwhile.

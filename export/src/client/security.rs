@@ -81,7 +81,7 @@ impl ClientSettings<'_> {
         settings
     }
 
-    /// The bearer token and the headers, which all of Confluent's registry clients name alike.
+    /// The token, headers and notes, which all of Confluent's registry clients name alike.
     fn registry_token(&self) -> LoginSettings {
         let mut settings = LoginSettings::default();
         match login::registry_token(self.environment) {
@@ -104,6 +104,13 @@ impl ClientSettings<'_> {
             }
             None => {}
         }
+        let is_https = self.registry_url.is_some_and(|url| url.starts_with("https://"));
+        let shared_ca =
+            self.value(CLUSTER, "SSL_CA_FILE").filter(|_| is_https && self.value(REGISTRY, "SSL_CA_FILE").is_none());
+        settings.notes.extend(
+            shared_ca
+                .map(|file| format!("If {file} signs the registry's certificate, its client must trust that too.")),
+        );
         let has_source = !settings.properties.is_empty();
         for (name, value) in pairs(self.value(REGISTRY, "HEADERS")) {
             match name.to_lowercase().as_str() {

@@ -32,9 +32,8 @@ impl System<'_> {
         let namespace = self.placement.namespace.map(|own| format!(" -n {}", own.as_str())).unwrap_or_default();
         let header = format!(
             "The read-only console. Build its image with the output of `topology export dockerfile --console`. Open it with:\n  \
-             kubectl{namespace} port-forward service/{} {PORT}{}",
+             kubectl{namespace} port-forward service/{} {PORT}",
             self.name(&client.name),
-            self.setup(&[(Some(&client), variables)])?
         );
         Ok(Content::new(&header, documents))
     }

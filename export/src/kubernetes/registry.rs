@@ -66,12 +66,11 @@ impl System<'_> {
         if !self.needs_schema_job() || self.skipped_schemas().is_some() {
             return Ok(Content::default());
         }
-        let header = SCHEMAS_HEADER.to_owned() + &self.setup(&[(None, self.script_variables())])?;
-        Ok(Content::new(&header, self.registration()?))
+        Ok(Content::new(SCHEMAS_HEADER, self.registration()?))
     }
 
     /// Whether the export replaces `topology apply` for an existing registry.
-    fn needs_schema_job(&self) -> bool {
+    pub(super) fn needs_schema_job(&self) -> bool {
         let is_external = matches!(self.environment.registry, Registry::External { .. });
         is_external && self.kafka.is_some() && !self.resources.subjects.is_empty()
     }
@@ -122,7 +121,7 @@ impl System<'_> {
     }
 
     /// A service's registry variables under the names that the script reads.
-    fn script_variables(&self) -> Vec<Variable> {
+    pub(super) fn script_variables(&self) -> Vec<Variable> {
         let registry = login::registry(self.environment, &self.registry_url());
         let all = self.adapted([registry, login::cluster(self.environment, "")].concat());
         // Like a service, the Job trusts the CA of the brokers unless the registry has its own.

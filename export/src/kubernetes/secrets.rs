@@ -6,10 +6,10 @@ use serde_json::{Value as Json, json};
 
 use super::strimzi::Login;
 use super::{Kafka, System};
-use crate::Error;
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
+use crate::{Error, console};
 
 /// The suffix of the Secret with the values, mostly addresses, that the manifest takes from variables.
 const ADDRESSES: &str = "kafka-addresses";
@@ -125,12 +125,16 @@ impl System<'_> {
         })
     }
 
-    /// The comment with the commands that create what the pods of one file need.
-    pub(super) fn setup(&self, pods: &[(Option<&Client<'_>>, Vec<Variable>)]) -> Result<String, Error> {
+    /// The comment with the commands that create what all pods need.
+    pub(super) fn setup(&self) -> Result<String, Error> {
+        let services = self.topology.deployed_services().map(|service| Client::of(self.topology, service));
+        let clients: Vec<_> = services.chain(self.console.map(|_| console::client(self.topology))).collect();
+        let pods = clients.iter().map(|client| self.variables(client).map(|variables| (Some(client), variables)));
         let mut objects: BTreeMap<(Provider, String), BTreeSet<String>> = BTreeMap::new();
-        for (client, variables) in pods {
-            for variable in variables {
-                let Some(Source { provider, name, key }) = self.source(*client, &variable.value)? else { continue };
+        for pod in pods.chain(self.needs_schema_job().then(|| Ok((None, self.script_variables())))) {
+            let (client, variables) = pod?;
+            for variable in &variables {
+                let Some(Source { provider, name, key }) = self.source(client, &variable.value)? else { continue };
                 objects.entry((provider, name)).or_default().insert(format!(" {}", argument(variable, &key)));
             }
         }
@@ -148,7 +152,7 @@ impl System<'_> {
                  below refer to."
             );
         }
-        let clients = pods.iter().filter_map(|(client, _)| *client).filter(|_| login::uses_iam(self.environment));
+        let clients = clients.iter().filter(|_| login::uses_iam(self.environment));
         let roles = clients.map(|client| {
             format!("{kubectl} annotate serviceaccount {} eks.amazonaws.com/role-arn=...", self.name(&client.name))
         });

@@ -26,12 +26,9 @@ const PRODUCER_NOTE: &str =
 
 impl System<'_> {
     pub(super) fn services_file(&self) -> Result<Content, Error> {
-        let services = || self.topology.deployed_services();
-        let documents = services().map(|service| self.service(service)).collect::<Result<Vec<_>, _>>()?;
-        let clients: Vec<_> = services().map(|service| Client::of(self.topology, service)).collect();
-        let pods = clients.iter().map(|client| Ok((Some(client), self.variables(client)?)));
-        let header = HEADER.to_owned() + &self.setup(&pods.collect::<Result<Vec<_>, Error>>()?)?;
-        Ok(Content::new(&header, documents.into_iter().flatten()))
+        let documents = self.topology.deployed_services().map(|service| self.service(service));
+        let documents = documents.collect::<Result<Vec<_>, _>>()?;
+        Ok(Content::new(HEADER, documents.into_iter().flatten()))
     }
 
     /// The resources of a service.

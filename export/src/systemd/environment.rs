@@ -9,7 +9,7 @@ use topology::ir::Cluster;
 use super::{System, quoted};
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::name;
-use crate::service::{SecretScope, Value, Variable};
+use crate::service::{SecretScope, Value, Variable, substituted};
 
 /// The directories that the sandbox of a unit hides.
 const HIDDEN: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
@@ -27,7 +27,10 @@ impl System<'_> {
         for Variable { name, value } in variables.into_iter().chain(own) {
             match value {
                 Value::Literal(text) => lines.push(assignment(name, text)),
-                Value::Template(..) | Value::External(..) => given.push(name),
+                Value::Template(template, _) => {
+                    given.push(format!("{name}={}", quoted(&substituted(&template, |name| format!("<{name}>")))));
+                }
+                Value::External(..) => given.push(name),
                 Value::File(file) => {
                     let (path, group) = self.place(client, &file);
                     let readers = group.as_ref().map_or("every user".to_owned(), |group| format!("the group {group}"));

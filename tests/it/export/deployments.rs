@@ -7,15 +7,14 @@ use serde_json::Value;
 use topology_tests::binary::{repository, run};
 use topology_tests::project::manifest;
 
-use super::{SECURED, exported, printed};
+use super::{SECURED, exported, kubernetes, printed};
 
 fn resources(text: &str, words: &[&str]) -> Vec<Value> {
-    let all = exported(manifest(text).path(), &[&["kubernetes"], words].concat());
-    all.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+    kubernetes(manifest(text).path(), words)
 }
 
 #[track_caller]
-fn find<'a>(resources: &'a [Value], kind: &str, name: &str) -> &'a Value {
+pub(super) fn find<'a>(resources: &'a [Value], kind: &str, name: &str) -> &'a Value {
     resources.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == name).expect("it is exported")
 }
 

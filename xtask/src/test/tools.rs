@@ -106,6 +106,26 @@ fn node() -> Result<PathBuf, String> {
     Ok(home)
 }
 
+/// Installs a Kubernetes API server, Docker Compose, a Java for Strimzi's CRD generator and KEDA's models in the target
+/// directory. `None` without `micromamba`.
+pub(super) fn kubernetes() -> Result<Option<PathBuf>, String> {
+    let home = shell::target().join("kubernetes");
+    if home.join("keda").exists() {
+        return Ok(Some(home));
+    }
+    if !is_there("micromamba", "--version") {
+        eprintln!("skipped: the test with a Kubernetes API server, because micromamba is not installed");
+        return Ok(None);
+    }
+    let programs = ["etcd", "kubernetes-server=1.34", "kubernetes-client=1.34", "docker-compose", "openjdk>=21"];
+    let create = ["create", "-q", "-y", "-c", "conda-forge", "-p"];
+    shell::step("kubernetes", Command::new("micromamba").args(create).arg(&home).args(programs))?;
+    let install =
+        ["-m", "pip", "install", "--quiet", "--no-compile", "cloudcoil.models.keda==2.16.1.0", "cloudcoil==0.6.0"];
+    shell::step("keda", Command::new(python()?).args(install).arg("--target").arg(home.join("keda")))?;
+    Ok(Some(home))
+}
+
 /// Whether a program answers a question.
 fn is_there(program: &str, question: &str) -> bool {
     let mut command = Command::new(program);

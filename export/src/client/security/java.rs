@@ -84,6 +84,7 @@ impl ClientSettings<'_> {
         let option = |name: &str, value: &str| format!(" {name}={}", serde_json::Value::from(value));
         let mut options = self.values(CLUSTER, &[("clientId", "OAUTH_CLIENT_ID"), ("scope", "OAUTH_SCOPE")]);
         if matches!(token, TokenSource::Oidc(_)) {
+            settings.set("sasl.oauthbearer.header.urlencode", "true");
             options.push(("clientSecret", format!("${{env:{CLUSTER}OAUTH_CLIENT_SECRET}}")));
         }
         let extensions = pairs(self.value(CLUSTER, "SASL_EXTENSIONS"));
