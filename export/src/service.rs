@@ -70,7 +70,7 @@ impl Value {
     }
 }
 
-/// The text of a template that has no variables.
+/// The value of a template that has no variables.
 pub(crate) fn literal(template: &Template) -> Option<String> {
     template.fill(|_| None).ok()
 }

@@ -58,6 +58,9 @@ impl ClientSettings<'_> {
             settings.notes.push(format!("The file of {property} must be PKCS #8. It is read when the client starts."));
         }
         if self.has_key_password(prefix) {
+            settings
+                .notes
+                .push("Java 17 cannot read a key that is encrypted with PBES2, the default of OpenSSL.".to_owned());
             settings.set(named("schema.registry.ssl.key.password"), format!("${{env:{prefix}SSL_KEY_PASSWORD}}"));
         }
     }
@@ -103,7 +106,7 @@ impl ClientSettings<'_> {
             format!("{SECURITY}.oauthbearer.OAuthBearerLoginCallbackHandler"),
         );
         settings.set("sasl.oauthbearer.token.endpoint.url", url);
-        settings.notes.push(format!("Start the JVM with -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}"));
+        settings.notes.push(format!("Add org.bitbucket.b_c:jose4j to the class path, and start the JVM with -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}"));
     }
 }
 
