@@ -100,7 +100,12 @@ fn topics(machine: &mut Machine, cx: &Context, request: &MetadataRequest) -> Vec
         } else if let Some(topic) = machine.metadata.topic(name) {
             found.push(known(machine, cx, topic, operations));
         } else {
-            missing.push(error(absent(machine, cx, name, create)));
+            let reason = absent(machine, cx, name, create);
+            let mut topic = error(reason);
+            if operations && reason != ResponseError::TopicAuthorizationFailed {
+                topic.topic_authorized_operations = authorized_operations(machine, cx, ResourceType::Topic, name);
+            }
+            missing.push(topic);
         }
     }
     found.extend(missing);
