@@ -45,8 +45,8 @@ pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsResetArgs,
 };
 pub(crate) use self::provisioning::{
-    AdoptArgs, ApplyArgs, DestroyArgs, DriftArgs, Execution, Pace, PlanArgs, PlanFormat, ReleaseArgs, RunsArgs,
-    RunsCommand, RunsListing, UndoArgs,
+    AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, Execution, Pace, PlanArgs, PlanFormat, ReleaseArgs,
+    RunsArgs, RunsCommand, RunsListing, UndoArgs,
 };
 pub(crate) use self::query::QueryArgs;
 pub(crate) use self::registry::{HttpArgs, RegistryArgs, RegistryCommand, ServeArgs, UserArgs, UserRole};
@@ -126,6 +126,8 @@ pub(crate) enum Command {
     Build(BuildArgs),
     /// Run the processor tests in the manifest, without a cluster
     Test(TestArgs),
+    /// Check the login, brokers, ACLs, registry and toolchain of an environment
+    Doctor(DoctorArgs),
     /// Preview the changes that apply would make
     Plan(PlanArgs),
     /// Create and update topics, schemas, ACLs, users and quotas to match the manifest

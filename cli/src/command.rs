@@ -10,6 +10,7 @@ pub(crate) mod export;
 pub(crate) mod lint;
 pub(crate) mod new;
 pub(crate) mod import;
+pub(crate) mod doctor;
 pub(crate) mod plan;
 pub(crate) mod apply;
 pub(crate) mod destroy;
@@ -66,6 +67,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Generate(args) => generate::run(&args, &scope),
         Command::Build(args) => build::run(&args, &scope),
         Command::Test(args) => test::run(&args, &scope),
+        Command::Doctor(args) => doctor::run(&args, &scope),
         Command::Plan(args) => plan::run(&args, &scope),
         Command::Apply(args) => apply::run(&args, &scope),
         Command::Drift(args) => drift::run(&args, &scope),

@@ -65,22 +65,23 @@ pub(crate) fn connection(
                 Some(servers) => Connection::external_at(split(servers), cluster, registry, lookup)?,
                 None => Connection::external(cluster, registry, lookup)?,
             }
+            .with_authentication(&environment.authentication, &project.root, lookup)?
         }
         (Cluster::Embedded(_) | Cluster::Kafka(_), Some(servers)) => Connection::local(split(servers), None),
         (Cluster::Embedded(_) | Cluster::Kafka(_), None) => local(&running_endpoints(project, environment)?),
     };
     if let Some(url) = &overrides.registry_url {
-        connection = connection.with_registry(endpoint(url));
+        connection = connection.with_registry_at(url, lookup)?;
     }
     Ok(connection)
 }
 
 /// The connection to a cluster that the command line names, without a manifest.
-pub(crate) fn named(servers: &str, overrides: &Overrides) -> Connection {
-    let connection = Connection::local(split(servers), None);
+pub(crate) fn named(servers: &str, overrides: &Overrides) -> Result<Connection, Failure> {
+    let connection = Connection::from_variables(split(servers), lookup)?;
     match &overrides.registry_url {
-        Some(url) => connection.with_registry(endpoint(url)),
-        None => connection,
+        Some(url) => Ok(connection.with_registry_at(url, lookup)?),
+        None => Ok(connection),
     }
 }
 
@@ -99,13 +100,10 @@ pub(crate) fn registry(project: &Project, environment: &Environment) -> Result<C
 
 /// A client for the registry at a URL, with the credentials of the process environment.
 pub(crate) fn registry_at(url: &str, ca_file: Option<&Path>, timeouts: Timeouts) -> Result<Client, Failure> {
-    let ca_file = ca_file.map(|file| file.display().to_string());
-    Client::new(&endpoint(url), timeouts, ca_file.as_deref()).map_err(Failure::from)
-}
-
-fn endpoint(url: &str) -> RegistryEndpoint {
-    let credentials = lookup("TOPOLOGY_SCHEMA_REGISTRY_USERNAME").zip(lookup("TOPOLOGY_SCHEMA_REGISTRY_PASSWORD"));
-    RegistryEndpoint::new(url, credentials)
+    let flag = |name: &str| ca_file.filter(|_| name.ends_with("_SSL_CA_FILE")).map(|file| file.display().to_string());
+    let connection = Connection::local(Vec::new(), None).with_timeouts(timeouts);
+    let connection = connection.with_registry_at(url, |name| flag(name).or_else(|| lookup(name)))?;
+    Ok(Client::of(connection.registry.as_ref().expect("the registry was just set"), &connection)?)
 }
 
 /// The connection to the cluster that `up` runs.
@@ -114,11 +112,19 @@ pub(crate) fn local(endpoints: &Endpoints) -> Connection {
 }
 
 /// The connection to an external cluster, with the registry that `up` started for it, if it did.
-pub(crate) fn external(environment: &Environment, endpoints: &Endpoints) -> Result<Option<Connection>, Failure> {
+pub(crate) fn external(
+    project: &Project,
+    environment: &Environment,
+    endpoints: &Endpoints,
+) -> Result<Option<Connection>, Failure> {
     let Cluster::External(cluster) = &environment.cluster else {
         return Ok(None);
     };
-    let connection = Connection::external(cluster, &environment.registry, lookup)?;
+    let connection = Connection::external(cluster, &environment.registry, lookup)?.with_authentication(
+        &environment.authentication,
+        &project.root,
+        lookup,
+    )?;
     Ok(Some(match (&environment.registry, &endpoints.registry_url) {
         (Registry::Local, Some(url)) => connection.with_registry(RegistryEndpoint::new(url, None)),
         _ => connection,

@@ -1,17 +1,20 @@
 //! The source of the crates that generated services link, as this binary carries it.
 //!
-//! A project made anywhere builds with public crates and these two, which `generate` writes into it.
+//! A project made anywhere builds with public crates and these three, which `generate` writes into it.
 
 use codegen::File;
 use include_dir::{Dir, include_dir};
 use sha2::{Digest as _, Sha256};
 
 static RUNTIME: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/src");
+static AUTH: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/auth/src");
 static CODEC: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../codec/src");
 
 /// The files of `generated/runtime/` and `generated/codec/`.
 pub(crate) fn files() -> Vec<File> {
     let mut files = package("generated/runtime", include_str!("../../runtime/Cargo.toml"), &RUNTIME);
+    // Nested, because `generated/auth/` may be a service.
+    files.extend(package("generated/runtime/auth", include_str!("../../runtime/auth/Cargo.toml"), &AUTH));
     files.extend(package("generated/codec", include_str!("../../codec/Cargo.toml"), &CODEC));
     files
 }

@@ -46,7 +46,7 @@ impl Session {
     ) -> Result<Self, Failure> {
         let has_manifest = scope.global.manifest.is_some() || project::root(&scope.global).is_some();
         if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| !has_manifest) {
-            let context = ClusterContext::connect(connect::named(servers, endpoints))?;
+            let context = ClusterContext::connect(connect::named(servers, endpoints)?)?;
             return Ok(Self { project: None, target: Target::new(None, &context.connection), context });
         }
         let project = Project::load(&scope.global)?;

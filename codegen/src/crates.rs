@@ -28,7 +28,7 @@ pub struct ServiceCrates {
 const OTHER_FOLDERS: [&str; 3] = ["events", "runtime", "codec"];
 
 /// Packages that a project may link besides its own; a binary of the same name could not link them.
-const OTHER_PACKAGES: [&str; 4] = ["topology-runtime", "topology-codec", "tokio", "tracing"];
+const OTHER_PACKAGES: [&str; 5] = ["topology-runtime", "topology-client-auth", "topology-codec", "tokio", "tracing"];
 
 /// Names that Cargo keeps for its own folders beside executables.
 const CARGO_FOLDERS: [&str; 4] = ["build", "deps", "examples", "incremental"];

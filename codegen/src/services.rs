@@ -40,7 +40,7 @@ mod syntax;
 
 use quote::ToTokens as _;
 use topology::Topology;
-use topology::ir::{Cluster, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage};
+use topology::ir::{Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage};
 use topology::name::TopicName;
 
 use crate::crates::{ServiceCrates, events_package, service_crates};
@@ -105,7 +105,7 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     if matches!(&service.kind, ServiceKind::Processor(processor) if flow::state::keeps_messages(topology, processor)) {
         features.push("protobuf");
     }
-    if topology.environments.iter().any(|environment| needs_tls(&environment.cluster, &environment.registry)) {
+    if topology.environments.iter().any(needs_tls) {
         features.push("tls");
     }
     let is_external = topology.environments.iter().any(|node| matches!(node.cluster, Cluster::External(_)));
@@ -180,10 +180,14 @@ fn uses_zstd(topology: &Topology) -> bool {
     configs.any(|config| config.get("compression.type").is_some_and(|codec| codec.value == "zstd"))
 }
 
-fn needs_tls(cluster: &Cluster, registry: &Registry) -> bool {
+/// Whether services need the runtime's feature `tls`, and so OpenSSL, to run in an environment.
+pub fn needs_tls(environment: &Environment) -> bool {
+    let (cluster, registry) = (&environment.cluster, &environment.registry);
     // A URL that starts with a variable may turn out to be HTTPS.
     let may_be_https = matches!(registry, Registry::External { url, .. } if !url.value.starts_with("http:"));
-    may_be_https || matches!(cluster, Cluster::External(external) if is_encrypted(&external.security))
+    may_be_https
+        || environment.authentication.registry.token.is_some()
+        || matches!(cluster, Cluster::External(external) if is_encrypted(&external.security))
 }
 
 /// Whether librdkafka needs OpenSSL: for TLS, and for SASL too, whose SCRAM hashes come from there.

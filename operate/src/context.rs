@@ -18,7 +18,7 @@ use records::read::Range;
 use records::{Cluster, Partitions, Payload, Reader, Record};
 use schema::near::nearest;
 use topology::Topology;
-use topology::ir::{self, SaslMechanism};
+use topology::ir;
 
 use crate::failure::Failure;
 use crate::interrupt;
@@ -162,37 +162,22 @@ pub(crate) fn payload(payload: ir::Payload) -> Payload {
 
 /// The client configuration for a connection.
 pub fn cluster(connection: &Connection) -> Cluster {
-    Cluster::new(properties(connection))
+    Cluster::new(properties(connection)).with_credentials(connection.credentials().clone())
 }
 
-/// A connection as librdkafka's properties.
-fn properties(connection: &Connection) -> BTreeMap<String, String> {
-    let security = &connection.security;
-    let protocol = match (&security.tls, &security.sasl) {
-        (None, None) => "plaintext",
-        (Some(_), None) => "ssl",
-        (None, Some(_)) => "sasl_plaintext",
-        (Some(_), Some(_)) => "sasl_ssl",
-    };
+/// A connection as librdkafka's properties, without its client certificate and token.
+pub fn properties(connection: &Connection) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
     let mut set = |name: &str, value: &str| properties.insert(name.to_owned(), value.to_owned());
     set("bootstrap.servers", &connection.bootstrap_servers.join(","));
-    set("security.protocol", protocol);
-    if let Some(file) = security.tls.as_ref().and_then(|tls| tls.ca_file.as_ref()) {
+    set("security.protocol", connection.security_protocol());
+    if let Some(file) = connection.ca_file() {
         set("ssl.ca.location", file);
     }
-    if let Some(login) = &security.sasl {
-        set("sasl.mechanism", mechanism(login.mechanism));
+    if let Some(login) = &connection.security.sasl {
+        set("sasl.mechanism", login.mechanism_name());
         set("sasl.username", &login.username);
         set("sasl.password", &login.password);
     }
     properties
-}
-
-fn mechanism(mechanism: SaslMechanism) -> &'static str {
-    match mechanism {
-        SaslMechanism::Plain => "PLAIN",
-        SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
-        SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
-    }
 }

@@ -83,6 +83,16 @@ impl Failure {
         self
     }
 
+    /// The message and its causes on one line.
+    pub fn problem(&self) -> String {
+        self.causes.iter().fold(self.message.clone(), |text, cause| format!("{text}: {cause}"))
+    }
+
+    /// What to do about it, if that is known.
+    pub fn remedy(&self) -> Option<&str> {
+        self.help.as_deref()
+    }
+
     /// The message, causes and remedy on one line.
     pub fn sentence(&self) -> String {
         let causes = self.causes.iter().map(String::as_str);

@@ -15,7 +15,7 @@ use launch::proc::identity::RunId;
 use provision::Connection;
 use serde_json::json;
 use topology::Topology;
-use topology::ir::{Environment, SaslMechanism, Service};
+use topology::ir::{Environment, Service};
 
 use self::error_output::ErrorOutput;
 use crate::failure::Failure;
@@ -82,26 +82,17 @@ impl ServiceProgram<'_> {
 
 /// The variables of a generated service that carry a connection's security and the registry's credentials.
 pub fn service_variables(connection: &Connection) -> BTreeMap<String, String> {
-    let mut variables = BTreeMap::new();
+    let mut variables = connection.credentials().variables().clone();
+    if let Some(endpoint) = &connection.registry {
+        variables.extend(connection.registry_credentials(endpoint).variables().clone());
+    }
     let mut set = |name: &str, value: &str| variables.insert(format!("TOPOLOGY_{name}"), value.to_owned());
-    let security = &connection.security;
-    let protocol = match (&security.tls, &security.sasl) {
-        (None, None) => "PLAINTEXT",
-        (Some(_), None) => "SSL",
-        (None, Some(_)) => "SASL_PLAINTEXT",
-        (Some(_), Some(_)) => "SASL_SSL",
-    };
-    set("SECURITY_PROTOCOL", protocol);
-    if let Some(file) = security.tls.as_ref().and_then(|tls| tls.ca_file.as_ref()) {
+    set("SECURITY_PROTOCOL", &connection.security_protocol().to_uppercase());
+    if let Some(file) = connection.ca_file() {
         set("SSL_CA_FILE", file);
     }
-    if let Some(login) = &security.sasl {
-        let mechanism = match login.mechanism {
-            SaslMechanism::Plain => "PLAIN",
-            SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
-            SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
-        };
-        set("SASL_MECHANISM", mechanism);
+    if let Some(login) = &connection.security.sasl {
+        set("SASL_MECHANISM", login.mechanism_name());
         set("SASL_USERNAME", &login.username);
         set("SASL_PASSWORD", &login.password);
     }

@@ -6,7 +6,8 @@
 //! until the deadline, so groups are requested by name.
 //!
 //! * `answer`: the response to one item of a request.
-//! * `broker`: requests to a specific broker; `silence`: unresponsive brokers.
+//! * `login`: certificates, tokens and the principal.
+//! * `broker`: requests to a specific broker; `silence`: unresponsive brokers; `version`: their release.
 //! * `topics`, `configs`, `groups`: reads and changes each kind of resource.
 //! * `follow`: polls consumer lag; `positions`: fetches the committed offsets of many groups at once.
 //! * `liveness`: polls broker liveness.
@@ -33,8 +34,10 @@ use crate::connection::{Connection, Timeouts};
 use crate::error::Error;
 
 mod answer;
+mod login;
 mod broker;
 mod silence;
+mod version;
 mod topics;
 mod configs;
 mod groups;
@@ -60,6 +63,7 @@ mod progress;
 mod liveness;
 mod usable;
 
+pub(crate) use access::Operations;
 pub(crate) use answer::Answer;
 pub(crate) use broker::probe;
 pub(crate) use configs::Changed;
@@ -85,19 +89,23 @@ pub(crate) struct Cluster {
     admin: Arc<AdminClient>,
     timeouts: Timeouts,
     /// Who this connection is to the authorizer, as far as its login tells.
-    principal: String,
+    pub(crate) principal: String,
+    /// Whether the principal depends on the brokers' rules for certificate subjects or token claims.
+    may_be_mapped: bool,
 }
 
 impl Cluster {
     /// Connects and reads the metadata of every topic.
     pub(crate) async fn connect(connection: &Connection) -> Result<Self, Error> {
         let timeouts = connection.timeouts;
-        broker::check_certificates(&connection.security)?;
+        let principal = login::prepare(connection).await?;
+        let credentials = connection.credentials();
         let mut builder = Kafka::builder(connection.bootstrap_servers.join(","))
             .client_id(CLIENT_ID)
+            .tls_reload_interval(credentials.has_certificate().then_some(login::CERTIFICATE_RELOAD))
             .request_timeout(timeouts.request)
             .connect_timeout(timeouts.request);
-        if let Some(auth) = broker::auth(&connection.security) {
+        if let Some(auth) = login::config(connection) {
             builder = builder.security(auth);
         }
         let kafka = match timeout(timeouts.call, builder.connect()).await {
@@ -106,7 +114,13 @@ impl Cluster {
             Err(_) => return Err(broker::unreachable(connection, None).await),
         };
         let admin = Arc::new(kafka.admin().default_api_timeout(timeouts.call));
-        Ok(Self { kafka, admin, timeouts, principal: authorizer::principal(&connection.security) })
+        Ok(Self {
+            kafka,
+            admin,
+            timeouts,
+            principal,
+            may_be_mapped: credentials.has_certificate() || credentials.has_token(),
+        })
     }
 
     /// The id of the cluster.

@@ -14,8 +14,11 @@ use topology::template::Template;
 use crate::error::Error;
 use crate::passwords::Passwords;
 
+mod authentication;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use authentication::ConnectionCredentials;
 
 /// Resolved endpoints of a cluster and, where there is one, of a registry.
 #[derive(Clone, Debug)]
@@ -47,7 +50,7 @@ pub struct Timeouts {
 pub struct Security {
     /// TLS; plain text if absent.
     pub tls: Option<Tls>,
-    /// SASL; no authentication if absent.
+    /// SASL with a password. Tokens are in [`Connection::credentials`].
     pub sasl: Option<SaslLogin>,
 }
 
@@ -94,7 +97,8 @@ impl Connection {
 
     /// Resolves the endpoints of an external environment. `lookup` returns the value of an environment variable.
     ///
-    /// A registry that `up` would start has no URL yet, and is omitted; see [`Connection::with_registry`].
+    /// A registry that `up` would start has no URL yet, and is omitted; see [`Connection::with_registry`]. Client
+    /// certificates and tokens are added by [`Connection::with_authentication`].
     pub fn external(
         cluster: &ExternalCluster,
         registry: &Registry,
@@ -130,7 +134,8 @@ impl Connection {
     }
 
     /// Sets the passwords of users.
-    pub fn with_passwords(self, passwords: Passwords) -> Self {
+    pub fn with_passwords(self, mut passwords: Passwords) -> Self {
+        passwords.connection = self.passwords.connection;
         Self { passwords, ..self }
     }
 

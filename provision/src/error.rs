@@ -44,6 +44,12 @@ pub enum Error {
         /// The required form: a phrase.
         expected: &'static str,
     },
+    /// A variable with security settings is missing or malformed.
+    #[error("the security settings are not valid")]
+    Settings(#[from] auth::VariableError),
+    /// The client has no usable certificate or token.
+    #[error(transparent)]
+    Login(auth::Error),
     /// No broker could be reached.
     #[error("cannot connect to any Kafka broker: {}", join(attempts))]
     Unreachable {
@@ -251,6 +257,17 @@ pub enum Reason {
     Other(String),
 }
 
+impl From<auth::Error> for Error {
+    fn from(error: auth::Error) -> Self {
+        match error {
+            auth::Error::Authorities { file, reason } => {
+                Self::Certificates { file, source: std::io::Error::other(reason) }
+            }
+            other => Self::Login(other),
+        }
+    }
+}
+
 impl Error {
     /// What to do about it, as an imperative sentence.
     pub fn help(&self) -> String {
@@ -260,6 +277,11 @@ impl Error {
                 format!("set `{variable}`, or select another environment with `--env`")
             }
             Self::Address { .. } => "correct the value of the environment variable and try again".into(),
+            Self::Settings(_) => "correct that variable, or the key of the environment that sets it".into(),
+            Self::Login(auth::Error::Token { .. }) => {
+                "check the token source (`token`, or the AWS credentials), and that its provider is available".into()
+            }
+            Self::Login(_) => "check `cert_file`, `key_file` and `key_password`, or renew the certificate".into(),
             Self::Unreachable { attempts } => attempts
                 .first()
                 .map_or("add a broker to `bootstrap_servers`", |attempt| attempt.reason.help(Server::Broker))
@@ -306,6 +328,12 @@ impl Reason {
                 "check `security.protocol`: a listener that expects TLS or SASL closes a connection without it"
             }
             Self::Closed => "check whether the `url` must start with `https://`",
+            Self::Tls(cause) if cause.contains("received fatal alert") => {
+                "set `cert_file` and `key_file` to a client certificate whose CA the server trusts"
+            }
+            Self::Authentication(cause) if cause.contains("token") => {
+                "check `token`: the server must trust its issuer and expect its audience"
+            }
             Self::Tls(_) if !broker => {
                 "check whether the `url` must start with `http://`, and whether the registry's certificate is trusted \
                  (`ca_file`, `--ca-file`)"
@@ -315,7 +343,7 @@ impl Reason {
             }
             Self::Authentication(_) if broker => "check `mechanism`, `username` and `password` under `security`",
             Self::Authentication(_) => {
-                "check `username` and `password` under `registry` of the environment; with `--registry-url` they are \
+                "check `username` and `password`, or `token`, under `registry` of the environment; with `--registry-url` they are \
                  `TOPOLOGY_SCHEMA_REGISTRY_USERNAME` and `TOPOLOGY_SCHEMA_REGISTRY_PASSWORD`"
             }
             Self::Authorization(_) => "grant this principal access to the resource, or use another principal",

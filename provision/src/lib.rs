@@ -12,6 +12,7 @@
 //! * [`plan`](mod@plan): computes the steps from the current to the desired state; pure.
 //! * [`measure()`]: counts the records that these steps can delete; [`Target`]: identifies their cluster.
 //! * [`drift`](mod@drift): detects changes since the last apply.
+//! * [`doctor`]: checks credentials, brokers, ACLs and the registry.
 //! * [`passwords`]: the passwords that a running plan sets.
 //! * [`render`]: formats plans and reports.
 //! * [`apply`](mod@apply): executes exactly the steps of a plan.
@@ -39,6 +40,7 @@ mod measure;
 mod target;
 mod throttles;
 pub mod drift;
+pub mod doctor;
 pub mod passwords;
 pub mod render;
 pub mod apply;

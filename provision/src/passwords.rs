@@ -8,12 +8,17 @@ use std::fmt;
 
 use topology::ir::PasswordSource;
 
+use crate::connection::ConnectionCredentials;
 use crate::error::{Error, MissingPassword};
 use crate::plan::{Change, Plan, SetUser};
 
 /// Passwords by user name. They are never printed.
 #[derive(Clone, Default)]
-pub struct Passwords(BTreeMap<String, String>);
+pub struct Passwords {
+    users: BTreeMap<String, String>,
+    /// The connection's own secrets. They are here because callers construct `Connection`, which therefore cannot gain a field.
+    pub(crate) connection: ConnectionCredentials,
+}
 
 impl Passwords {
     /// Reads the passwords that a plan needs. `read` returns the content of a source, or a phrase that says why it
@@ -31,12 +36,16 @@ impl Passwords {
                 Err(why) => missing.push(MissingPassword { user: user.to_owned(), source: source.to_string(), why }),
             }
         }
-        if missing.is_empty() { Ok(Self(passwords)) } else { Err(Error::Passwords { missing }) }
+        if missing.is_empty() {
+            Ok(Self { users: passwords, ..Self::default() })
+        } else {
+            Err(Error::Passwords { missing })
+        }
     }
 
     /// Whether every password is here that a plan needs.
     pub(crate) fn check(&self, plan: &Plan) -> Result<(), Error> {
-        let absent = wanted(plan).filter(|(user, _)| !self.0.contains_key(*user));
+        let absent = wanted(plan).filter(|(user, _)| !self.users.contains_key(*user));
         let missing: Vec<MissingPassword> = absent
             .map(|(user, source)| {
                 let why = "it was not provided".to_owned();
@@ -47,7 +56,7 @@ impl Passwords {
     }
 
     pub(crate) fn get(&self, user: &str) -> Option<&str> {
-        self.0.get(user).map(String::as_str)
+        self.users.get(user).map(String::as_str)
     }
 }
 
@@ -73,7 +82,7 @@ fn checked(text: &str) -> Result<String, String> {
 
 impl fmt::Debug for Passwords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.0.keys()).finish()
+        f.debug_set().entries(self.users.keys()).finish()
     }
 }
 

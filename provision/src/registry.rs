@@ -49,7 +49,8 @@ impl Client {
     ///
     /// If the certificates cannot be read.
     pub fn new(endpoint: &RegistryEndpoint, timeouts: Timeouts, ca_file: Option<&str>) -> Result<Self, Error> {
-        Transport::new(endpoint, timeouts, ca_file).map(|transport| Self { transport })
+        Transport::new(endpoint, timeouts, auth::Credentials::default().or_ca_file(ca_file))
+            .map(|transport| Self { transport })
     }
 
     /// A client for the registry of a connection.
@@ -58,8 +59,8 @@ impl Client {
     ///
     /// If the certificates cannot be read.
     pub fn of(endpoint: &RegistryEndpoint, connection: &Connection) -> Result<Self, Error> {
-        let file = connection.security.tls.as_ref().and_then(|tls| tls.ca_file.as_deref());
-        Self::new(endpoint, connection.timeouts, file)
+        Transport::new(endpoint, connection.timeouts, connection.registry_credentials(endpoint))
+            .map(|transport| Self { transport })
     }
 
     /// The base URL.

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use auth::kafka::ClientConfig;
 use rdkafka::client::ClientContext;
-use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::ConsumerContext;
 use rdkafka::error::KafkaError;
 use rdkafka::types::RDKafkaErrorCode;
@@ -18,6 +19,7 @@ pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 #[derive(Clone)]
 pub struct Cluster {
     properties: BTreeMap<String, String>,
+    credentials: auth::Credentials,
 }
 
 impl std::fmt::Debug for Cluster {
@@ -89,11 +91,16 @@ impl Error {
 impl Cluster {
     /// Creates a cluster from librdkafka properties.
     pub fn new(properties: BTreeMap<String, String>) -> Self {
-        Self { properties }
+        Self { properties, credentials: auth::Credentials::default() }
+    }
+
+    /// Sets the client certificate and the token source.
+    pub fn with_credentials(self, credentials: auth::Credentials) -> Self {
+        Self { credentials, ..self }
     }
 
     fn config(&self) -> ClientConfig {
-        let mut config = ClientConfig::new();
+        let mut config = ClientConfig::with_credentials(self.credentials.clone());
         config
             .set("client.id", "topology")
             .set("reconnect.backoff.ms", "50")

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use auth::kafka::Authenticated;
 use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::consumer::{CommitMode, Consumer as _};
@@ -142,7 +143,8 @@ pub async fn delete_before(cluster: &Cluster, offsets: &BTreeMap<PartitionId, i6
     for ((topic, partition), offset) in offsets {
         list.add_partition_offset(topic, *partition, Offset::Offset(*offset)).map_err(failed)?;
     }
-    let admin: AdminClient<DefaultClientContext> = cluster.writing().create().map_err(failed)?;
+    let admin: Authenticated<AdminClient<DefaultClientContext>> =
+        cluster.writing().create_with_context(DefaultClientContext).map_err(failed)?;
     let options = AdminOptions::new().request_timeout(Some(REQUEST_TIMEOUT)).operation_timeout(Some(REQUEST_TIMEOUT));
     let deleted = admin.delete_records(&list, &options).await.map_err(failed)?;
     deleted.elements().iter().try_for_each(TopicPartitionListElem::error).map_err(failed)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use auth::kafka::Authenticated;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::KafkaError;
 use rdkafka::metadata::MetadataPartition;
@@ -28,7 +29,7 @@ pub struct Bounds {
 
 /// A client for partition metadata, and for the committed offsets of one group.
 pub struct Partitions {
-    pub(crate) client: BaseConsumer<Listener>,
+    pub(crate) client: Authenticated<BaseConsumer<Listener>>,
     pub(crate) listener: Listener,
 }
 

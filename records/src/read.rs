@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::{pending, poll_fn};
 use std::task::Poll;
 
+use auth::kafka::Authenticated;
 use rdkafka::consumer::{Consumer as _, StreamConsumer};
 use rdkafka::error::KafkaError;
 use rdkafka::types::RDKafkaErrorCode;
@@ -57,7 +58,7 @@ enum Received {
 /// Reads several partitions at once.
 pub struct Reader {
     /// One client for each unfinished topic, because the end-of-partition event does not name its topic.
-    clients: BTreeMap<String, StreamConsumer<Listener>>,
+    clients: BTreeMap<String, Authenticated<StreamConsumer<Listener>>>,
     listener: Listener,
     ranges: BTreeMap<PartitionId, Range>,
     /// The partitions that have not been read to the end of their range.
@@ -174,13 +175,13 @@ impl Reader {
     }
 }
 
-fn connect(cluster: &Cluster, listener: &Listener) -> Result<StreamConsumer<Listener>, Error> {
+fn connect(cluster: &Cluster, listener: &Listener) -> Result<Authenticated<StreamConsumer<Listener>>, Error> {
     let client = cluster.reading("topology").create_with_context(listener.clone());
     client.map_err(|error| listener.error("return the records", error))
 }
 
 /// What comes next of any topic. Cancel-safe, as each client is.
-async fn receive(clients: &BTreeMap<String, StreamConsumer<Listener>>) -> Received {
+async fn receive(clients: &BTreeMap<String, Authenticated<StreamConsumer<Listener>>>) -> Received {
     let mut receiving: Vec<_> = clients.iter().map(|(topic, client)| (topic, Box::pin(client.recv()))).collect();
     let (topic, received) = poll_fn(|context| {
         let ready = receiving.iter_mut().find_map(|(topic, next)| match next.as_mut().poll(context) {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use auth::kafka::Authenticated;
 use rdkafka::error::KafkaError;
 use rdkafka::producer::future_producer::{DeliveryFuture, FutureProducer, FutureRecord};
 
@@ -38,7 +39,7 @@ impl NewRecord {
 
 /// An idempotent producer with `acks=all`, as services use.
 pub struct Writer {
-    producer: FutureProducer<Listener>,
+    producer: Authenticated<FutureProducer<Listener>>,
     listener: Listener,
 }
 

@@ -81,6 +81,28 @@ pub struct Config {
     pub leader_eligible: bool,
 }
 
+/// A [`Config`] with the credentials for the brokers. Callers construct `Config`, so it cannot gain a field.
+#[derive(Clone, Debug)]
+pub(crate) struct ServerConfig {
+    config: Config,
+    credentials: ::auth::Credentials,
+}
+
+impl std::ops::Deref for ServerConfig {
+    type Target = Config;
+
+    fn deref(&self) -> &Config {
+        &self.config
+    }
+}
+
+#[cfg(test)]
+impl From<Config> for ServerConfig {
+    fn from(config: Config) -> Self {
+        Self { config, credentials: ::auth::Credentials::default() }
+    }
+}
+
 impl Config {
     /// The defaults, for the cluster at `bootstrap_servers`.
     pub fn new(bootstrap_servers: impl Into<String>) -> Self {
@@ -281,6 +303,16 @@ fn features() -> String {
 ///
 /// When the address is taken, the cluster stays away, or the topic is not one that keeps schemas.
 pub async fn serve(config: Config, shutdown: impl Future<Output = ()>) -> Result<(), Error> {
+    serve_with_credentials(config, ::auth::Credentials::default(), shutdown).await
+}
+
+/// Like [`serve`], with a client certificate or tokens for the brokers.
+pub async fn serve_with_credentials(
+    config: Config,
+    credentials: ::auth::Credentials,
+    shutdown: impl Future<Output = ()>,
+) -> Result<(), Error> {
+    let config = ServerConfig { config, credentials };
     let users = config.http.users.as_deref().map(Users::load).transpose().map_err(Error::Users)?;
     let tls = config.http.tls.clone().map(Tls::load).transpose().map_err(Error::Tls)?.map(Arc::new);
     let listen = |source| Error::Listen { listen: config.listen, source };
@@ -315,7 +347,7 @@ fn unfollowed(error: JoinError) -> Error {
 }
 
 /// Prepares the log and reads it until that fails.
-async fn follow(config: Config, service: Arc<Service>, status: Status) -> Result<(), Error> {
+async fn follow(config: ServerConfig, service: Arc<Service>, status: Status) -> Result<(), Error> {
     topic::prepare(&config).await?;
     status.set("reading the log");
     let mut reader = Reader::start(&config, &service.replica)?;
@@ -396,7 +428,8 @@ mod tests {
         let mut config = Config::new("localhost:9092");
         config.client_properties =
             properties.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        let created = log::client_config(&config).create::<rdkafka::consumer::BaseConsumer>();
+        let created = log::client_config(&config.clone().into())
+            .create_with(rdkafka::ClientConfig::create::<rdkafka::consumer::BaseConsumer>);
         Error::settings(&config, created.map(drop).unwrap_err()).to_string()
     }
 

@@ -15,13 +15,13 @@ pub(crate) mod reader;
 pub(crate) mod writer;
 pub(crate) mod commit;
 
-use rdkafka::ClientConfig;
+use auth::kafka::ClientConfig;
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::ConsumerContext;
 use rdkafka::error::KafkaError;
 
-use crate::Config;
+use crate::ServerConfig;
 
 /// The only partition of the log.
 pub(crate) const PARTITION: i32 = 0;
@@ -43,13 +43,13 @@ impl ClientContext for Quiet {
 impl ConsumerContext for Quiet {}
 
 /// Who opens this for writing fences whoever had it before.
-fn transactional_id(config: &Config) -> String {
+fn transactional_id(config: &ServerConfig) -> String {
     format!("{}-writer", config.topic)
 }
 
 /// Settings that all clients of the registry share; what the configuration says of security comes last and wins.
-pub(crate) fn client_config(config: &Config) -> ClientConfig {
-    let mut client = ClientConfig::new();
+pub(crate) fn client_config(config: &ServerConfig) -> ClientConfig {
+    let mut client = ClientConfig::with_credentials(config.credentials.clone());
     client
         .set("bootstrap.servers", &config.bootstrap_servers)
         .set("client.id", "topology-registry")

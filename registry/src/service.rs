@@ -27,7 +27,7 @@ use crate::log::reader::{Replica, Standing};
 use crate::log::writer::Failure;
 use crate::service::restraint::Restraint;
 use crate::service::search::{Heard, Search, Trust};
-use crate::{Config, Error};
+use crate::{Error, ServerConfig};
 
 /// How often a follower looks whether its leader is there, and a registry without a leader tries to be it.
 const WATCH: Duration = Duration::from_secs(2);
@@ -91,7 +91,7 @@ impl Service {
     /// # Errors
     ///
     /// When a thread or the HTTP client cannot be made.
-    pub(crate) fn new(config: &Config, url: &str) -> Result<Self, Error> {
+    pub(crate) fn new(config: &ServerConfig, url: &str) -> Result<Self, Error> {
         let (replica, me) = (Arc::new(Replica::default()), Instance::new(url));
         Ok(Self {
             committer: Committer::start(config, &me, &replica)?,

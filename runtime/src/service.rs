@@ -106,8 +106,8 @@ impl Service {
     /// Creates the resources of a service whose routes are served at `http`.
     fn new(info: ServiceInfo, settings: Settings, http: SocketAddr) -> Result<Self, ServiceError> {
         let registry = Registry::new(settings.registry());
-        #[cfg(feature = "tls")]
-        let registry = registry.trusting(settings.security().ca_file.as_deref())?;
+        registry.check_certificates()?;
+        settings.security().credentials.certificate()?;
         let (ending, readiness) = (Shutdown::new(), Arc::new(Readiness::new()));
         let watch = watch::handle().map_err(ServiceError::Threads)?;
         watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&readiness)));

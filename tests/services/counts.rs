@@ -158,7 +158,6 @@ fn survive<C: Mortal>(
         hurt(time, cluster, &mut counters, &mut random);
     }
     let written = load.end().len();
-    let orders = i64::try_from(written).expect("there are not so many");
     let told = poll::until("everything is counted", 180, || {
         gave_up += counters.supervise();
         let told = told(cluster);
@@ -169,8 +168,16 @@ fn survive<C: Mortal>(
         }
     });
     let said = counters.end();
+    assert_exact(&told, written);
+    println!("{name}, seed {seed}, {times} blows: {written} records, each counted once; {gave_up} ended by themselves");
+    (told, said)
+}
+
+/// Asserts that each customer's count went up one by one to its share of `written` orders.
+pub(crate) fn assert_exact(told: &[(String, i64)], written: usize) {
+    let orders = i64::try_from(written).expect("there are not so many");
     let mut by_customer: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
-    for (customer, count) in &told {
+    for (customer, count) in told {
         by_customer.entry(customer).or_default().push(*count);
     }
     let faults = (0..CUSTOMERS).filter_map(|number| {
@@ -180,8 +187,6 @@ fn survive<C: Mortal>(
     });
     let faults: Vec<String> = faults.collect();
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    println!("{name}, seed {seed}, {times} blows: {written} records, each counted once; {gave_up} ended by themselves");
-    (told, said)
 }
 
 /// What is wrong with the counts of a customer that has `rate` and so many orders.
@@ -195,7 +200,7 @@ fn fault(told: &[i64], rate: i64, orders: i64) -> Option<String> {
 }
 
 /// A rate for each customer, from before its orders.
-fn write_rates(cluster: &dyn Servers) {
+pub(crate) fn write_rates(cluster: &dyn Servers) {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2_random");
     let producer: BaseProducer = config.create().expect("a client can be made");
@@ -208,7 +213,7 @@ fn write_rates(cluster: &dyn Servers) {
 }
 
 /// Every count that was told, by customer and in order.
-fn told(cluster: &dyn Servers) -> Vec<(String, i64)> {
+pub(crate) fn told(cluster: &dyn Servers) -> Vec<(String, i64)> {
     let records = admin::committed_pairs(cluster, "counts").into_iter();
     let number = |value: Vec<u8>| i64::from_be_bytes(value.try_into().expect("counts have eight bytes"));
     records.map(|(key, value)| (String::from_utf8(key).expect("customers are texts"), number(value))).collect()

@@ -5,6 +5,8 @@
 
 mod accounts;
 mod admin;
+#[cfg(feature = "tls")]
+mod authentication;
 mod checkpoints;
 mod clusters;
 mod commands;
@@ -255,6 +257,20 @@ const CLAIMS: &[Claim] = &[
     ("records_that_are_deleted_under_a_transaction_are_passed_over", || {
         topics::records_deleted_under_a_transaction_are_passed_over(&admin::cluster());
     }),
+    #[cfg(feature = "tls")]
+    ("authentication::client_certificates_work_and_rotate", authentication::mtls::client_certificates_work_and_rotate),
+    #[cfg(feature = "tls")]
+    ("authentication::tokens_outlast_an_outage_of_the_oidc_provider", authentication::oidc::tokens_outlast_an_outage),
+    #[cfg(feature = "tls")]
+    (
+        "authentication::tokens_come_from_files_and_commands",
+        authentication::sources::tokens_come_from_files_and_commands,
+    ),
+    #[cfg(feature = "tls")]
+    (
+        "authentication::iam_tokens_equal_those_of_the_aws_signer",
+        authentication::sources::iam_tokens_equal_those_of_the_aws_signer,
+    ),
     #[cfg(feature = "tls")]
     ("services_work_over_tls_with_scram", secured::services_work_over_tls_with_scram),
     #[cfg(feature = "tls")]

@@ -233,7 +233,10 @@ fn java(log: &Path) -> Command {
 }
 
 fn node(config: &Path) -> Child {
-    java(&config.with_extension("log")).arg("kafka.Kafka").arg(config).spawn().expect("java starts")
+    // Kafka reads these settings only as system properties.
+    let text = fs::read_to_string(config).expect("the file was just written");
+    let system = text.lines().filter(|line| line.starts_with("org.apache.kafka.")).map(|line| format!("-D{line}"));
+    java(&config.with_extension("log")).args(system).arg("kafka.Kafka").arg(config).spawn().expect("java starts")
 }
 
 fn place(id: usize, [client, sasl, controller]: [u16; 3], voters: &str, folder: &Path) -> String {

@@ -12,7 +12,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Local development commands",
         &["up", "down", "status", "logs", "start", "stop", "restart", "scale", "env", "cluster"],
     ),
-    ("Provisioning commands", &["plan", "apply", "drift", "runs", "undo", "adopt", "release", "destroy", "access"]),
+    (
+        "Provisioning commands",
+        &["plan", "apply", "drift", "runs", "undo", "adopt", "release", "destroy", "access", "doctor"],
+    ),
     ("Operations commands", &["console", "topic", "offsets", "dlq", "replay"]),
     ("Stream processing and event sourcing commands", &["processors", "query", "aggregates", "history"]),
     ("Schema commands", &["schema", "registry"]),

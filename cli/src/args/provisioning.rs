@@ -188,3 +188,13 @@ pub(crate) struct UndoArgs {
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     pub(crate) accept_loss: Vec<String>,
 }
+
+#[derive(Debug, Args)]
+#[command(after_help = "Changes nothing. Exits with 3 if a check has the status `error`.")]
+pub(crate) struct DoctorArgs {
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+}

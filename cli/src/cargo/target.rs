@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::failure::Failure;
 
 /// The vendored packages. Cargo rebuilds them when their source differs; see [`crate::runtime_source`].
-const SHARED: [&str; 2] = ["topology-codec", "topology-runtime"];
+const SHARED: [&str; 3] = ["topology-client-auth", "topology-codec", "topology-runtime"];
 
 /// Removes what was built of the project's packages if the last build was another checkout's. Says whether it was.
 ///

@@ -87,7 +87,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
 /// The cluster of `--bootstrap-servers`, or that of a manifest along with the text of its environments.
 fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Option<String>), Failure> {
     if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| scope.global.manifest.is_none()) {
-        return Ok((connect::named(servers, endpoints), None));
+        return Ok((connect::named(servers, endpoints)?, None));
     }
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;

@@ -27,7 +27,13 @@ pub(crate) fn run(terminal: Terminal, command: RegistryCommand) -> Result<ExitSt
 fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     let filter = EnvFilter::try_from_env("TOPOLOGY_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false).init();
+    let no_registry = crate::args::Endpoints { bootstrap_servers: None, registry_url: None };
+    let connection =
+        args.security_from_env.then(|| crate::connect::named(&args.bootstrap_servers, &no_registry)).transpose()?;
     let mut config = registry::Config::new(args.bootstrap_servers);
+    config.client_properties.extend(connection.iter().flat_map(operate::context::properties));
+    let credentials = connection.map(|connection| connection.credentials().clone()).unwrap_or_default();
+    credentials.certificate().and_then(|_| credentials.token()).map_err(provision::Error::from)?;
     config.listen = args.listen;
     config.topic = args.topic;
     config.http = http(args.http);
@@ -40,15 +46,16 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
         let text = std::fs::read_to_string(&file)
             .map_err(|error| Failure::usage(format!("{name} cannot be read")).because(&error))?;
         let properties = registry::properties::parse(&text);
-        config.client_properties =
-            properties.map_err(|error| Failure::usage(format!("{name} cannot be used")).because(&error))?;
+        config
+            .client_properties
+            .extend(properties.map_err(|error| Failure::usage(format!("{name} cannot be used")).because(&error))?);
     }
     interrupt::runtime()?.block_on(async {
         let mut signals = Signals::listen()?;
         let shutdown = async move {
             signals.next().await;
         };
-        registry::serve(config, shutdown)
+        registry::serve_with_credentials(config, credentials, shutdown)
             .await
             .map_err(|error| Failure::world("the schema registry stopped with an error").because(&error))
     })?;

@@ -6,7 +6,6 @@ use launch::state::State;
 use launch::status::{ProcessStatus, Status};
 use provision::GroupStatus;
 use serde_json::{Value, json};
-use topology::Topology;
 use topology::name::GroupId;
 
 use crate::args::{Format, StatusArgs};
@@ -37,8 +36,7 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         }
         return Ok(ExitStatus::Clean);
     };
-    let (status, groups) =
-        interrupt::block_on(async { Ok::<_, Failure>(observe(project.topology.as_ref(), state).await) })?;
+    let (status, groups) = interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
     let verdicts = verdicts::of(&status).unwrap_or_default();
     match args.format {
         Format::Human => scope.terminal.result(&text(&status, &groups, &verdicts)),
@@ -51,14 +49,14 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
 type Groups = Result<Vec<GroupStatus>, String>;
 
 /// The processes are shown even if the manifest has errors, although groups may then be missing.
-async fn observe(topology: Option<&Topology>, state: State) -> (Status, Groups) {
-    let Some(topology) = topology else {
+async fn observe(project: &Project, state: State) -> (Status, Groups) {
+    let Some(topology) = &project.topology else {
         return (Status::observe(state).await, Err("the manifest cannot be read".to_owned()));
     };
     let groups: Vec<GroupId> = topology.services.iter().filter_map(|service| service.group().cloned()).collect();
     let environment = topology.environment(Some(&state.environment));
     let connection = match (Endpoints::from_record(&state.endpoints), environment) {
-        (Some(endpoints), Some(environment)) => connect::external(environment, &endpoints)
+        (Some(endpoints), Some(environment)) => connect::external(project, environment, &endpoints)
             .map(|external| external.unwrap_or_else(|| connect::local(&endpoints)))
             .map_err(|failure| failure.sentence()),
         _ => Err("the cluster is not running yet".to_owned()),

@@ -144,7 +144,7 @@ impl Job<'_> {
 
     /// Plans topics and schemas without changing them, so that a blocked plan fails before the build finishes.
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
-        let external = connect::external(self.environment, endpoints)?;
+        let external = connect::external(self.project, self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local(endpoints));
         let mut desired = planning::goal(self.project, self.topology, self.environment, None);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
@@ -239,7 +239,7 @@ impl Job<'_> {
 
     /// The variables that tell a service how to reach the environment.
     fn variables(&self, endpoints: &Endpoints) -> Result<BTreeMap<String, String>, Failure> {
-        let mut variables = match connect::external(self.environment, endpoints)? {
+        let mut variables = match connect::external(self.project, self.environment, endpoints)? {
             Some(connection) => connect::service_variables(&connection),
             None => BTreeMap::new(),
         };

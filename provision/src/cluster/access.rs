@@ -17,6 +17,9 @@ use crate::observed::{NO_AUTHORIZER, ObservedAccess, ObservedRight};
 
 mod resource_ids;
 mod wire;
+mod authorized;
+
+pub(crate) use authorized::Operations;
 
 /// How long brokers may take to learn of a change, and how often they are asked.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);

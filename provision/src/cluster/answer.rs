@@ -121,6 +121,10 @@ fn authentication(message: &str) -> Reason {
 
 /// The first cause that has a name, from the outermost inwards.
 fn network(error: &io::Error) -> Reason {
+    // With TLS 1.3, the rejection of a client certificate arrives after the handshake, as a read error.
+    if let Some((_, alert)) = error.to_string().split_once("received fatal alert") {
+        return Reason::Tls(format!("received fatal alert{alert}"));
+    }
     of_kind(error).unwrap_or_else(|| match error.get_ref() {
         Some(inner) => cause(inner),
         None => Reason::Other(error.to_string()),

@@ -7,7 +7,6 @@ use krafka::error::ErrorCode;
 use topology::access::{Operation, Right};
 
 use super::{Cluster, broker, failed};
-use crate::connection::Security;
 use crate::error::Error;
 use crate::observed::{ObservedAccess, ObservedAuthorizer};
 use crate::plan::AclIndex;
@@ -42,7 +41,8 @@ impl Cluster {
             Some(allows) => allows,
             None => !self.denies_without_acl(&AclIndex::of(acls)).await,
         };
-        ObservedAuthorizer { principal: Some(self.principal.clone()), may_allow_everyone }
+        let reported = if self.may_be_mapped { self.reported_principal().await } else { None };
+        ObservedAuthorizer { principal: reported.or_else(|| Some(self.principal.clone())), may_allow_everyone }
     }
 
     /// The brokers' setting; `None` if it is set to a value that they do not reveal, or may not be described.
@@ -63,9 +63,4 @@ impl Cluster {
         !acls.covers(&Right::topic(Operation::Describe, &UNMATCHED_TOPIC))
             && self.hidden_topics(&[UNMATCHED_TOPIC]).await.is_ok_and(|hidden| !hidden.is_empty())
     }
-}
-
-/// The principal that Kafka's default principal builder derives from a login.
-pub(super) fn principal(security: &Security) -> String {
-    format!("User:{}", security.sasl.as_ref().map_or("ANONYMOUS", |login| &login.username))
 }

@@ -8,50 +8,16 @@ use krafka::__private::protocol::{
     ApiKey, ConfigResourceType, DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponse,
     MetadataRequest, MetadataResponse, VersionedDecode, VersionedEncode, versions,
 };
-use krafka::auth::{AuthConfig, TlsConfig};
 use krafka::error::KrafkaError;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use topology::ir::SaslMechanism;
 
 use super::{CLIENT_ID, answer::reason, configs::DYNAMIC_TOPIC_CONFIG};
-use crate::connection::{Connection, Security};
+use crate::connection::Connection;
 use crate::error::{Attempt, Error, Reason};
 
 /// How long a failed connection is looked into, to say what happened at each address.
 const DIAGNOSIS: Duration = Duration::from_secs(2);
-
-/// The library's form of these settings; `None` is plain text.
-pub(super) fn auth(security: &Security) -> Option<AuthConfig> {
-    let tls = security.tls.as_ref().map(|tls| match &tls.ca_file {
-        Some(file) => TlsConfig::new().with_ca_cert(file),
-        None => TlsConfig::new().with_native_roots(),
-    });
-    let sasl = security.sasl.as_ref().map(|login| {
-        let (username, password) = (&login.username, &login.password);
-        match login.mechanism {
-            SaslMechanism::Plain => AuthConfig::sasl_plain(username, password),
-            SaslMechanism::ScramSha256 => AuthConfig::sasl_scram_sha256(username, password),
-            SaslMechanism::ScramSha512 => AuthConfig::sasl_scram_sha512(username, password),
-        }
-    });
-    match (sasl, tls) {
-        (Some(sasl), Some(tls)) => Some(sasl.with_tls(tls)),
-        (Some(sasl), None) => Some(sasl),
-        (None, Some(tls)) => Some(AuthConfig::ssl(tls)),
-        (None, None) => None,
-    }
-}
-
-/// Whether the file of certificate authorities can be read, before the library says so less clearly.
-pub(super) fn check_certificates(security: &Security) -> Result<(), Error> {
-    match security.tls.as_ref().and_then(|tls| tls.ca_file.as_ref()) {
-        Some(file) => {
-            std::fs::read(file).map(drop).map_err(|source| Error::Certificates { file: file.clone(), source })
-        }
-        None => Ok(()),
-    }
-}
 
 /// Whether each bootstrap server answers and knows at least `brokers` live brokers and a controller.
 pub(crate) async fn probe(connection: &Connection, brokers: usize, deadline: Duration) -> Result<(), String> {
@@ -82,6 +48,11 @@ pub(super) async fn unreachable(connection: &Connection, error: Option<&KrafkaEr
         let reason = error.map_or(Reason::Timeout, reason);
         attempts.push(Attempt { server: connection.bootstrap_servers.join(", "), reason });
     }
+    for attempt in &mut attempts {
+        if let Reason::Authentication(rejection) = &mut attempt.reason {
+            *rejection = connection.credentials().explain(rejection);
+        }
+    }
     Error::Unreachable { attempts }
 }
 
@@ -93,7 +64,7 @@ async fn each_server(
 ) -> Vec<Attempt> {
     let mut asked = JoinSet::new();
     for server in connection.bootstrap_servers.iter().cloned() {
-        let config = config(&connection.security, deadline);
+        let config = config(connection, deadline);
         let check = check.clone();
         asked.spawn(async move {
             let answer = match timeout(deadline, Box::pin(ask(&server, config))).await {
@@ -109,10 +80,10 @@ async fn each_server(
 /// A connection to this server, which stays open.
 pub(super) async fn connect(
     server: &str,
-    security: &Security,
+    connection: &Connection,
     deadline: Duration,
 ) -> Result<BrokerConnection, KrafkaError> {
-    let mut config = config(security, deadline)?;
+    let mut config = config(connection, deadline)?;
     config.init_tls().await?;
     BrokerConnection::connect(server, config).await
 }
@@ -127,10 +98,10 @@ async fn ask(server: &str, config: Result<ConnectionConfig, KrafkaError>) -> Res
     answer
 }
 
-fn config(security: &Security, deadline: Duration) -> Result<ConnectionConfig, KrafkaError> {
+fn config(connection: &Connection, deadline: Duration) -> Result<ConnectionConfig, KrafkaError> {
     let mut builder =
         ConnectionConfig::builder().client_id(CLIENT_ID).connect_timeout(deadline).request_timeout(deadline);
-    if let Some(auth) = auth(security) {
+    if let Some(auth) = super::login::config(connection) {
         builder = builder.auth(auth);
     }
     builder.build()

@@ -143,7 +143,7 @@ async fn ask(
             return Ok((told, line));
         }
         // The broker may have restarted since the last poll.
-        let line = broker::connect(&address, &connection.security, RESPONSE_TIMEOUT).await?;
+        let line = broker::connect(&address, &connection, RESPONSE_TIMEOUT).await?;
         Ok((broker::metadata(&line, Vec::new()).await?, line))
     };
     match timeout(RESPONSE_TIMEOUT, Box::pin(asking)).await {

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use auth::{Credentials, HttpClient};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::Agent;
-use ureq::http::{Request, Response};
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
+use ureq::http::Response;
 
 use super::Refusal;
 use crate::connection::{RegistryEndpoint, Timeouts};
@@ -33,12 +33,18 @@ const UNSAID_PAUSE: Duration = Duration::from_secs(1);
 const CONNECTIONS: usize = 64;
 
 /// The connections to a registry.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Transport {
-    agent: Agent,
+    http: Arc<HttpClient>,
     pub(super) url: Arc<str>,
     authorization: Option<Arc<str>>,
     pub(super) patience: Duration,
+}
+
+impl std::fmt::Debug for Transport {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Transport").field("url", &self.url).finish_non_exhaustive()
+    }
 }
 
 /// Whether a request may be sent again when it is not known what came of it.
@@ -59,28 +65,33 @@ struct Failure {
 }
 
 impl Transport {
-    pub(super) fn new(endpoint: &RegistryEndpoint, timeouts: Timeouts, ca_file: Option<&str>) -> Result<Self, Error> {
+    pub(super) fn new(
+        endpoint: &RegistryEndpoint,
+        timeouts: Timeouts,
+        credentials: Credentials,
+    ) -> Result<Self, Error> {
         let Timeouts { request, call } = timeouts;
-        let mut config = Agent::config_builder()
-            .http_status_as_error(false)
-            // A redirected request would lose its credentials, and a write would become a read.
-            .max_redirects(0)
-            .timeout_connect(Some(request))
-            // A registry answers a write after its own cluster has: right after a start that takes seconds.
-            .timeout_recv_response(Some(call))
-            .timeout_global(Some(call))
-            .max_idle_connections(CONNECTIONS)
-            .max_idle_connections_per_host(CONNECTIONS)
-            .user_agent("topology-provision");
-        if endpoint.url.starts_with("https://") {
-            config = config.tls_config(TlsConfig::builder().root_certs(trusted(ca_file)?).build());
-        }
+        let config = move || {
+            Agent::config_builder()
+                .http_status_as_error(false)
+                // A redirected request would lose its credentials, and a write would become a read.
+                .max_redirects(0)
+                .timeout_connect(Some(request))
+                // A registry answers a write after its own cluster has: right after a start that takes seconds.
+                .timeout_recv_response(Some(call))
+                .timeout_global(Some(call))
+                .max_idle_connections(CONNECTIONS)
+                .max_idle_connections_per_host(CONNECTIONS)
+                .user_agent("topology-provision")
+        };
+        let http = Arc::new(HttpClient::new(&endpoint.url, credentials, config));
+        http.agent()?;
         let authorization = match (&endpoint.token, &endpoint.credentials) {
             (Some(token), _) => Some(format!("Bearer {token}").into()),
             (None, Some((username, password))) => Some(basic(username, password).into()),
             (None, None) => None,
         };
-        Ok(Self { agent: config.build().new_agent(), url: endpoint.url.as_str().into(), authorization, patience: call })
+        Ok(Self { http, url: endpoint.url.as_str().into(), authorization, patience: call })
     }
 
     pub(super) fn send<T: DeserializeOwned>(
@@ -130,13 +141,19 @@ impl Transport {
 
     /// One answer, with the pause that the registry asks for.
     fn once(&self, method: &str, path: &str, body: Option<&str>) -> (Result<String, Refusal>, Option<Duration>) {
-        let mut request = Request::builder()
+        let prepared =
+            self.http.agent().and_then(|agent| Ok((agent, self.http.request(self.authorization.as_deref())?)));
+        let (agent, request) = match prepared {
+            Ok(prepared) => prepared,
+            Err(error) => {
+                let reason = Reason::Authentication(error.to_string());
+                return (Err(Refusal { status: 0, code: 0, message: String::new(), reason }), None);
+            }
+        };
+        let mut request = request
             .method(method)
             .uri(format!("{}{path}", self.url))
             .header("Accept", "application/vnd.schemaregistry.v1+json, application/json");
-        if let Some(authorization) = &self.authorization {
-            request = request.header("Authorization", authorization.as_ref());
-        }
         if body.is_some() {
             request = request.header("Content-Type", "application/vnd.schemaregistry.v1+json");
         }
@@ -144,7 +161,7 @@ impl Transport {
             Ok(request) => request,
             Err(error) => return (Err(unsendable(&error.to_string())), None),
         };
-        match self.agent.run(request) {
+        match agent.run(request) {
             Ok(answer) => {
                 let pause = named_pause(&answer);
                 (read(answer), pause)
@@ -251,29 +268,4 @@ fn unanswered(error: &ureq::Error) -> Refusal {
 
 fn basic(username: &str, password: &str) -> String {
     format!("Basic {}", BASE64.encode(format!("{username}:{password}")))
-}
-
-/// The system's certificate authorities and those of `file`.
-fn trusted(file: Option<&str>) -> Result<RootCerts, Error> {
-    let mut certificates: Vec<Certificate<'static>> = rustls_native_certs::load_native_certs()
-        .certs
-        .iter()
-        .map(|certificate| Certificate::from_der(certificate.as_ref()).to_owned())
-        .collect();
-    if let Some(file) = file {
-        let unreadable = |source| Error::Certificates { file: file.to_owned(), source };
-        let text = std::fs::read(file).map_err(unreadable)?;
-        let before = certificates.len();
-        certificates.extend(parse_pem(&text).filter_map(|item| match item {
-            Ok(PemItem::Certificate(certificate)) => Some(certificate),
-            _ => None,
-        }));
-        if certificates.len() == before {
-            return Err(unreadable(std::io::Error::new(
-                std::io::ErrorKind::InvalidData,
-                "it contains no PEM certificate",
-            )));
-        }
-    }
-    Ok(RootCerts::Specific(Arc::new(certificates)))
 }

@@ -15,7 +15,7 @@ use super::reply::Reply;
 use super::route::Endpoint;
 use super::settings::ApiLevel;
 use super::{compatibility, config, contexts, mode, schemas, subjects};
-use crate::Config;
+use crate::ServerConfig;
 use crate::core::answer::SchemaAnswer;
 use crate::core::decide::Outcome;
 use crate::core::engine::Engine;
@@ -41,7 +41,7 @@ pub(crate) struct Api {
 
 impl Api {
     /// The endpoints of `service`.
-    pub(crate) fn new(config: &Config, service: &Arc<Service>, status: Status) -> Self {
+    pub(crate) fn new(config: &ServerConfig, service: &Arc<Service>, status: Status) -> Self {
         Self {
             service: Arc::clone(service),
             engine: Arc::default(),

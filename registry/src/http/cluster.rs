@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::reply::Reply;
-use crate::Config;
+use crate::ServerConfig;
 use crate::log::client_config;
 
 /// How long the cluster may take to say who it is.
@@ -21,14 +21,14 @@ const REST: Duration = Duration::from_secs(10);
 /// The cluster behind a registry.
 #[derive(Debug)]
 pub(super) struct Cluster {
-    config: Config,
+    config: ServerConfig,
     id: OnceLock<String>,
     /// When it was asked last; held while it is asked.
     asked: Mutex<Option<Instant>>,
 }
 
 impl Cluster {
-    pub(super) fn new(config: &Config) -> Self {
+    pub(super) fn new(config: &ServerConfig) -> Self {
         Self { config: config.clone(), id: OnceLock::new(), asked: Mutex::default() }
     }
 
@@ -52,7 +52,13 @@ impl Cluster {
         }
         *asked = Some(Instant::now());
         let settings = client_config(&self.config);
-        let ask = move || settings.create::<BaseConsumer>().ok()?.client().fetch_cluster_id(PATIENCE);
+        let ask = move || {
+            settings
+                .create_with(rdkafka::ClientConfig::create::<BaseConsumer>)
+                .ok()?
+                .client()
+                .fetch_cluster_id(PATIENCE)
+        };
         if let Ok(Some(id)) = tokio::task::spawn_blocking(ask).await {
             self.id.get_or_init(|| id);
         }
@@ -65,7 +71,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_cluster_that_is_away_is_asked_once_for_all_who_want_to_know() {
-        let cluster = Cluster::new(&Config::new("127.0.0.1:1"));
+        let cluster = Cluster::new(&crate::Config::new("127.0.0.1:1").into());
         let before = Instant::now();
         cluster.look_up().await;
         let asked = *cluster.asked.lock().await;

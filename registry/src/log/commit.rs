@@ -27,7 +27,7 @@ use crate::core::decide::Decision;
 use crate::core::record::{Encoded, Record};
 use crate::core::refusal::Refusal;
 use crate::core::state::State;
-use crate::{Config, Error};
+use crate::{Error, ServerConfig};
 
 /// How many requests one transaction takes at the most: its records are decided one after another.
 const MOST: usize = 500;
@@ -55,7 +55,7 @@ impl Committer {
     /// # Errors
     ///
     /// When no thread can be started.
-    pub(crate) fn start(config: &Config, me: &Instance, replica: &Arc<Replica>) -> Result<Self, Error> {
+    pub(crate) fn start(config: &ServerConfig, me: &Instance, replica: &Arc<Replica>) -> Result<Self, Error> {
         let (orders, receiver) = mpsc::channel();
         let leads = Arc::new(AtomicBool::new(false));
         let worker = Worker {
@@ -180,7 +180,7 @@ enum Fate {
 }
 
 struct Worker {
-    config: Config,
+    config: ServerConfig,
     me: Instance,
     replica: Arc<Replica>,
     session: Option<Session>,
@@ -392,7 +392,7 @@ mod tests {
     fn a_registry_that_follows_waits_for_orders_as_long_as_one_that_leads() {
         let long_ago = Instant::now().checked_sub(2 * REFRESH).unwrap();
         let mut worker = Worker {
-            config: Config::new("localhost:9092"),
+            config: crate::Config::new("localhost:9092").into(),
             me: Instance::new("http://localhost:8081"),
             replica: Arc::default(),
             session: None,

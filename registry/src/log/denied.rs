@@ -12,7 +12,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 
 use super::{Quiet, client_config, transactional_id};
-use crate::{Config, Error};
+use crate::{Error, ServerConfig};
 
 const POLL: Duration = Duration::from_millis(50);
 
@@ -52,7 +52,7 @@ pub(crate) enum Silence {
 }
 
 /// Asks the cluster who it is and listens to why it does not answer, for so long at the most.
-pub(crate) fn listen(config: &Config, patience: Duration) -> Silence {
+pub(crate) fn listen(config: &ServerConfig, patience: Duration) -> Silence {
     let deadline = Instant::now() + patience;
     let Ok(consumer) = client_config(config).create_with_context::<_, BaseConsumer<Listener>>(Listener::default())
     else {
@@ -77,7 +77,7 @@ pub(crate) fn listen(config: &Config, patience: Duration) -> Silence {
     Silence::Passing(last)
 }
 
-fn lasting(config: &Config, error: &KafkaError, reason: &str) -> Option<Error> {
+fn lasting(config: &ServerConfig, error: &KafkaError, reason: &str) -> Option<Error> {
     let reason = reason.to_owned();
     match error.rdkafka_error_code()? {
         RDKafkaErrorCode::Authentication => Some(Error::Login { user: user(config).to_owned(), reason }),
@@ -89,7 +89,7 @@ fn lasting(config: &Config, error: &KafkaError, reason: &str) -> Option<Error> {
 }
 
 /// What is not allowed, and the command that allows it; `None` if `code` does not say that.
-pub(crate) fn advice(config: &Config, code: RDKafkaErrorCode) -> Option<String> {
+pub(crate) fn advice(config: &ServerConfig, code: RDKafkaErrorCode) -> Option<String> {
     let (topic, user) = (&config.topic, user(config));
     let allow = format!("kafka-acls --add --allow-principal User:{user}");
     match code {
@@ -112,7 +112,7 @@ pub(crate) fn advice(config: &Config, code: RDKafkaErrorCode) -> Option<String> 
 }
 
 /// Who the registry is to the cluster, as far as its settings say so.
-fn user(config: &Config) -> &str {
+fn user(config: &ServerConfig) -> &str {
     let named = config.client_properties.get("sasl.username").map(String::as_str);
     named.unwrap_or(if config.client_properties.contains_key("security.protocol") { "NAME" } else { "ANONYMOUS" })
 }
@@ -121,10 +121,10 @@ fn user(config: &Config) -> &str {
 mod tests {
     use super::*;
 
-    fn config() -> Config {
-        let mut config = Config::new("127.0.0.1:1");
+    fn config() -> ServerConfig {
+        let mut config = crate::Config::new("127.0.0.1:1");
         config.client_properties.insert("sasl.username".to_owned(), "alice".to_owned());
-        config
+        config.into()
     }
 
     #[test]

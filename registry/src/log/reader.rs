@@ -9,6 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use auth::kafka::Authenticated;
 use rdkafka::Message as _;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
@@ -20,7 +21,7 @@ use super::claim::{Claim, Instance};
 use super::{PARTITION, Quiet, client_config, denied};
 use crate::core::record::{Poison, Position, Record};
 use crate::core::state::{Oddity, State};
-use crate::{Config, Error};
+use crate::{Error, ServerConfig};
 
 const POLL: Duration = Duration::from_millis(100);
 
@@ -185,7 +186,7 @@ impl Reader {
     /// # Errors
     ///
     /// When the settings of the client are refused or no thread can be started.
-    pub(crate) fn start(config: &Config, replica: &Arc<Replica>) -> Result<Self, Error> {
+    pub(crate) fn start(config: &ServerConfig, replica: &Arc<Replica>) -> Result<Self, Error> {
         let consumer = consumer(config).map_err(|error| Error::settings(config, error))?;
         let (sender, failed) = oneshot::channel();
         let (shared, config) = (Arc::clone(replica), config.clone());
@@ -211,8 +212,8 @@ impl Drop for Reader {
     }
 }
 
-fn consumer(config: &Config) -> Result<BaseConsumer<Quiet>, KafkaError> {
-    let consumer: BaseConsumer<Quiet> = client_config(config)
+fn consumer(config: &ServerConfig) -> Result<Authenticated<BaseConsumer<Quiet>>, KafkaError> {
+    let consumer: Authenticated<BaseConsumer<Quiet>> = client_config(config)
         .set("group.id", "topology-registry")
         .set("enable.auto.commit", "false")
         .set("enable.auto.offset.store", "false")
@@ -235,7 +236,7 @@ fn consumer(config: &Config) -> Result<BaseConsumer<Quiet>, KafkaError> {
 ///
 /// The offset is asked for here and given as a number: a consumer that is told to find the beginning itself, and does
 /// not know yet which broker leads, pauses for half a second.
-fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) -> Result<(), Error> {
+fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
     let topic = &config.topic;
     let (begun, mut said) = (Instant::now(), String::new());
     let start = loop {
@@ -265,7 +266,7 @@ fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) ->
     added.and_then(|()| consumer.assign(&partitions)).map_err(Error::Settings)
 }
 
-fn read(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) -> Result<(), Error> {
+fn read(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
     assign(consumer, replica, config)?;
     let mut trouble = false;
     while !replica.is_stopping() {
@@ -303,11 +304,11 @@ fn note_recovery(trouble: &mut bool) {
     }
 }
 
-fn denial(config: &Config, error: &KafkaError) -> Option<String> {
+fn denial(config: &ServerConfig, error: &KafkaError) -> Option<String> {
     denied::advice(config, error.rdkafka_error_code()?)
 }
 
-fn denied_or_lost(config: &Config, error: KafkaError) -> Error {
+fn denied_or_lost(config: &ServerConfig, error: KafkaError) -> Error {
     match denial(config, &error) {
         Some(advice) => Error::Denied(advice),
         None => Error::LogLost { topic: config.topic.clone(), source: error },

@@ -5,13 +5,14 @@
 
 use std::time::Duration;
 
+use auth::kafka::Authenticated;
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, ResourceSpecifier, TopicReplication};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use tokio::time::{Instant, sleep};
 
 use super::denied::{self, Silence};
 use super::{Quiet, client_config};
-use crate::{Config, Error};
+use crate::{Error, ServerConfig};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// A cluster that is not there is asked often, so that its start is noticed and its absence is said soon.
@@ -40,7 +41,7 @@ enum Attempt {
 /// # Errors
 ///
 /// When the cluster does not answer before `config.startup_timeout` has passed, or the topic would lose schemas.
-pub(crate) async fn prepare(config: &Config) -> Result<(), Error> {
+pub(crate) async fn prepare(config: &ServerConfig) -> Result<(), Error> {
     let deadline = Instant::now() + config.startup_timeout;
     let mut said = String::new();
     let mut pause = FIRST_PAUSE;
@@ -72,9 +73,9 @@ pub(crate) async fn prepare(config: &Config) -> Result<(), Error> {
     }
 }
 
-async fn attempt(config: &Config) -> Result<Attempt, Error> {
+async fn attempt(config: &ServerConfig) -> Result<Attempt, Error> {
     let refused = |error| Error::settings(config, error);
-    let admin: AdminClient<Quiet> = client_config(config).create_with_context(Quiet).map_err(refused)?;
+    let admin: Authenticated<AdminClient<Quiet>> = client_config(config).create_with_context(Quiet).map_err(refused)?;
     let topic = config.topic.clone();
     let asked = tokio::task::spawn_blocking(move || (observe(&admin, &topic), admin)).await;
     let (observed, admin) = asked.expect("observing does not panic");
@@ -91,7 +92,7 @@ async fn attempt(config: &Config) -> Result<Attempt, Error> {
 }
 
 /// Nobody answered; why, in the words of who did not.
-async fn silence(config: &Config, code: RDKafkaErrorCode) -> Result<Attempt, Error> {
+async fn silence(config: &ServerConfig, code: RDKafkaErrorCode) -> Result<Attempt, Error> {
     let asked = config.clone();
     let listened = tokio::task::spawn_blocking(move || denied::listen(&asked, METADATA_TIMEOUT)).await;
     match listened.expect("listening does not panic") {
@@ -123,7 +124,7 @@ fn observe(admin: &AdminClient<Quiet>, topic: &str) -> Result<Cluster, KafkaErro
     Ok(Cluster { brokers: metadata.brokers().len(), topic })
 }
 
-async fn create(config: &Config, admin: &AdminClient<Quiet>, brokers: usize) -> Result<Attempt, Error> {
+async fn create(config: &ServerConfig, admin: &AdminClient<Quiet>, brokers: usize) -> Result<Attempt, Error> {
     let factor = i32::from(config.replication_factor.unwrap_or_else(|| u16::try_from(brokers.min(3)).unwrap_or(3)));
     let min_insync = if factor > 2 { "2" } else { "1" };
     let topic = NewTopic::new(&config.topic, 1, TopicReplication::Fixed(factor))
@@ -156,7 +157,7 @@ async fn create(config: &Config, admin: &AdminClient<Quiet>, brokers: usize) -> 
 }
 
 async fn verify_settings(
-    config: &Config,
+    config: &ServerConfig,
     admin: &AdminClient<Quiet>,
     replicas: usize,
     brokers: usize,
@@ -209,7 +210,7 @@ fn is_lasting(code: RDKafkaErrorCode) -> bool {
     matches!(code, Code::PolicyViolation | Code::InvalidTopic)
 }
 
-fn later_or_settings(config: &Config, error: &KafkaError) -> Result<Attempt, Error> {
+fn later_or_settings(config: &ServerConfig, error: &KafkaError) -> Result<Attempt, Error> {
     match error {
         KafkaError::ClientConfig(..) | KafkaError::ClientCreation(_) => Err(Error::settings(config, error.clone())),
         other => Ok(Attempt::Later(other.to_string())),

@@ -24,6 +24,7 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use auth::kafka::Authenticated;
 use rdkafka::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
@@ -32,7 +33,7 @@ use rdkafka::producer::{BaseRecord, Producer as _, ProducerContext, ThreadedProd
 
 use super::reader::Replica;
 use super::{PARTITION, Quiet, client_config, denied, transactional_id};
-use crate::Config;
+use crate::ServerConfig;
 use crate::core::record::Encoded;
 use crate::core::refusal::Refusal;
 
@@ -60,8 +61,8 @@ pub(crate) struct Message {
 
 /// The one writer of the log, until another one opens.
 pub(crate) struct Session {
-    producer: ThreadedProducer<Acks>,
-    config: Config,
+    producer: Authenticated<ThreadedProducer<Acks>>,
+    config: ServerConfig,
 }
 
 impl std::fmt::Debug for Session {
@@ -72,7 +73,7 @@ impl std::fmt::Debug for Session {
 
 impl Session {
     /// Fences every other session on the topic, and settles the transaction that it may have left open.
-    pub(crate) fn open(config: &Config, deadline: Instant) -> Result<Self, Failure> {
+    pub(crate) fn open(config: &ServerConfig, deadline: Instant) -> Result<Self, Failure> {
         let opened = (0..IMPATIENT).find_map(|_| match Self::opened(config, deadline, PATIENCE) {
             Err(Failure::Kafka(error)) if is_not_yet(&error) => None,
             opened => Some(opened),
@@ -81,8 +82,8 @@ impl Session {
         opened.map_err(|failure| failure.with_advice(config))
     }
 
-    fn opened(config: &Config, deadline: Instant, patience: Duration) -> Result<Self, Failure> {
-        let producer: ThreadedProducer<Acks> = client_config(config)
+    fn opened(config: &ServerConfig, deadline: Instant, patience: Duration) -> Result<Self, Failure> {
+        let producer: Authenticated<ThreadedProducer<Acks>> = client_config(config)
             .set("transactional.id", transactional_id(config))
             .set("transaction.timeout.ms", TRANSACTION_TIMEOUT_MS)
             .set("message.timeout.ms", config.write_timeout.as_millis().min(15_000).to_string())
@@ -175,7 +176,7 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    fn with_advice(self, config: &Config) -> Self {
+    fn with_advice(self, config: &ServerConfig) -> Self {
         let advice = match &self {
             Self::Kafka(error) => error.rdkafka_error_code().and_then(|code| denied::advice(config, code)),
             _ => None,

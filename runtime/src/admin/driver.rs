@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaResult;
 use serde_json::Value;
@@ -27,7 +27,7 @@ use crate::record::error::Chain;
 use crate::schema::topic_schemas::SideSchemas;
 use crate::service::{self, Service, ServiceError};
 use crate::streams::operator::global_table::follow::learn;
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer, reading_whole};
+use crate::streams::state::restore::{QuietContext, reading_whole};
 
 /// The number of records that [`Scan::next_batch`] reads.
 pub(super) const RECORDS_PER_BATCH: usize = 1000;
@@ -106,9 +106,7 @@ impl<O: Operation> Driver<O> {
         let mut config = reading_whole(config::consumer_config(&service, group));
         // Many partitions are read at once, and each has its own fetch queue.
         config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
-        let metadata = blocking(|| {
-            StandaloneConsumer::from_config_and_context(&config, QuietContext)?.fetch_metadata(None, REQUEST_TIMEOUT)
-        })?;
+        let metadata = blocking(|| QuietContext::consumer(&config)?.fetch_metadata(None, REQUEST_TIMEOUT))?;
         let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
         let topics = metadata.topics().iter();
         let partition_counts = topics.map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect();

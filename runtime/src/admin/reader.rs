@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
@@ -73,9 +73,8 @@ impl MergingReader {
         partitions: &[(&'static str, i32)],
         level: &str,
     ) -> Result<Self, KafkaError> {
-        let offset_client =
-            StandaloneConsumer::from_config_and_context(config.clone().set("isolation.level", level), QuietContext)?;
-        let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+        let offset_client = QuietContext::consumer(config.clone().set("isolation.level", level))?;
+        let client = Arc::new(QuietContext::consumer(config)?);
         let (mut cursors, mut all) = (Vec::new(), TopicPartitionList::new());
         for &(topic, partition) in partitions {
             let (first, _) = offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;

@@ -3,7 +3,7 @@
 //! The caller chooses the guarantee. A replay wraps the writes in a transaction, because readers of its tables keep
 //! running. A rebuild of aggregates does not, because their state may be too large for one.
 
-use rdkafka::config::ClientConfig;
+use auth::kafka::ClientConfig;
 
 use crate::client::producer::Producer;
 use crate::librdkafka::Outgoing;

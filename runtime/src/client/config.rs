@@ -6,8 +6,9 @@
 
 use std::time::Duration;
 
+use auth::kafka::ClientConfig;
 use rdkafka::client::{Client, ClientContext};
-use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::statistics::Statistics;
 
@@ -26,6 +27,7 @@ const BATCH_BYTES: u32 = 1_000_000;
 /// The capacity of a producer's queue, in records and in KiB. librdkafka's defaults are 100,000 records and 1 GiB.
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
+const NO_BROKER: &str = "no broker answers";
 /// The timeout of one metadata request.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -183,7 +185,7 @@ pub(crate) fn host_name() -> String {
 
 fn common(service: &Service) -> ClientConfig {
     let settings = service.settings();
-    let mut config = ClientConfig::new();
+    let mut config = ClientConfig::with_credentials(settings.security().credentials.clone());
     config
         .set("bootstrap.servers", settings.bootstrap_servers())
         // Used in broker logs and for quotas.
@@ -207,7 +209,7 @@ fn common(service: &Service) -> ClientConfig {
         ("sasl.mechanism", security.mechanism.as_deref()),
         ("sasl.username", security.username.as_deref()),
         ("sasl.password", security.password.as_ref().map(crate::service::settings::Secret::reveal)),
-        ("ssl.ca.location", security.ca_file.as_deref()),
+        ("ssl.ca.location", security.credentials.ca_file()),
     ];
     for (property, value) in properties {
         if let Some(value) = value {
@@ -232,7 +234,7 @@ pub(crate) fn topic_state<C: ClientContext>(client: &Client<C>, topic: &str) -> 
 /// The partition count of a topic, or the reason why the topic cannot be used yet.
 pub(crate) fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str) -> Result<i32, String> {
     let metadata = client.fetch_metadata(Some(topic), METADATA_TIMEOUT);
-    let metadata = metadata.map_err(|error| format!("no broker answers: {error}"))?;
+    let metadata = metadata.map_err(|error| format!("{NO_BROKER}: {error}"))?;
     let found = metadata.topics().iter().find(|found| found.name() == topic);
     match found.map(|found| (found.error().map(RDKafkaErrorCode::from), found.partitions().len())) {
         Some((None, count @ 1..)) => Ok(i32::try_from(count).unwrap_or(i32::MAX)),
@@ -263,7 +265,10 @@ where
             let state = state.clone();
             let result = tokio::task::spawn_blocking(move || state(topic)).await.map_err(ServiceError::client)?;
             let TopicState::Unknown(reason) = result else { break };
-            service.waits(Need::Topics, &reason);
+            // The request only times out; the reason for a failed login arrives as a client error.
+            let login = service.readiness().login_failure().filter(|_| reason.starts_with(NO_BROKER));
+            let login = login.map(|failure| service.settings().security().credentials.explain(&failure));
+            service.waits(Need::Topics, &login.unwrap_or(reason));
             service.pause(backoff.pause()).await;
         }
     }
@@ -294,14 +299,30 @@ pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
 /// Records an error that a client reports. Transient errors are logged only with `TOPOLOGY_LOG=kafka=debug`, because a
 /// cluster restart would flood the log.
 pub(crate) fn note_client_error(error: &KafkaError, reason: &str, readiness: &Readiness) {
-    use RDKafkaErrorCode::{AllBrokersDown, BrokerTransportFailure, OperationTimedOut};
+    use RDKafkaErrorCode::{AllBrokersDown, Authentication, BrokerTransportFailure, OperationTimedOut, SSL};
     match error.rdkafka_error_code() {
         Some(AllBrokersDown) => note_unreachable(readiness),
+        // With TLS 1.3, the rejection of a client certificate arrives after the handshake, as a read error.
+        Some(BrokerTransportFailure) if reason.contains(" alert ") && !reason.contains("user cancel") => {
+            note_login_failure(reason, readiness)
+        }
         Some(BrokerTransportFailure | OperationTimedOut) => tracing::debug!(target: "kafka", "{reason}"),
+        Some(Authentication | SSL) => note_login_failure(reason, readiness),
         _ => {
             readiness.note_error(reason);
             tracing::warn!(target: "kafka", "{reason}");
         }
+    }
+}
+
+/// Logs a failed login once, although every client repeats it every second with every broker.
+fn note_login_failure(reason: &str, readiness: &Readiness) {
+    // librdkafka writes `ssl://host:9093/1: CAUSE (after 3ms in state UP)`.
+    let cause = reason.split_once(": ").filter(|(broker, _)| broker.contains("://")).map_or(reason, |(_, cause)| cause);
+    let cause = cause.rsplit_once(" (after ").map_or(cause, |(cause, _)| cause);
+    readiness.note_error(reason);
+    if readiness.note_login_failure(cause) {
+        tracing::warn!(target: "kafka", "{reason}");
     }
 }
 

@@ -10,7 +10,6 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use rdkafka::config::FromClientConfigAndContext as _;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use serde_json::Value;
@@ -176,8 +175,7 @@ impl CommandClient {
     pub(crate) fn of(service: &Service, group: &str, topic: &'static str) -> Result<Arc<Self>, ServiceError> {
         let (mut config, tokens) = (config::consumer_config(service, group), service.settings().http_tokens().clone());
         config.set("enable.auto.commit", "false").set("statistics.interval.ms", "0");
-        let client =
-            StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
+        let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
         Ok(Arc::new(Self { topic, client, host: config::host_name(), tokens, known: Mutex::default() }))
     }
 

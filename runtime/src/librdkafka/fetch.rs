@@ -18,6 +18,7 @@ use std::slice;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use auth::kafka::Authenticated;
 use rdkafka::bindings::{self, rd_kafka_message_t, rd_kafka_queue_t, rd_kafka_t};
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::RDKafkaErrorCode;
@@ -52,7 +53,7 @@ impl PartitionQueue {
     /// Detaches a partition's records from the queue that `client` polls. Call this before the partition is assigned;
     /// the client remembers it for later assignments.
     pub(crate) fn open<C: ConsumerContext + 'static>(
-        client: &Arc<BaseConsumer<C>>,
+        client: &Arc<Authenticated<BaseConsumer<C>>>,
         topic: &str,
         partition: i32,
     ) -> Option<Self> {

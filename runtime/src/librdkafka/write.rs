@@ -9,9 +9,10 @@ use std::ptr;
 use std::ptr::NonNull;
 use std::time::{Duration, Instant};
 
+use auth::kafka::{Authenticated, ClientConfig};
 use rdkafka::bindings::{self, rd_kafka_event_t, rd_kafka_queue_t, rd_kafka_topic_t};
 use rdkafka::client::{Client, ClientContext};
-use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::types::RDKafkaType;
 
@@ -41,7 +42,7 @@ pub(crate) trait WriterContext: ClientContext {
 pub(crate) struct Writer<C: WriterContext> {
     topics: Vec<NonNull<rd_kafka_topic_t>>,
     queue: NonNull<rd_kafka_queue_t>,
-    client: Client<C>,
+    client: Authenticated<Client<C>>,
 }
 
 // SAFETY: librdkafka locks its clients, topics and queues.
@@ -51,11 +52,13 @@ unsafe impl<C: WriterContext> Sync for Writer<C> {}
 
 impl<C: WriterContext> Writer<C> {
     pub(crate) fn connect(config: &ClientConfig, topics: &[&str], context: C) -> KafkaResult<Self> {
-        let native = config.create_native_config()?;
-        let events = bindings::RD_KAFKA_EVENT_DR | bindings::RD_KAFKA_EVENT_STATS | bindings::RD_KAFKA_EVENT_ERROR;
-        // SAFETY: the configuration is alive; the client that is created from it takes ownership.
-        unsafe { bindings::rd_kafka_conf_set_events(native.ptr(), events) };
-        let client = Client::new(config, native, RDKafkaType::RD_KAFKA_PRODUCER, context)?;
+        let client = config.create_with(|config| {
+            let native = config.create_native_config()?;
+            let events = bindings::RD_KAFKA_EVENT_DR | bindings::RD_KAFKA_EVENT_STATS | bindings::RD_KAFKA_EVENT_ERROR;
+            // SAFETY: the configuration is alive; the client that is created from it takes ownership.
+            unsafe { bindings::rd_kafka_conf_set_events(native.ptr(), events) };
+            Client::new(config, native, RDKafkaType::RD_KAFKA_PRODUCER, context)
+        })?;
         // SAFETY: the client is alive; its main queue always exists, and is released in `drop`.
         let queue = unsafe { NonNull::new_unchecked(bindings::rd_kafka_queue_get_main(client.native_ptr())) };
         let mut writer = Self { topics: Vec::with_capacity(topics.len()), queue, client };

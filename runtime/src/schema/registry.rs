@@ -3,25 +3,20 @@
 //! No function retries; that is left to the caller. Requests run on tokio's blocking threads, so a slow registry delays
 //! only the caller.
 
-#[cfg(feature = "tls")]
-mod trust;
-
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
+use auth::HttpClient;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
 use topology_codec::{Contract, SchemaFormat};
 use ureq::Agent;
 use ureq::config::ConfigBuilder;
-use ureq::http::Request;
 use ureq::typestate::AgentScope;
 
 use crate::record::secret::Secret;
-
-#[cfg(feature = "tls")]
-pub(crate) use trust::TrustError;
 
 /// The timeout of one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,7 +28,6 @@ const PIN_FORMAT: &str = "TopologyPartitioning1";
 /// A client of the registry; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Registry {
-    agent: Agent,
     server: Option<Server>,
 }
 
@@ -41,6 +35,7 @@ pub(crate) struct Registry {
 struct Server {
     url: String,
     authorization: Option<String>,
+    http: Arc<HttpClient>,
 }
 
 /// A writer schema as stored in the registry.
@@ -65,6 +60,8 @@ pub(crate) enum RegistryError {
         #[source]
         cause: Box<ureq::Error>,
     },
+    #[error(transparent)]
+    Credentials(#[from] auth::Error),
     #[error("{what} was not found")]
     NotFound { what: String },
     #[error("{url} answered {status}: {message}")]
@@ -91,7 +88,7 @@ impl RegistryError {
         match self {
             Self::NotConfigured | Self::NotFound { .. } | Self::Moved { .. } | Self::UnknownPin { .. } => true,
             Self::Refused { status, .. } => (400..500).contains(status) && !matches!(status, 408 | 425 | 429),
-            Self::Unreachable { .. } | Self::Unexpected { .. } | Self::NotAsked { .. } => false,
+            Self::Credentials(_) | Self::Unreachable { .. } | Self::Unexpected { .. } | Self::NotAsked { .. } => false,
         }
     }
 }
@@ -100,21 +97,17 @@ impl Registry {
     pub(crate) fn new(settings: Option<&RegistrySettings>) -> Self {
         let server = settings.map(|settings| Server {
             url: settings.url.clone(),
+            http: Arc::new(HttpClient::new(&settings.url, settings.authentication.clone(), agent_config)),
             authorization: settings.credentials.as_ref().map(|(username, password)| {
                 format!("Basic {}", BASE64_STANDARD.encode(format!("{username}:{}", password.reveal())))
             }),
         });
-        Self { agent: agent_config().build().into(), server }
+        Self { server }
     }
 
-    /// Trusts the certificate authorities in `ca_file` in addition to the system's, if the registry uses HTTPS.
-    #[cfg(feature = "tls")]
-    pub(crate) fn trusting(self, ca_file: Option<&str>) -> Result<Self, TrustError> {
-        if !self.url().starts_with("https://") {
-            return Ok(self);
-        }
-        let agent = agent_config().tls_config(trust::config(ca_file)?).build().into();
-        Ok(Self { agent, ..self })
+    /// Checks that the certificate files can be used.
+    pub(crate) fn check_certificates(&self) -> Result<(), auth::Error> {
+        self.server.iter().try_for_each(|server| server.http.agent().map(drop))
     }
 
     /// The id under which a schema is registered as a version of `subject`.
@@ -196,16 +189,14 @@ impl Registry {
     fn ask(&self, path: &str, body: Option<Value>) -> Result<Value, RegistryError> {
         let server = self.server.as_ref().ok_or(RegistryError::NotConfigured)?;
         let url = format!("{}{path}", server.url);
-        let mut request = Request::builder().uri(&url).header("Accept", ACCEPT);
-        if let Some(authorization) = &server.authorization {
-            request = request.header("Authorization", authorization);
-        }
+        let request = server.http.request(server.authorization.as_deref())?.uri(&url).header("Accept", ACCEPT);
+        let agent = server.http.agent()?;
         let sent = match body {
             Some(body) => {
                 let request = request.method("POST").header("Content-Type", CONTENT_TYPE).body(body.to_string());
-                request.map_err(ureq::Error::from).and_then(|request| self.agent.run(request))
+                request.map_err(ureq::Error::from).and_then(|request| agent.run(request))
             }
-            None => request.body(()).map_err(ureq::Error::from).and_then(|request| self.agent.run(request)),
+            None => request.body(()).map_err(ureq::Error::from).and_then(|request| agent.run(request)),
         };
         let unreachable = |cause| RegistryError::Unreachable { url: server.url.clone(), cause: Box::new(cause) };
         let mut answer = sent.map_err(unreachable)?;
@@ -322,10 +313,11 @@ fn hex(nibble: u8) -> char {
 }
 
 /// The URL and credentials of the schema registry.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct RegistrySettings {
     pub(crate) url: String,
     pub(crate) credentials: Option<(String, Secret)>,
+    pub(crate) authentication: auth::Credentials,
 }
 
 #[cfg(test)]

@@ -33,9 +33,8 @@ pub(crate) enum ServiceError {
         #[source]
         cause: RegistryError,
     },
-    #[cfg(feature = "tls")]
     #[error(transparent)]
-    Trust(#[from] crate::schema::registry::TrustError),
+    Credentials(#[from] auth::Error),
     #[error("{records} records were not acknowledged within {waited:?} and may be lost")]
     Unflushed { records: usize, waited: Duration },
     #[error("the shutdown has reached its time limit; uncommitted records are processed again after a restart")]

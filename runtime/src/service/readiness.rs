@@ -36,6 +36,8 @@ struct State {
     stalls: BTreeMap<u64, String>,
     next_stall: u64,
     last_error: Option<String>,
+    /// Why the last login failed, unless a client has been connected since.
+    login_failure: Option<String>,
     stuck: Vec<Stuck>,
     /// When any client last reported a broker connection.
     connected: Option<Instant>,
@@ -85,7 +87,15 @@ impl Readiness {
     pub(crate) fn new() -> Self {
         let unmet = BTreeMap::from([(Need::Start, "starting".to_owned())]);
         let stalls = BTreeMap::new();
-        let state = State { unmet, stalls, next_stall: 0, last_error: None, stuck: Vec::new(), connected: None };
+        let state = State {
+            unmet,
+            stalls,
+            next_stall: 0,
+            last_error: None,
+            login_failure: None,
+            stuck: Vec::new(),
+            connected: None,
+        };
         Self { state: Mutex::new(state) }
     }
 
@@ -131,7 +141,17 @@ impl Readiness {
 
     /// Records that a client is connected to a broker.
     pub(crate) fn note_connection(&self) {
-        self.state().connected = Some(Instant::now());
+        let mut state = self.state();
+        (state.connected, state.login_failure) = (Some(Instant::now()), None);
+    }
+
+    /// Records why a TLS handshake or a SASL login failed. Returns whether the cause has changed.
+    pub(crate) fn note_login_failure(&self, cause: &str) -> bool {
+        self.state().login_failure.replace(cause.to_owned()).is_none_or(|last| last != cause)
+    }
+
+    pub(crate) fn login_failure(&self) -> Option<String> {
+        self.state().login_failure.clone()
     }
 
     /// Whether any client was connected within this duration.

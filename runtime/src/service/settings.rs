@@ -88,7 +88,7 @@ pub(crate) struct Security {
     pub(crate) mechanism: Option<String>,
     pub(crate) username: Option<String>,
     pub(crate) password: Option<Secret>,
-    pub(crate) ca_file: Option<String>,
+    pub(crate) credentials: auth::Credentials,
 }
 
 /// All problems found in the environment.
@@ -137,11 +137,12 @@ impl Settings {
     }
 
     fn read(mut env: Environment) -> Result<Self, SettingsError> {
+        let kafka = env.kafka_properties();
         let settings = Self {
-            kafka: env.kafka_properties(),
             bootstrap_servers: env.bootstrap_servers(),
             registry: env.registry(),
-            security: env.security(),
+            security: env.security(&kafka),
+            kafka,
             http_listen: env.http_listen(),
             http_state: env.http_state(),
             http_tokens: env.http_tokens(),

@@ -12,7 +12,7 @@ const CLIENTS: [(&str, &str, &[&str]); 9] = [
     ("curl", "--version", &["the_exported_job"]),
     ("promtool", "--version", &["in_promtool"]),
     ("kcat", "-V", &["kcat"]),
-    ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
+    ("npm", "--version", &["nodes_registry_clients", "oidc_provider", "in_a_browser"]),
     ("initdb", "--version", &["in_postgres"]),
     ("pgbouncer", "--version", &["through_pgbouncer"]),
     ("systemd-analyze", "--version", &["systemd_finds"]),

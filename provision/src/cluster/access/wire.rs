@@ -27,7 +27,7 @@ const RESOURCES: [(Resource, i8); 6] = [
     (Resource::DelegationToken, 6),
     (Resource::User, 7),
 ];
-const OPERATIONS: [(Operation, i8); 14] = [
+pub(super) const OPERATIONS: [(Operation, i8); 14] = [
     (Operation::All, 2),
     (Operation::Read, 3),
     (Operation::Write, 4),
@@ -129,17 +129,20 @@ fn outcome(answer: &mut Bytes) -> Result<Outcome, KrafkaError> {
     Ok(if code.is_ok() { Ok(()) } else { Err(KrafkaError::broker(code, message.unwrap_or_default())) })
 }
 
-fn text(answer: &mut Bytes) -> Result<String, KrafkaError> {
+pub(super) fn text(answer: &mut Bytes) -> Result<String, KrafkaError> {
     Ok(KafkaString::decode(answer)?.0.unwrap_or_default())
 }
 
-fn list<T>(answer: &mut Bytes, read: impl Fn(&mut Bytes) -> Result<T, KrafkaError>) -> Result<Vec<T>, KrafkaError> {
+pub(super) fn list<T>(
+    answer: &mut Bytes,
+    read: impl Fn(&mut Bytes) -> Result<T, KrafkaError>,
+) -> Result<Vec<T>, KrafkaError> {
     let count = i32::decode(answer)?;
     // An item has at least two bytes, so a count that lies ends with the answer.
     (0..count).map(|_| read(answer)).collect()
 }
 
-fn number<T: Copy + PartialEq>(table: &[(T, i8)], value: T) -> i8 {
+pub(super) fn number<T: Copy + PartialEq>(table: &[(T, i8)], value: T) -> i8 {
     table.iter().find(|(known, _)| *known == value).map_or(0, |(_, number)| *number)
 }
 

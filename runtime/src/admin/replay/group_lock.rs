@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 
 use crate::admin::driver::{error, interrupted};
@@ -34,8 +34,7 @@ impl GroupLock {
         // This consumer ignores the records that it fetches, and does not poll during the swap.
         config.set("queued.min.messages", "1").set("queued.max.messages.kbytes", "1");
         config.set("max.poll.interval.ms", "3600000");
-        let client =
-            StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
+        let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
         client.subscribe(topics).map_err(ServiceError::client)?;
         let started = Instant::now();
         while started.elapsed() < JOIN_TIMEOUT && !ending.is_set() {

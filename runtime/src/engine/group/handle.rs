@@ -3,6 +3,7 @@
 use std::sync::Weak;
 use std::time::Duration;
 
+use auth::kafka::Authenticated;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
@@ -16,7 +17,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A weak handle to the member's client.
 #[derive(Debug)]
-pub(crate) struct GroupHandle(pub(super) Weak<Client>);
+pub(crate) struct GroupHandle(pub(super) Weak<Authenticated<Client>>);
 
 impl GroupOffsets for GroupHandle {
     fn metadata(&self) -> Option<GroupMetadata> {

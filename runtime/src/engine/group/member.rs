@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rdkafka::config::FromClientConfigAndContext as _;
+use auth::kafka::Authenticated;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -110,7 +110,7 @@ pub(crate) async fn run(
         config.set("enable.auto.commit", "false");
     }
     let member = Member { co_partitioning, ..Member::new(service, membership, routes) };
-    let client = Arc::new(Client::from_config_and_context(&config, member).map_err(ServiceError::client)?);
+    let client = Arc::new(config.create_with_context::<_, Client>(member).map_err(ServiceError::client)?);
     client.context().client.set(Arc::downgrade(&client)).expect("this is the only place that sets it");
     if let Some(transactions) = transactions {
         transactions.of(GroupHandle(Arc::downgrade(&client)));
@@ -139,7 +139,7 @@ pub(crate) async fn run(
 
 /// Leaves the group immediately. A stuck handler holds a reference to the client, which would otherwise leave only when
 /// it is dropped.
-fn leave(client: Arc<Client>) {
+fn leave(client: Arc<Authenticated<Client>>) {
     let Err(held) = Arc::try_unwrap(client) else { return };
     held.unsubscribe();
     let deadline = Instant::now() + REQUEST_TIMEOUT;
@@ -151,7 +151,7 @@ fn leave(client: Arc<Client>) {
 
 /// Drops the client on another thread, because closing waits for the brokers without a timeout and must not block the
 /// shutdown. A static member keeps its membership.
-fn close(client: Arc<Client>) {
+fn close(client: Arc<Authenticated<Client>>) {
     let (closed_sender, closed_receiver) = channel::<()>();
     let closing = move || {
         drop(client);
@@ -221,7 +221,7 @@ fn commit_final(client: &Client, progress: &TopicPartitionList) -> KafkaResult<(
 
 /// A partition of the member's client.
 struct OwnedPartition {
-    client: Weak<Client>,
+    client: Weak<Authenticated<Client>>,
     topic: &'static str,
     partition: i32,
 }
@@ -240,7 +240,7 @@ impl PartitionClient for OwnedPartition {
 pub(crate) struct Member {
     pub(super) group: &'static str,
     /// The client that owns this context.
-    client: OnceLock<Weak<Client>>,
+    client: OnceLock<Weak<Authenticated<Client>>>,
     pub(super) transactions: Option<Arc<Transactions>>,
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
     on_gap: OnGap,

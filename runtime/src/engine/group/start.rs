@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use auth::kafka::Authenticated;
 use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::metadata::MetadataTopic;
@@ -26,7 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// that the group has never read.
 pub(crate) async fn position(
     service: &Service,
-    client: &Arc<Client>,
+    client: &Arc<Authenticated<Client>>,
     start: Start,
     topics: &[&'static str],
 ) -> Result<(), ServiceError> {

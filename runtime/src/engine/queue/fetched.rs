@@ -326,10 +326,11 @@ mod tests {
     use std::sync::Arc;
     use std::time::{Duration, Instant};
 
+    use auth::kafka::{Authenticated, ClientConfig};
     use rdkafka::consumer::{BaseConsumer, Consumer as _};
     use rdkafka::mocking::MockCluster;
     use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-    use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+    use rdkafka::{Offset, TopicPartitionList};
 
     use super::*;
     use crate::engine::worker::TaskContext;
@@ -340,7 +341,7 @@ mod tests {
 
     const TEST_TIMEOUT: Duration = Duration::from_mins(1);
 
-    impl PartitionClient for Arc<BaseConsumer> {
+    impl PartitionClient for Arc<Authenticated<BaseConsumer>> {
         fn seek(&self, offset: Offset) -> KafkaResult<()> {
             (**self).seek("orders", 0, offset, TEST_TIMEOUT)
         }
@@ -352,7 +353,10 @@ mod tests {
 
     /// Writes a record for each of `times` to `topic`.
     fn write(config: &ClientConfig, topic: &str, times: impl Iterator<Item = i64>) {
-        let producer: BaseProducer = config.create().unwrap();
+        let producer: BaseProducer = rdkafka::ClientConfig::new()
+            .set("bootstrap.servers", config.get("bootstrap.servers").unwrap())
+            .create()
+            .unwrap();
         for time in times {
             producer.send(BaseRecord::<(), str>::to(topic).partition(0).payload("v").timestamp(time)).unwrap();
         }
@@ -375,7 +379,8 @@ mod tests {
         cluster.create_topic("orders", 1, 1).unwrap();
         let mut config = ClientConfig::new();
         write(config.set("bootstrap.servers", cluster.bootstrap_servers()), "orders", 1..=20);
-        let client: Arc<BaseConsumer> = Arc::new(config.set("group.id", "shop").create().unwrap());
+        let client: Arc<Authenticated<BaseConsumer>> =
+            Arc::new(config.set("group.id", "shop").create_with(rdkafka::ClientConfig::create).unwrap());
         let info = ServiceInfo { topology: "shop", name: "billing" };
         let task_context = Arc::new(TaskContext::plain(context(info), Metrics::new().consumed("orders")));
         let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };

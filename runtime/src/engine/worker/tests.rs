@@ -346,7 +346,7 @@ async fn follower(after: Duration) -> Registry {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
-    Registry::new(Some(&RegistrySettings { url, credentials: None }))
+    Registry::new(Some(&RegistrySettings { url, ..Default::default() }))
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
 
-use rdkafka::ClientConfig;
+use auth::kafka::ClientConfig;
 
 use crate::client::config;
 use crate::client::producer::Producer;

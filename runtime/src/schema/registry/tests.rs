@@ -35,7 +35,7 @@ async fn asked(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let server = tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
-    let id = Registry::new(Some(&RegistrySettings { url, credentials: None })).look_up("a b", contract).await;
+    let id = Registry::new(Some(&RegistrySettings { url, ..Default::default() })).look_up("a b", contract).await;
     server.abort();
     let questions = questions.lock().unwrap().clone();
     (id.unwrap(), questions)
@@ -100,7 +100,7 @@ async fn registry_of(answers: &'static [(&str, u16, &str)]) -> Registry {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
-    Registry::new(Some(&RegistrySettings { url, credentials: None }))
+    Registry::new(Some(&RegistrySettings { url, ..Default::default() }))
 }
 
 #[tokio::test]

@@ -175,7 +175,10 @@ async fn pinning_registry() -> crate::schema::registry::Registry {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
-    crate::schema::registry::Registry::new(Some(&crate::service::settings::RegistrySettings { url, credentials: None }))
+    crate::schema::registry::Registry::new(Some(&crate::service::settings::RegistrySettings {
+        url,
+        ..Default::default()
+    }))
 }
 
 #[tokio::test]

@@ -1,11 +1,12 @@
 //! Parses and validates environment variables, and collects their problems.
 //!
-//! Each variable is removed when it is read. A variable that remains is either unrelated or misspelt.
+//! A variable that is never looked up is either unrelated or misspelt.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::time::Duration;
 
+use auth::{Credentials, Server};
 use ureq::http::Uri;
 
 use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
@@ -26,7 +27,7 @@ pub(super) struct Environment {
     /// The names of variables without the prefix, which may be misspelt.
     others: Vec<String>,
     /// The names looked up so far. After all settings are read, these are all known names.
-    asked: Vec<&'static str>,
+    asked: Vec<String>,
     /// The names that an application has set in code.
     explicit: Vec<String>,
     problems: Vec<Problem>,
@@ -64,8 +65,10 @@ impl Environment {
     /// Returns all problems, including misspelt names.
     pub(super) fn into_problems(mut self) -> Vec<Problem> {
         let unread = std::mem::take(&mut self.variables).into_keys().chain(std::mem::take(&mut self.others));
-        for name in unread {
-            if let Some(meant) = near::meant(&name, &self.asked, KAFKA_PREFIX) {
+        let asked = std::mem::take(&mut self.asked);
+        let known: Vec<&str> = asked.iter().map(String::as_str).collect();
+        for name in unread.filter(|name| !asked.contains(name)) {
+            if let Some(meant) = near::meant(&name, &known, KAFKA_PREFIX) {
                 self.problem(&name, format!("unknown variable; did you mean `{meant}`?"));
             } else if self.explicit.contains(&name) {
                 self.problem(&name, "unknown variable");
@@ -75,9 +78,9 @@ impl Environment {
     }
 
     /// A variable's value; an empty one counts as not set, as in shells and Compose files.
-    pub(super) fn take(&mut self, name: &'static str) -> Option<String> {
-        self.asked.push(name);
-        self.variables.remove(name).filter(|value| !value.is_empty())
+    pub(super) fn take(&mut self, name: &str) -> Option<String> {
+        self.asked.push(name.to_owned());
+        self.variables.get(name).filter(|value| !value.is_empty()).cloned()
     }
 
     fn problem(&mut self, variable: &str, what: impl Into<String>) {
@@ -100,6 +103,7 @@ impl Environment {
         const URL: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
         let username = self.take("TOPOLOGY_SCHEMA_REGISTRY_USERNAME");
         let password = self.take("TOPOLOGY_SCHEMA_REGISTRY_PASSWORD");
+        let authentication = self.credentials(Server::Registry).unwrap_or_default();
         let url = self.take(URL)?.trim_end_matches('/').to_owned();
         if !(url.starts_with("http://") || url.starts_with("https://")) {
             self.problem(URL, "expected a URL that begins with http:// or https://");
@@ -110,20 +114,39 @@ impl Environment {
             self.problem(URL, "https needs the cargo feature `tls` of topology-runtime");
         }
         let credentials = username.map(|name| (name, Secret::new(password.unwrap_or_default())));
-        Some(RegistrySettings { url, credentials })
+        if authentication.has_certificate() && url.starts_with("http://") {
+            self.problem(URL, "a client certificate needs an https:// URL");
+        }
+        Some(RegistrySettings { url, credentials, authentication })
     }
 
-    pub(super) fn security(&mut self) -> Security {
+    fn credentials(&mut self, server: Server) -> Option<Credentials> {
+        Credentials::read(server, |name| self.take(name))
+            .map_err(|error| self.problem(&error.variable, error.problem))
+            .ok()
+    }
+
+    pub(super) fn security(&mut self, kafka: &BTreeMap<String, Secret>) -> Security {
         const PROTOCOL: &str = "TOPOLOGY_SECURITY_PROTOCOL";
         const MECHANISM: &str = "TOPOLOGY_SASL_MECHANISM";
+        let credentials = self.credentials(Server::Brokers);
+        // librdkafka has token sources of its own.
+        let lacks_token = credentials.as_ref().is_some_and(|read| !read.has_token())
+            && !kafka.keys().any(|name| name.contains("oauthbearer"));
         let security = Security {
             protocol: self.take(PROTOCOL).map(|protocol| protocol.to_ascii_lowercase()),
             mechanism: self.take(MECHANISM).map(|mechanism| mechanism.to_ascii_uppercase()),
             username: self.take("TOPOLOGY_SASL_USERNAME"),
             password: self.take("TOPOLOGY_SASL_PASSWORD").map(Secret::new),
-            ca_file: self.take("TOPOLOGY_SSL_CA_FILE"),
+            credentials: credentials.unwrap_or_default(),
         };
         match security.protocol.as_deref() {
+            None | Some("plaintext" | "ssl") if security.credentials.has_token() => {
+                self.problem(PROTOCOL, "tokens are sent only with sasl_ssl or sasl_plaintext");
+            }
+            None | Some("plaintext" | "sasl_plaintext") if security.credentials.has_certificate() => {
+                self.problem(PROTOCOL, "a client certificate is sent only with ssl or sasl_ssl");
+            }
             None | Some("plaintext") => {}
             Some("ssl" | "sasl_plaintext" | "sasl_ssl") if cfg!(feature = "tls") => {}
             Some(protocol @ ("ssl" | "sasl_plaintext" | "sasl_ssl")) => {
@@ -134,9 +157,25 @@ impl Environment {
             }
         }
         match security.mechanism.as_deref() {
-            None | Some("PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | "GSSAPI") => {}
+            Some("OAUTHBEARER")
+                if lacks_token && security.protocol.as_ref().is_some_and(|it| it.starts_with("sasl")) =>
+            {
+                self.problem(
+                    MECHANISM,
+                    "`OAUTHBEARER` needs TOPOLOGY_OAUTH_TOKEN_ENDPOINT, _TOKEN_FILE, _TOKEN_COMMAND or _TOKEN",
+                );
+            }
+            None
+            | Some(
+                "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | "AWS_MSK_IAM" | "AWS-MSK-IAM" | "GSSAPI",
+            ) => {}
             Some(other) => {
-                self.problem(MECHANISM, format!("expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `{other}`"));
+                self.problem(
+                    MECHANISM,
+                    format!(
+                        "expected OAUTHBEARER, AWS_MSK_IAM, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `{other}`"
+                    ),
+                );
             }
         }
         security
@@ -192,7 +231,7 @@ impl Environment {
     /// Unlike other variables, an empty one is a problem: an empty Secret must not turn authentication off.
     pub(super) fn http_tokens(&mut self) -> HttpTokens {
         const TOKEN: &str = "TOPOLOGY_HTTP_TOKEN";
-        self.asked.push(TOKEN);
+        self.asked.push(TOKEN.to_owned());
         let Some(list) = self.variables.remove(TOKEN) else { return HttpTokens::default() };
         HttpTokens::parse(&list).map_err(|expected| self.problem(TOKEN, expected)).unwrap_or_default()
     }

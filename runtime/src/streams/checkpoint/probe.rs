@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::time::Duration;
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -22,7 +22,7 @@ impl Probe {
     pub(super) fn new(config: &ClientConfig) -> KafkaResult<Self> {
         let mut config = config.clone();
         config.set("isolation.level", "read_uncommitted");
-        StandaloneConsumer::from_config_and_context(&config, QuietContext).map(Self)
+        QuietContext::consumer(&config).map(Self)
     }
 
     /// The id of each topic, or none if it does not exist. Topics that the cluster could not describe are omitted.

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rdkafka::config::ClientConfig;
+use auth::kafka::ClientConfig;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -13,7 +13,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use super::format::{OffsetCheckpoint, is_reserved};
 use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
+use crate::streams::state::restore::QuietContext;
 use crate::streams::watermark;
 
 /// How many partitions are read at a time: each has megabytes fetched ahead.
@@ -66,7 +66,7 @@ impl Scan {
         config: &ClientConfig,
         ending: &Shutdown,
     ) -> KafkaResult<()> {
-        let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+        let client = Arc::new(QuietContext::consumer(config)?);
         let (mut assigned, mut unread) = (TopicPartitionList::new(), Vec::new());
         for &(place @ (topic, partition), end) in ends {
             let from = self.next.get(&place).map_or(Offset::Beginning, |next| Offset::Offset(*next));

@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -66,7 +66,7 @@ impl ChangelogSource for KafkaChangelogs {
         // With `read_committed`, the end offset would exclude open transactions.
         config.set("isolation.level", "read_uncommitted");
         Box::pin(ended(spawn_blocking(move || {
-            let client = StandaloneConsumer::from_config_and_context(&config, QuietContext)?;
+            let client = QuietContext::consumer(&config)?;
             let ids = ids(&client, &topics)?;
             let extent = |topic: &'static str| {
                 let (first, end) = client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
@@ -83,7 +83,7 @@ impl ChangelogSource for KafkaChangelogs {
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>> {
         let config = self.config.clone();
         Box::pin(ended(spawn_blocking(move || {
-            let client = Arc::new(StandaloneConsumer::from_config_and_context(&config, QuietContext)?);
+            let client = Arc::new(QuietContext::consumer(&config)?);
             let (mut all, mut opened) = (TopicPartitionList::new(), Vec::<Box<dyn ChangelogStream>>::new());
             for (topic, next) in from {
                 all.add_partition_offset(topic, partition, Offset::Offset(next))?;

@@ -10,9 +10,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use auth::kafka::{Authenticated, ClientConfig};
 use rdkafka::Statistics;
 use rdkafka::client::ClientContext;
-use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use tokio::sync::Semaphore;
@@ -247,7 +248,14 @@ impl ClientContext for QuietContext {
 
 impl ConsumerContext for QuietContext {}
 
-pub(crate) type StandaloneConsumer = BaseConsumer<QuietContext>;
+pub(crate) type StandaloneConsumer = Authenticated<BaseConsumer<QuietContext>>;
+
+impl QuietContext {
+    /// Creates a consumer with this context.
+    pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
+        config.create_with_context(Self)
+    }
+}
 
 /// A restore of the changelogs of one partition.
 struct Reading {

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -188,7 +188,7 @@ impl StandbyFollower {
         config: &ClientConfig,
         topics: &[&'static str],
     ) -> Result<Self, KafkaError> {
-        let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+        let client = Arc::new(QuietContext::consumer(config)?);
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics)?;
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -17,7 +17,7 @@ use crate::librdkafka::PartitionQueue;
 use crate::record::headers::VERSION;
 use crate::service::ServiceError;
 use crate::streams::operator::global_table::follow::ended;
-use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, StandaloneConsumer};
+use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT};
 use crate::streams::sub_topology::State;
 
 /// How many events are read in one batch.
@@ -49,7 +49,7 @@ pub(super) async fn check<S: State>(
 
 /// Whether the partition has a committed event with a version. Events of other producers have none. Blocks.
 fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResult<bool> {
-    let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+    let client = Arc::new(QuietContext::consumer(config)?);
     let (first, end) = client.fetch_watermarks(events, partition, REQUEST_TIMEOUT)?;
     let Some(queue) = PartitionQueue::open(&client, events, partition).filter(|_| first < end) else {
         return Ok(false);

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -34,7 +34,7 @@ pub(crate) fn spawn(
     let mut config = config.clone();
     // Records of an open transaction count as unread input.
     config.set("isolation.level", "read_uncommitted");
-    let client = StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
+    let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
     let (poller, ends, ending) = (Poller { client, topics, counts: HashMap::new() }, Arc::clone(ends), ending.clone());
     let thread = thread::Builder::new().name("end-offsets".to_owned());
     thread.spawn(move || poller.run(&ends, &ending)).map(drop).map_err(ServiceError::Threads)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -93,7 +93,7 @@ impl GlobalTableFollower {
     async fn begin(&self, first: i32) -> Result<(Arc<StandaloneConsumer>, i32), KafkaError> {
         let (config, topic) = (self.config.clone(), self.table().schemas.topic);
         let begun = tokio::task::spawn_blocking(move || {
-            let client = Arc::new(StandaloneConsumer::from_config_and_context(&config, QuietContext)?);
+            let client = Arc::new(QuietContext::consumer(&config)?);
             let count = count(&client, topic)?;
             let mut all = TopicPartitionList::new();
             let queues = (first..count).filter_map(|partition| PartitionQueue::open(&client, topic, partition));

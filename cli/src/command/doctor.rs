@@ -1,0 +1,61 @@
+//! `doctor`: checks that an environment can be used from this machine, and says how to fix each problem.
+
+mod toolchain;
+
+use provision::doctor::{Check, CheckStatus, diagnose};
+use serde_json::json;
+use topology::ir::Cluster;
+
+use crate::args::{DoctorArgs, Format};
+use crate::command::Scope;
+use crate::exit::ExitStatus;
+use crate::failure::Failure;
+use crate::project::{self, Project};
+use crate::{connect, interrupt, planning};
+
+pub(crate) fn run(args: &DoctorArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+    let project = Project::load(&scope.global)?;
+    let topology = project.checked(scope.terminal)?;
+    let environment = project::environment(topology, &scope.global)?;
+    let connection = connect::target(&project, environment, &args.endpoints, scope);
+    let checks = interrupt::block_on(async {
+        let mut checks = match &connection {
+            Ok((connection, _)) => {
+                Box::pin(diagnose(connection, &planning::desired(&project, topology, environment))).await
+            }
+            Err(failure) => {
+                // A local environment that is not running has no fault.
+                let check =
+                    if matches!(environment.cluster, Cluster::External(_)) { Check::error } else { Check::warning };
+                vec![check("connection", failure.problem(), failure.remedy().unwrap_or_default())]
+            }
+        };
+        checks.extend(toolchain::check(topology, environment, &project.root).await);
+        Ok::<_, Failure>(checks)
+    })?;
+    let name = environment.name.as_str();
+    scope.terminal.result(&match args.format {
+        Format::Human => format!("Environment `{name}`\n\n{}", text(&checks)),
+        Format::Json => format!("{:#}\n", json!({ "format_version": 1, "environment": name, "checks": checks })),
+    });
+    Ok(if checks.iter().any(|check| check.status == CheckStatus::Error) {
+        ExitStatus::World
+    } else {
+        ExitStatus::Clean
+    })
+}
+
+fn text(checks: &[Check]) -> String {
+    let width = checks.iter().map(|check| check.name.len()).max().unwrap_or(0);
+    let indent = " ".repeat("warning  ".len() + width + 2);
+    let lines = checks.iter().map(|check| {
+        let status = match check.status {
+            CheckStatus::Ok => "ok",
+            CheckStatus::Warning => "warning",
+            CheckStatus::Error => "error",
+        };
+        let fix = check.fix.as_ref().map(|fix| format!("\nfix: {fix}").replace('\n', &format!("\n{indent}")));
+        format!("{status:7}  {:width$}  {}{}\n", check.name, check.detail, fix.unwrap_or_default())
+    });
+    lines.collect()
+}

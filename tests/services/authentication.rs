@@ -1,0 +1,241 @@
+//! Commands and an exactly-once processor against Apache Kafka that requires client certificates or tokens.
+
+pub(crate) mod mtls;
+pub(crate) mod oidc;
+mod pki;
+pub(crate) mod sources;
+
+use std::fs;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use serde_json::Value;
+use tempfile::TempDir;
+use topology_tests::binary::{self, Outcome};
+use topology_tests::kafka::Kafka;
+use topology_tests::{poll, ports};
+
+use crate::process::Service;
+use crate::{admin, counts};
+
+/// The key password and the client secret, with characters that must be escaped.
+const SECRET: &str = "hunter2 &=+%:";
+
+/// Only these principals are authorized. The tests' own clients are anonymous, on another listener.
+const CLOSED: [(&str, &str); 2] =
+    [("allow.everyone.if.no.acl.found", "false"), ("super.users", "User:ANONYMOUS;User:deployer;User:counter")];
+
+const MANIFEST: &str = "
+topology: desk
+version: 1
+allow: { topic::unused: the producers are elsewhere }
+defaults: { topics: { replication_factor: 1, partitions: 3 } }
+consumers:
+  clerk: { topics: [notes], on_error: { then: dead_letter } }
+topics:
+  notes: { key: string, value: string }
+";
+
+/// A project whose commands run in another directory, so that paths must be relative to the manifest.
+struct Project(TempDir);
+
+impl Project {
+    fn new() -> Self {
+        Self(tempfile::tempdir().expect("a temporary folder can be made"))
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.0.path().join(name).display().to_string()
+    }
+
+    fn write(&self, name: &str, text: impl AsRef<[u8]>) {
+        fs::write(self.path(name), text).expect("a temporary folder is writable");
+    }
+
+    fn declare(&self, server: &str, security: &str, registry: &str) {
+        let schemas = if registry == "none" {
+            ""
+        } else {
+            "  scans: { key: string, value: scan }\nschemas: { scan: scan.avsc }\n"
+        };
+        self.write("scan.avsc", r#"{"type":"record","name":"Scan","fields":[{"name":"id","type":"long"}]}"#);
+        let cluster = format!("{{ provider: external, bootstrap_servers: '{server}', security: {{ {security} }} }}");
+        self.write(
+            "topology.yaml",
+            format!("{MANIFEST}{schemas}environments:\n  prod: {{ cluster: {cluster}, registry: {registry} }}\n"),
+        );
+    }
+
+    fn run(&self, line: &str) -> Outcome {
+        self.run_with(line, &[])
+    }
+
+    fn run_with(&self, line: &str, variables: &[(&str, &str)]) -> Outcome {
+        let manifest = self.path("topology.yaml");
+        let words: Vec<&str> = line.split(' ').chain(["--manifest", &manifest]).collect();
+        let outcome = binary::run_with(Path::new("/"), &words, &[&[("SECRET", SECRET)], variables].concat());
+        has_no_secret(&outcome.transcript());
+        outcome
+    }
+
+    #[track_caller]
+    fn prints(&self, line: &str, code: i32, expected: &str) {
+        let transcript = self.run(line).expect_code(code).transcript();
+        assert!(transcript.contains(expected), "`{line}` does not print {expected:?}: {transcript}");
+    }
+
+    /// Runs the commands that connect, which between them use every kind of client.
+    fn run_commands(&self) {
+        self.prints("doctor", 0, "User:deployer (reported by a broker)");
+        self.prints(&format!("plan --output {}", self.path("plan.json")), 0, "notes");
+        has_no_secret(&fs::read_to_string(self.path("plan.json")).expect("the plan was saved"));
+        for (line, expected) in [
+            ("apply --yes", "notes"),
+            ("drift --detailed-exitcode", ""),
+            ("runs", "desk"),
+            ("topic produce notes --key a hello", "notes"),
+            ("topic tail notes --from earliest --until-end", "hello"),
+            ("topic reassignments", ""),
+            ("offsets reset clerk --to latest", "notes"),
+            ("offsets show clerk", "notes"),
+            ("dlq list clerk", ""),
+            ("access who-can read notes", ""),
+            (&format!("import {}", self.path("imported")), ""),
+        ] {
+            self.prints(line, 0, expected);
+        }
+    }
+
+    fn console(&self) -> Console {
+        let [port] = ports::free();
+        let mut command = binary::command();
+        command.args(["console", "--port", &port.to_string()]).current_dir(self.0.path()).env("SECRET", SECRET);
+        let console = Console { _process: Server::start(&mut command), url: format!("http://127.0.0.1:{port}/api") };
+        console.shows("topics/notes/records?from=earliest", "hello");
+        console
+    }
+}
+
+/// A process that is killed when it is dropped.
+struct Server(Child);
+
+impl Server {
+    fn start(command: &mut Command) -> Self {
+        Self(
+            command
+                .stdin(Stdio::null())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()
+                .expect("the server starts"),
+        )
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        drop(self.0.kill().and_then(|()| self.0.wait()));
+    }
+}
+
+struct Console {
+    _process: Server,
+    url: String,
+}
+
+impl Console {
+    #[track_caller]
+    fn shows(&self, path: &str, expected: &str) {
+        poll::until(&format!("the console shows {expected}"), 90, || {
+            let text = get(&format!("{}/{path}", self.url))?;
+            if text.contains(expected) { Ok(()) } else { Err(text) }
+        });
+    }
+
+    /// Both the admin client and the consumers still reach the cluster.
+    fn is_connected(&self, kafka: &Kafka) {
+        admin::write(kafka, "notes", 0, &["written-later"]);
+        self.shows("groups", r#""notes","partition":0,"committed":0,"end":1,"#);
+        self.shows("topics/notes/records?from=earliest", "written-later");
+    }
+}
+
+/// Two instances of a stateful processor with a repartition, and the number of their input records.
+struct Counters {
+    instances: [Service; 2],
+    written: usize,
+    _state: Project,
+}
+
+impl Counters {
+    fn start(kafka: &Kafka, variables: &[(&str, &str)]) -> Self {
+        counts::make_topics(kafka);
+        counts::write_rates(kafka);
+        let state = Project::new();
+        let instances = ["0", "1"].map(|id| {
+            let own = [("TOPOLOGY_INSTANCE", id), ("TOPOLOGY_STATE_DIR", &state.path(id))];
+            Service::start("counter", &kafka.sasl_addresses()[0], &[variables, &own].concat())
+        });
+        Self { instances, written: 0, _state: state }
+    }
+
+    fn feed(&mut self, kafka: &Kafka) {
+        self.assert_running();
+        let orders: Vec<String> = (self.written..self.written + 25).map(|number| number.to_string()).collect();
+        let partition = i32::try_from(self.written % 6).expect("it is small");
+        admin::write(kafka, "orders", partition, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+        self.written += orders.len();
+    }
+
+    /// Feeds them until a condition holds.
+    fn feed_until(&mut self, kafka: &Kafka, what: &str, holds: impl Fn(&Self) -> bool) {
+        poll::until(what, 90, || {
+            self.feed(kafka);
+            if holds(self) { Ok(()) } else { Err(self.logs()) }
+        });
+    }
+
+    fn assert_running(&mut self) {
+        assert!(!self.instances.iter_mut().any(Service::has_ended), "{}", self.logs());
+    }
+
+    fn logs(&self) -> String {
+        self.instances.each_ref().map(Service::said).join("\n")
+    }
+
+    fn count_each_record_once(&mut self, kafka: &Kafka) {
+        self.feed(kafka);
+        let counts = poll::until("every record is counted", 150, || {
+            self.assert_running();
+            let counts = counts::told(kafka);
+            if counts.len() >= self.written { Ok(counts) } else { Err(format!("{}: {}", counts.len(), self.logs())) }
+        });
+        counts::assert_exact(&counts, self.written);
+    }
+
+    fn stop(self) {
+        for instance in self.instances {
+            has_no_secret(&instance.end_well());
+        }
+    }
+}
+
+/// A service with these variables says in `/ready` why it cannot log in.
+#[track_caller]
+fn service_reports(server: &String, variables: &[(&str, &str)], expected: &str) {
+    let service = Service::start("copier once", server, variables);
+    service.ready_until(expected, |ready: &Value| ready["ready"] == false && ready.to_string().contains(expected));
+    has_no_secret(&service.kill());
+}
+
+#[track_caller]
+fn has_no_secret(text: &str) {
+    assert!(!["hunter2", "eyJ", "PRIVATE KEY"].iter().any(|secret| text.contains(secret)), "{text}");
+}
+
+fn get(url: &str) -> Result<String, String> {
+    ureq::get(url)
+        .call()
+        .and_then(|mut response| response.body_mut().read_to_string())
+        .map_err(|error| error.to_string())
+}

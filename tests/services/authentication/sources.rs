@@ -1,0 +1,186 @@
+//! What clients send for each token source, recorded on its way to the embedded cluster.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::process::Command;
+use std::sync::mpsc::{self, Receiver};
+use std::thread;
+use std::time::Duration;
+
+use broker::{Cluster, Listener, Protocol};
+use serde_json::json;
+use topology_tests::{binary, poll};
+
+use super::Project;
+use crate::process::Service;
+
+const OAUTHBEARER: &str = "protocol: sasl_plaintext, mechanism: oauthbearer";
+const SASL: (&str, &str) = ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_plaintext");
+
+/// Made-up credentials. Every other source of the machine is switched off.
+const AWS: [(&str, &str); 7] = [
+    ("AWS_ACCESS_KEY_ID", "MADEUPKEY"),
+    ("AWS_SECRET_ACCESS_KEY", "hunter2/made+up"),
+    ("AWS_SESSION_TOKEN", "made/up+session=="),
+    ("AWS_EC2_METADATA_DISABLED", "true"),
+    ("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", ""),
+    ("AWS_CONTAINER_CREDENTIALS_FULL_URI", ""),
+    ("AWS_WEB_IDENTITY_TOKEN_FILE", ""),
+];
+
+pub(crate) fn tokens_come_from_files_and_commands() {
+    let (project, tap) = (Project::new(), Tap::start());
+    project.write("token", "\u{feff}first\r\n");
+    project.write("response.json", r#"{"access_token": "printed", "expires_in": "600"}"#);
+    for (source, token) in
+        [("{ file: token }", "first"), ("{ command: [cat, response.json] }", "printed"), ("'${FIXED}'", "fixed")]
+    {
+        project.declare(
+            &tap.address,
+            &format!("{OAUTHBEARER}, token: {source}, extensions: {{ logicalCluster: lkc-1 }}"),
+            "none",
+        );
+        project.run_with("plan", &[("FIXED", "fixed")]).expect_code(3);
+        assert_eq!(tap.last(), format!("{token} logicalCluster=lkc-1"));
+    }
+    project.write("empty", "");
+    // `{"alg":"none"}` and `{"exp":86400}`.
+    project.write("expired", "eyJhbGciOiJub25lIn0.eyJleHAiOjg2NDAwfQ.");
+    project.write("torn", "eyJhbGciOiJub25lIn0.eyJleHAi");
+    for (source, expected) in [
+        ("file: empty", "the token is empty"),
+        ("file: expired", "the token expired at 1970-01-02"),
+        ("file: torn", "the token is truncated"),
+        ("command: [sh, -c, 'cat expired; echo log in first >&2; exit 4']", "(exit status: 4) log in first"),
+        ("command: [./absent]", "it does not start"),
+    ] {
+        project.declare(&tap.address, &format!("{OAUTHBEARER}, token: {{ {source} }}"), "none");
+        project.prints("plan", 3, expected);
+    }
+
+    let file = project.path("token");
+    let variables = [
+        SASL,
+        ("TOPOLOGY_SASL_MECHANISM", "OAUTHBEARER"),
+        ("TOPOLOGY_OAUTH_TOKEN_FILE", &file),
+        ("TOPOLOGY_SASL_EXTENSIONS", "pool=p-1"),
+    ];
+    let service = Service::start("reader", &tap.address, &variables);
+    assert_eq!(tap.last(), "first pool=p-1");
+    project.write("token", "eyJhbGciOiJub25lIn0.eyJleHAi");
+    service.wait_for("the token is truncated", 1);
+    tap.last();
+    assert_eq!(tap.last(), "first pool=p-1", "the last complete token stays in use");
+    project.write("token", "second");
+    poll::until("the new token is sent", 30, || {
+        Some(tap.last()).filter(|sent| sent == "second pool=p-1").ok_or_else(|| service.said())
+    });
+}
+
+pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
+    let (project, tap) = (Project::new(), Tap::start());
+    project.declare(&tap.address, "protocol: sasl_plaintext, mechanism: aws-msk-iam, region: eu-west-1", "none");
+    project.write("web-identity", "projected");
+    let (url, file) = (credential_server(), project.path("web-identity"));
+    let [no_key, no_profile] = [("AWS_ACCESS_KEY_ID", ""), ("AWS_PROFILE", "")];
+    let sources: [&[(&str, &str)]; 3] = [
+        &[],
+        &[
+            no_key,
+            no_profile,
+            ("AWS_CONTAINER_CREDENTIALS_FULL_URI", &url),
+            ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", &file),
+        ],
+        &[
+            no_key,
+            no_profile,
+            ("AWS_ENDPOINT_URL_STS", &url),
+            ("AWS_WEB_IDENTITY_TOKEN_FILE", &file),
+            ("AWS_ROLE_ARN", "role"),
+        ],
+    ];
+    let of_commands = sources.map(|source| {
+        let transcript = project.run_with("plan", &[&AWS, source].concat()).expect_code(3).transcript();
+        assert!(transcript.contains("authentication failed"), "{transcript}");
+        tap.last()
+    });
+    let variables = [SASL, ("TOPOLOGY_SASL_MECHANISM", "AWS_MSK_IAM"), ("TOPOLOGY_AWS_REGION", "eu-west-1")];
+    let _service = Service::start("reader", &tap.address, &[&AWS[..], &variables].concat());
+    let mut python = Command::new(std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test` sets it"));
+    python
+        .arg(binary::repository().join("tests/python/msk_token.py"))
+        .arg("eu-west-1")
+        .args(of_commands)
+        .arg(tap.last());
+    let compared = python.envs(AWS).env_remove("AWS_PROFILE").output().expect("Python starts");
+    assert!(compared.status.success(), "{}", String::from_utf8_lossy(&compared.stderr));
+}
+
+/// Answers one request as a container's credential endpoint and one as STS, if they present the projected token.
+fn credential_server() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let url = format!("http://{}/", listener.local_addr().expect("it is bound"));
+    let [(_, id), (_, secret), (_, token), ..] = AWS;
+    let of_container =
+        json!({ "AccessKeyId": id, "SecretAccessKey": secret, "Token": token, "Expiration": "2100-01-01T00:00:00Z" });
+    let of_role = json!({ "AccessKeyId": id, "SecretAccessKey": secret, "SessionToken": token, "Expiration": 4.1e9 });
+    let of_role = json!({ "AssumeRoleWithWebIdentityResponse": { "AssumeRoleWithWebIdentityResult": { "Credentials": of_role } } });
+    thread::spawn(move || -> io::Result<()> {
+        for (body, end) in [(of_container.to_string(), "\r\n\r\n"), (of_role.to_string(), "projected")] {
+            let (mut stream, mut request, mut byte) = (listener.accept()?.0, String::new(), [0]);
+            while !(request.contains("projected") && request.ends_with(end)) {
+                stream.read_exact(&mut byte)?;
+                request.push(byte[0].into());
+            }
+            write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())?;
+        }
+        Ok(())
+    });
+    url
+}
+
+/// A proxy for a cluster that rejects these tokens, so that clients keep logging in.
+struct Tap {
+    address: String,
+    logins: Receiver<String>,
+    _cluster: Cluster,
+}
+
+impl Tap {
+    fn start() -> Self {
+        let cluster = Cluster::builder().brokers(1).listener(Listener::new(Protocol::SaslPlaintext));
+        let cluster = cluster.config("sasl.enabled.mechanisms", "OAUTHBEARER").start().expect("a cluster starts");
+        let broker = cluster.bootstrap_servers();
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+        let address = listener.local_addr().expect("it is bound").to_string();
+        let (sender, logins) = mpsc::channel();
+        thread::spawn(move || {
+            for client in listener.incoming().flatten() {
+                let (broker, sender) = (broker.clone(), sender.clone());
+                thread::spawn(move || relay(client, TcpStream::connect(broker)?, &sender));
+            }
+        });
+        Self { address, logins, _cluster: cluster }
+    }
+
+    /// The token and the extensions of the latest login. Waits for one that has not been seen yet.
+    fn last(&self) -> String {
+        let first = self.logins.recv_timeout(Duration::from_secs(30)).expect("a client logs in");
+        self.logins.try_iter().last().unwrap_or(first)
+    }
+}
+
+fn relay(mut client: TcpStream, mut broker: TcpStream, logins: &mpsc::Sender<String>) -> io::Result<()> {
+    let (mut from, mut to) = (broker.try_clone()?, client.try_clone()?);
+    thread::spawn(move || io::copy(&mut from, &mut to).and(to.shutdown(Shutdown::Both)));
+    loop {
+        let mut length = [0; 4];
+        client.read_exact(&mut length)?;
+        let mut request = vec![0; u32::from_be_bytes(length) as usize];
+        client.read_exact(&mut request)?;
+        if let Some((_, login)) = String::from_utf8_lossy(&request).split_once("auth=Bearer ") {
+            drop(logins.send(login.trim_end_matches(['\0', '\x01']).replace('\x01', " ")));
+        }
+        broker.write_all(&[&length[..], &request].concat())?;
+    }
+}
