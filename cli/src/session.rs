@@ -65,7 +65,7 @@ impl Session {
         })?;
         let project = Project::load(&scope.global)?;
         project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
-        let context = ClusterContext::connect(connect::named(servers, endpoints))?;
+        let context = ClusterContext::connect(connect::named(servers, endpoints)?)?;
         Ok(Self::new(project, Target::new(None, &context.connection), context))
     }
 

@@ -47,7 +47,7 @@ pub(crate) struct ServeArgs {
     pub(crate) command_config: Option<PathBuf>,
     /// Authenticate to the brokers with the environment variables that services use, including rotating certificates and tokens
     #[arg(long)]
-    pub(crate) security_from_env: bool,
+    pub(crate) login_from_env: bool,
     /// URL that other instances use to reach this one. Default: derived from --listen.
     #[arg(long, value_name = "URL")]
     pub(crate) advertise: Option<String>,

@@ -29,7 +29,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false).init();
     let no_registry = crate::args::Endpoints { bootstrap_servers: None, registry_url: None };
     let connection =
-        args.security_from_env.then(|| crate::connect::named(&args.bootstrap_servers, &no_registry)).transpose()?;
+        args.login_from_env.then(|| crate::connect::named(&args.bootstrap_servers, &no_registry)).transpose()?;
     let mut config = registry::Config::new(args.bootstrap_servers);
     config.client_properties.extend(connection.iter().flat_map(operate::context::properties));
     let credentials = connection.map(|connection| connection.credentials().clone()).unwrap_or_default();

@@ -22,7 +22,7 @@ pub(crate) fn tokens_outlast_an_outage() {
     let kafka = kafka(&issuer);
     let (server, endpoint) = (&kafka.sasl_addresses()[0], format!("{issuer}/token"));
     let mut serve = binary::command();
-    serve.args(["registry", "serve", "--security-from-env", "--bootstrap-servers", server]);
+    serve.args(["registry", "serve", "--login-from-env", "--bootstrap-servers", server]);
     let _registry = Server::start(
         serve.arg(format!("--listen=127.0.0.1:{registry}")).envs(variables(&endpoint, "deployer", "kafka")),
     );
