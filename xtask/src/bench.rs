@@ -5,6 +5,7 @@
 //! * `broker`: the embedded cluster beside Apache Kafka.
 //! * `schema`: schemas read, written and compared, beside `apache-avro` and Java's Avro; `lint --against` of 5,000.
 //! * `services`: generated services beside the same work by hand on rdkafka.
+//! * `send`: awaited sends with many calls in flight, beside rdkafka's `FutureProducer`; a part of `services`.
 //! * `streams`: generated stream processors beside Kafka Streams.
 //! * `aggregates`: accounts that decide about commands, beside Axon and the same by hand; a part of `streams`.
 //! * `registry`: the registry's start, memory, lookups and registrations.
@@ -26,12 +27,12 @@ pub(crate) use measure::child as measured_child;
 const ALL: [&str; 10] =
     ["lint", "codec", "broker", "services", "streams", "schema", "registry", "console", "provision", "up"];
 /// What can be run alone of them.
-const PARTS: [(&str, &str); 1] = [("aggregates", "streams")];
+const PARTS: [(&str, &str); 2] = [("send", "services"), ("aggregates", "streams")];
 
 pub(crate) fn run(names: &[&str]) -> Result<(), String> {
     let is_known = |name: &str| ALL.contains(&name) || PARTS.iter().any(|(part, _)| *part == name);
     if let Some(other) = names.iter().find(|name| !is_known(name)) {
-        return Err(format!("no benchmark `{other}`; there are {} and aggregates", ALL.join(", ")));
+        return Err(format!("no benchmark `{other}`; there are {}, send and aggregates", ALL.join(", ")));
     }
     let names = if names.is_empty() { &ALL[..] } else { names };
     let cli = ["build", "--release", "--package", "topology-cli"];
@@ -43,6 +44,7 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
                 plan::run()?;
             }
             "codec" | "broker" | "services" | "streams" | "registry" | "console" | "provision" => program(name, &[])?,
+            "send" => program("services", &["--", "send"])?,
             "aggregates" => program("streams", &["--", "aggregates"])?,
             "schema" => {
                 program(name, &[])?;

@@ -8,11 +8,12 @@ use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
-use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
+use rdkafka::producer::{BaseProducer, BaseRecord, FutureProducer, FutureRecord, Producer};
 use shop_events::Payment;
 use topology_bench::meter::Meter;
 
 use crate::events::{COUNT, order, payment};
+use crate::senders;
 
 /// What stands before the records of each schema: the benchmark registers orders first.
 const ORDER: [u8; 5] = [0, 0, 0, 0, 1];
@@ -22,6 +23,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 pub(crate) fn run(work: &str) -> ExitCode {
     match work {
         "produce" => produce(),
+        "send" => senders::runtime().block_on(send_and_wait()),
         "process" => process(),
         _ => consume(),
     }
@@ -45,6 +47,26 @@ fn produce() {
     }
     producer.flush(PATIENCE).expect("the brokers take everything");
     meter.report();
+}
+
+async fn send_and_wait() {
+    let mut config = producer_config();
+    // As in generated services: with more requests in flight, an idempotent client busy-polls between small batches.
+    config.set("max.in.flight.requests.per.connection", "1");
+    let producer: FutureProducer = config.create().expect("a client can be created");
+    producer.client().fetch_metadata(Some("orders"), PATIENCE).expect("the cluster answers");
+    let sender = |numbers: std::ops::Range<u32>| {
+        let (producer, mut buffer) = (producer.clone(), ORDER.to_vec());
+        async move {
+            for order in numbers.map(order) {
+                buffer.truncate(ORDER.len());
+                order.encode(&mut buffer);
+                let record = FutureRecord::to("orders").key(&order.id).payload(&buffer);
+                producer.send(record, PATIENCE).await.expect("the brokers accept every record");
+            }
+        }
+    };
+    senders::measure(sender).await;
 }
 
 fn consume() {
@@ -100,10 +122,14 @@ fn client() -> ClientConfig {
 }
 
 fn producer() -> BaseProducer {
+    producer_config().create().expect("a client can be created")
+}
+
+fn producer_config() -> ClientConfig {
     let mut config = client();
     config.set("enable.idempotence", "true").set("partitioner", "murmur2_random").set("linger.ms", "5");
     config.set("compression.type", "lz4").set("queue.buffering.max.messages", "50000");
-    config.create().expect("a client can be made")
+    config
 }
 
 fn consumer(topic: &str) -> BaseConsumer {

@@ -7,16 +7,19 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use shop_billing::{Billing, Context, HandlerError, Message};
 use shop_checkout::Checkout;
+use shop_checkout::embed::Config;
 use shop_events::Payment;
 use topology_bench::meter::Meter;
 use topology_runtime::format::{Avro, Utf8};
 use topology_runtime::{BatchHandler, Consumer, Output, ServiceInfo};
 
 use crate::events::{COUNT, order};
+use crate::senders;
 
 pub(crate) fn run(work: &str) -> ExitCode {
     match work {
         "produce" => shop_checkout::run(produce),
+        "send" => senders::runtime().block_on(send()),
         "process" => shop_revenue::run(),
         "batch" => together(),
         _ => shop_billing::run(Counting::default()),
@@ -33,6 +36,20 @@ async fn produce(checkout: Checkout, context: Context) -> Result<(), HandlerErro
     meter.report();
     context.stopping().await;
     Ok(())
+}
+
+async fn send() -> ExitCode {
+    let checkout = Checkout::connect(Config::from_env()).await.expect("the cluster answers");
+    let sender = |numbers: std::ops::Range<u32>| {
+        let checkout = checkout.clone();
+        async move {
+            for order in numbers.map(order) {
+                checkout.send_orders(&order.id, &order).await.expect("the brokers accept every record");
+            }
+        }
+    };
+    senders::measure(sender).await;
+    ExitCode::SUCCESS
 }
 
 /// What is generated for `billing` with `batch: 256`.

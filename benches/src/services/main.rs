@@ -10,6 +10,7 @@ mod cluster;
 mod events;
 mod generated;
 mod race;
+mod senders;
 
 use std::process::ExitCode;
 

@@ -27,6 +27,8 @@ pub(crate) const HEADER: &str =
 pub(crate) enum Work {
     /// Many in flight.
     Produce,
+    /// Many in flight, each awaited by its sender.
+    Send,
     /// With a handler that waits for nothing.
     Consume,
     /// With a handler that takes many records at a time.
@@ -37,11 +39,12 @@ pub(crate) enum Work {
 
 impl Work {
     /// Produce fills `orders`, which the processors read; consumers read `payments`.
-    pub(crate) const ALL: [Self; 4] = [Self::Produce, Self::Process, Self::Consume, Self::Batch];
+    pub(crate) const ALL: [Self; 5] = [Self::Produce, Self::Process, Self::Consume, Self::Batch, Self::Send];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Produce => "produce",
+            Self::Send => "send",
             Self::Consume => "consume",
             Self::Batch => "batch",
             Self::Process => "process",
@@ -72,7 +75,7 @@ pub(crate) fn run(cluster: &Cluster, work: Work) -> String {
 /// Fills the topic that is read.
 fn prepare(cluster: &Cluster, work: Work) {
     let (topic, filler) = match work {
-        Work::Produce => return,
+        Work::Produce | Work::Send => return,
         Work::Consume | Work::Batch => ("payments", Work::Process),
         Work::Process => ("orders", Work::Produce),
     };
@@ -90,7 +93,7 @@ fn measure(cluster: &Cluster, work: Work, side: &str) -> Cost {
     let mut child = Running::start(cluster, work, side);
     match work {
         Work::Process => watch(cluster, &child, before),
-        Work::Produce | Work::Consume | Work::Batch => child.told(),
+        Work::Produce | Work::Send | Work::Consume | Work::Batch => child.told(),
     }
 }
 
