@@ -91,7 +91,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
     };
     let sources = source.files().into_iter().chain(catalog.files(topology));
     let sources = sources.map(|(path, text)| File::generated(format!("generated/events/{path}"), text));
-    sources.chain([File::generated("generated/events/Cargo.toml", package.generated_with(&FEATURES))]).collect()
+    sources.chain([File::generated("generated/events/Cargo.toml", package.generated(&FEATURES))]).collect()
 }
 
 #[cfg(test)]

@@ -60,13 +60,8 @@ impl Dependency {
 }
 
 impl Package<'_> {
-    /// The text of a `Cargo.toml` that the generator owns.
-    pub(crate) fn generated(&self) -> String {
-        self.generated_with(&[])
-    }
-
-    /// The same with features, each of which switches on one of a dependency.
-    pub(crate) fn generated_with(&self, features: &[(&str, &str)]) -> String {
+    /// The text of a `Cargo.toml` that the generator owns. Each feature enables a feature of a dependency.
+    pub(crate) fn generated(&self, features: &[(&str, &str)]) -> String {
         let mut document = self.document();
         if !features.is_empty() {
             let mut table = Table::new();

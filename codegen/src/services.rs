@@ -80,7 +80,8 @@ fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<
         description: service.doc.as_deref().unwrap_or("A service of the topology."),
         dependencies,
     };
-    sources.chain([File::generated(format!("{folder}/Cargo.toml"), package.generated())]).collect()
+    let manifest = package.generated(&[("opentelemetry", "topology-runtime/opentelemetry")]);
+    sources.chain([File::generated(format!("{folder}/Cargo.toml"), manifest)]).collect()
 }
 
 /// Whether a processor's user functions or expressions log.

@@ -17,6 +17,8 @@ mod journal;
 mod relay;
 mod row;
 mod service;
+#[cfg(feature = "opentelemetry")]
+mod spans;
 mod storage;
 
 use std::fmt;

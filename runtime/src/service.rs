@@ -2,7 +2,8 @@
 //!
 //! * [`process`] runs a service as a whole process; [`embed`] runs it inside an application.
 //! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
-//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: observability. [`token`]: HTTP authentication.
+//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`], [`telemetry`]: observability.
+//! * [`token`]: HTTP authentication.
 //! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors.
 //! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
 //! * [`backoff`], [`panics`]: retry delays, and panics in user code.
@@ -23,6 +24,7 @@ pub(crate) mod settings;
 mod shutdown;
 pub(crate) mod signal;
 pub(crate) mod stage_counts;
+pub(crate) mod telemetry;
 pub(crate) mod token;
 mod watch;
 
@@ -100,6 +102,9 @@ pub(crate) struct Service {
     http: SocketAddr,
     /// Whether the tasks share their runtime with an application.
     pub(crate) is_embedded: bool,
+    /// `None` if records are not traced.
+    #[cfg(feature = "opentelemetry")]
+    pub(crate) tracer: Option<telemetry::tracer::Tracer>,
 }
 
 impl Service {
@@ -114,7 +119,19 @@ impl Service {
         let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
         let metrics = Metrics::new();
         metrics.service.get_or_init(|| (info, Arc::clone(&readiness)));
-        Ok(Self { settings, context, ending, readiness, metrics, registry, watch, http, is_embedded: false })
+        Ok(Self {
+            settings,
+            context,
+            ending,
+            readiness,
+            metrics,
+            registry,
+            watch,
+            http,
+            is_embedded: false,
+            #[cfg(feature = "opentelemetry")]
+            tracer: None,
+        })
     }
 
     pub(crate) fn settings(&self) -> &Settings {

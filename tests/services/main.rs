@@ -40,6 +40,7 @@ mod slow;
 mod stand_in;
 mod tokens;
 mod topics;
+mod traces;
 mod watermarks;
 mod wire;
 
@@ -59,6 +60,15 @@ const CLAIMS: &[Claim] = &[
     ("embedding::a_backlog_does_not_starve_the_application", embedding::a_backlog_does_not_starve_the_application),
     ("embedding::failures_reach_the_application", embedding::failures_reach_the_application),
     ("embedding::an_outbox_relays_inside_an_application", embedding::an_outbox_relays_inside_an_application),
+    (
+        "traces::one_trace_follows_a_record_through_every_service",
+        traces::one_trace_follows_a_record_through_every_service,
+    ),
+    (
+        "traces::an_embedded_service_joins_the_trace_of_its_application",
+        traces::an_embedded_service_joins_the_trace_of_its_application,
+    ),
+    ("traces::a_failing_collector_never_blocks_records", traces::a_failing_collector_never_blocks_records),
     ("tokens::state_and_commands_need_the_token", tokens::state_and_commands_need_the_token),
     ("a_reader_that_was_fenced_ends", ends::a_reader_that_was_fenced_ends),
     (

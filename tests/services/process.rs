@@ -33,7 +33,8 @@ impl Service {
     /// Starts the executable of a generated service.
     pub(crate) fn start_program(program: &Path, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
         let mut command = Command::new(program);
-        for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("TOPOLOGY_")) {
+        let is_setting = |name: &str| name.starts_with("TOPOLOGY_") || name.starts_with("OTEL_");
+        for (name, _) in std::env::vars_os().filter(|(name, _)| is_setting(&name.to_string_lossy())) {
             command.env_remove(name);
         }
         command.env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());

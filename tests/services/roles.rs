@@ -36,6 +36,9 @@ pub(crate) fn run(role: &str) -> ExitCode {
     match role {
         "cluster" => clusters::serve(),
         "application" => crate::embedding::application(),
+        "traced application" => crate::traces::services::application(),
+        "traced checkout" => crate::traces::services::checkout(),
+        "traced board" => crate::traces::services::board(),
         "bank" => outbox::run(),
         "reader" => Consumer::new(info("reader"), "readers").topic(ORDERS, handle).run(),
         "late" => Consumer::new(info("late"), "late").start(Start::Latest).topic(ORDERS, handle).run(),

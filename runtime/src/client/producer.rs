@@ -10,6 +10,7 @@
 //! * `buffer`: holds the records of a transaction until it is written.
 //! * `limits`: predicts which records a topic rejects. `probe` asks the broker.
 //! * `broadcast`: control records that end a transaction.
+//! * `spans`: the OpenTelemetry span of a record.
 //! * `atomic`: synchronous transactions.
 //! * `transactor`: the interface of a transactional client.
 //! * `target`: the destination of records, which is a cluster or a test's in-memory sink.
@@ -25,6 +26,8 @@ pub(crate) mod limits;
 mod lost;
 pub(crate) mod probe;
 mod queueing;
+#[cfg(feature = "opentelemetry")]
+mod spans;
 pub(crate) mod target;
 pub(crate) mod transactor;
 
@@ -91,6 +94,9 @@ pub(crate) struct Shared {
     is_closed: AtomicBool,
     /// Clients that higher layers attach, such as those that send commands.
     extensions: Vec<Extension>,
+    /// `None` if records are not traced.
+    #[cfg(feature = "opentelemetry")]
+    tracer: Option<crate::service::telemetry::tracer::Tracer>,
 }
 
 impl Producer {
@@ -104,7 +110,10 @@ impl Producer {
         let max_message_bytes =
             config.get("message.max.bytes").and_then(|bytes| bytes.parse().ok()).unwrap_or(usize::MAX);
         let is_transactional = config.get("transactional.id").is_some();
-        Ok(Self::of(Target::Cluster(client), topics, max_message_bytes, is_transactional))
+        let producer = Self::of(Target::Cluster(client), topics, max_message_bytes, is_transactional);
+        #[cfg(feature = "opentelemetry")]
+        let producer = producer.with_tracer(service.tracer.clone());
+        Ok(producer)
     }
 
     /// A producer that stores its records in memory.
@@ -144,6 +153,8 @@ impl Producer {
             is_transactional,
             is_closed: AtomicBool::new(false),
             extensions: Vec::new(),
+            #[cfg(feature = "opentelemetry")]
+            tracer: None,
         };
         Self { shared: Arc::new(shared) }
     }
@@ -252,9 +263,18 @@ impl Producer {
 
     /// Writes one record, and resolves when all in-sync replicas have it.
     pub(crate) async fn deliver(&self, record: &Outgoing<'_>) -> Result<Delivery, SendError> {
+        #[cfg(feature = "opentelemetry")]
+        let (span, mut headers) = (self.send_span(record), Vec::new());
+        #[cfg(feature = "opentelemetry")]
+        let record = &span.inject(record, &mut headers);
         let (sender, receiver) = oneshot::channel();
-        self.write(record, Receipt::Ticket(Box::new(sender))).await?;
-        receiver.await.unwrap_or_else(|_| Err(self.closed(record.topic)))
+        let delivery = match self.write(record, Receipt::Ticket(Box::new(sender))).await {
+            Ok(()) => receiver.await.unwrap_or_else(|_| Err(self.closed(record.topic))),
+            Err(error) => Err(error),
+        };
+        #[cfg(feature = "opentelemetry")]
+        span.record_delivery(&delivery);
+        delivery
     }
 
     /// Appends the encoded key and value to `out`. Returns the topic's index and the spans of the key and the value.

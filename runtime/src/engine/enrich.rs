@@ -97,6 +97,9 @@ impl EnrichConfig {
         self.expose_headers(raw);
         let (future, permits, deadline) =
             ((enricher.make_call)(raw, schemas)?, Arc::clone(&enricher.permits), enricher.deadline);
+        // The call starts before the span of its record does.
+        #[cfg(feature = "opentelemetry")]
+        let future = opentelemetry::trace::FutureExt::with_context(future, raw.trace_context());
         Some(EnrichCall(tokio::spawn(async move {
             // The semaphore is never closed.
             let _permit = permits.acquire().await.ok();

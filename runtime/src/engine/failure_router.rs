@@ -22,6 +22,8 @@ use crate::schema::topic_schemas::TopicSchemas;
 use circuit_breaker::CircuitBreaker;
 use dead_letter::FailureHistory;
 
+#[cfg(feature = "opentelemetry")]
+pub(crate) use dead_letter::kind as failure_kind;
 pub(crate) use dead_letter::restored;
 
 /// The maximum size of the headers that are added to a failed record.
@@ -174,10 +176,21 @@ impl FailureRouter {
         // The record gets the current time, from which retention and the retry delay are measured.
         let record =
             Outgoing { topic: number, key: raw.key, value: raw.value, headers: &headers, ..Outgoing::default() };
-        if self.probes && self.producer.doubts(&record) {
-            self.producer.admit(&record).await?;
+        #[cfg(feature = "opentelemetry")]
+        let (span, mut headers) = (self.producer.create_span(&record), Vec::new());
+        #[cfg(feature = "opentelemetry")]
+        let record = span.inject(&record, &mut headers);
+        let written = self.admit_and_write(&record, acks).await;
+        #[cfg(feature = "opentelemetry")]
+        span.record(&written);
+        written
+    }
+
+    async fn admit_and_write(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<(), SendError> {
+        if self.probes && self.producer.doubts(record) {
+            self.producer.admit(record).await?;
         }
-        self.producer.write_for(&record, acks).await
+        self.producer.write_for(record, acks).await
     }
 
     /// Counts a record of `topic` that has exhausted its retries. Returns whether the circuit breaker holds it back.

@@ -12,6 +12,7 @@
 //! * [`idle`]: advancing time while the input is idle.
 //! * [`rollback`]: a restart from the last commit.
 //! * [`batch_handler`]: calling batch handlers.
+//! * `spans`: the OpenTelemetry spans of records.
 
 mod retry;
 mod on_error;
@@ -19,6 +20,8 @@ mod idle;
 mod rollback;
 mod batch;
 mod batch_handler;
+#[cfg(feature = "opentelemetry")]
+mod spans;
 
 pub(crate) use on_error::Origins;
 pub(crate) use rollback::{Rollback, RollbackCause};
@@ -48,6 +51,7 @@ use crate::schema::registry::Registry;
 use crate::service::context::Context;
 use crate::service::metrics::ConsumedTopic;
 use crate::service::readiness::{Readiness, Stall};
+use crate::service::telemetry::traced;
 use crate::service::{ServiceError, Shutdown};
 use batch::PendingBatch;
 use idle::IdleTimer;
@@ -93,6 +97,9 @@ pub(crate) struct TaskContext {
     pub(crate) registry: Registry,
     pub(crate) readiness: Arc<Readiness>,
     pub(crate) metrics: Arc<ConsumedTopic>,
+    /// The tracer and the consumer group, if records are traced.
+    #[cfg(feature = "opentelemetry")]
+    pub(crate) tracer: Option<(crate::service::telemetry::tracer::Tracer, &'static str)>,
 }
 
 impl TaskContext {
@@ -112,6 +119,8 @@ impl TaskContext {
             registry: Registry::new(None),
             readiness: Arc::new(Readiness::new()),
             metrics,
+            #[cfg(feature = "opentelemetry")]
+            tracer: None,
         }
     }
 
@@ -404,7 +413,7 @@ impl<H: EngineTask> Worker<H> {
                 }
             }
             batch.acks.at(index);
-            outcome = self.handle(&raw, records.arrived, &mut batch.acks).await;
+            outcome = traced!(self.process_span(&raw), self.handle(&raw, records.arrived, &mut batch.acks));
             if outcome.is_err() {
                 break;
             }
@@ -541,7 +550,8 @@ impl<H: EngineTask> Worker<H> {
             for (index, error) in refused {
                 if let Some(Ok(raw)) = batch.records.get(index) {
                     self.partition_states[raw.input].advance_to(raw.offset);
-                    let reprocessed = self.reprocess(&raw, error, batch.records.arrived).await;
+                    let reprocessed =
+                        traced!(self.process_span(&raw), self.reprocess(&raw, error, batch.records.arrived));
                     if reprocessed.is_err() {
                         // No later record may be committed either.
                         self.in_flight.clear();

@@ -25,6 +25,13 @@ pub(crate) fn post(address: &str, command: &Command, tokens: &HttpTokens) -> Res
     request = request.query("here", BASE64.encode(&command.key));
     request = request.query("id", &command.id);
     request = request.query_pairs(command.version.map(|version| ("version", version.to_string())));
+    #[cfg(feature = "opentelemetry")]
+    for (name, value) in crate::service::telemetry::propagation::TraceHeaders::of(&command.trace).iter() {
+        // A `tracestate` from a record can contain bytes that HTTP does not allow.
+        if let Ok(value) = ureq::http::HeaderValue::from_str(value) {
+            request = request.header(name, value);
+        }
+    }
     let mut response = tokens.authorize(request).send(&command.value[..]).map_err(unreachable)?;
     let text = response.body_mut().read_to_string().map_err(unreachable)?;
     Ok((response.status().as_u16(), text.trim_end().to_owned()))

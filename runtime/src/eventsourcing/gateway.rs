@@ -60,13 +60,23 @@ pub(crate) struct Command {
     pub(crate) id: String,
     /// The expected version of the aggregate.
     pub(crate) version: Option<u64>,
+    /// The trace of its sender.
+    #[cfg(feature = "opentelemetry")]
+    pub(crate) trace: opentelemetry::Context,
 }
 
 impl Command {
     /// Creates a command with a random id.
     pub(crate) fn new(key: Vec<u8>, value: Vec<u8>) -> Self {
         let random = || RandomState::new().hash_one(Instant::now());
-        Self { key, value, id: format!("{:016x}{:016x}", random(), random()), version: None }
+        Self {
+            key,
+            value,
+            id: format!("{:016x}{:016x}", random(), random()),
+            version: None,
+            #[cfg(feature = "opentelemetry")]
+            trace: opentelemetry::Context::current(),
+        }
     }
 }
 
@@ -146,7 +156,10 @@ impl CommandGateway {
             headers: &headers,
             ..Outgoing::default()
         };
-        self.producer.deliver(&record).await.map_err(CallError::Unwritten)?;
+        let delivery = self.producer.deliver(&record);
+        #[cfg(feature = "opentelemetry")]
+        let delivery = opentelemetry::trace::FutureExt::with_context(delivery, command.trace.clone());
+        delivery.await.map_err(CallError::Unwritten)?;
         let began = Instant::now();
         // After a rebalance the new owner decides the command, and cannot reply to this sender.
         while began.elapsed() < REPLY_TIMEOUT && queries.open_partitions(0).contains(&partition) {

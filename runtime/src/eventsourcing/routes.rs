@@ -69,6 +69,11 @@ impl CommandServer {
         let gateway = self.gateway()?;
         let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
         let request = request(gateway, &parameters, kind, body)?;
+        #[cfg(feature = "opentelemetry")]
+        let request = Command {
+            trace: crate::service::telemetry::propagation::extract(|name| Some(headers.get(name)?.as_bytes())),
+            ..request
+        };
         let (is_forwarded, began) = (parameters.get(HERE).is_some(), Instant::now());
         let mut in_doubt: Option<HttpError> = None;
         loop {

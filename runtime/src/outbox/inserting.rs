@@ -44,6 +44,13 @@ impl<'a, D: Storage> Inserting<'a, D> {
         Ok(row)
     }
 
+    #[cfg(feature = "opentelemetry")]
+    async fn insert_in_span(mut self) -> sqlx::Result<()> {
+        let Ok(row) = &self.row else { return self.insert().await };
+        let span = super::spans::start(row, &mut self.headers);
+        self.insert().await.inspect_err(|error| span.failed(error))
+    }
+
     async fn insert(mut self) -> sqlx::Result<()> {
         let row = self.row().map_err(|refused| sqlx::Error::Encode(Box::new(refused)))?;
         D::insert(self.connection, self.shared.name, row).await?;
@@ -57,7 +64,11 @@ impl<'a, D: Storage> IntoFuture for Inserting<'a, D> {
     type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send + 'a>>;
 
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.insert())
+        #[cfg(feature = "opentelemetry")]
+        let insert = self.insert_in_span();
+        #[cfg(not(feature = "opentelemetry"))]
+        let insert = self.insert();
+        Box::pin(insert)
     }
 }
 

@@ -68,6 +68,9 @@ pub(crate) enum ServiceError {
     #[cfg(feature = "outbox")]
     #[error("cannot parse the database URL: {reason}")]
     Database { reason: String },
+    #[cfg(feature = "opentelemetry")]
+    #[error("cannot export traces: {reason}")]
+    Telemetry { reason: String },
     #[error("{record}\n  help: {help}")]
     Record { record: String, help: String },
 }

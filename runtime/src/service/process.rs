@@ -10,7 +10,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::context::ServiceInfo;
 use super::settings::Settings;
-use super::{Routes, Service, ServiceError, http, logging, no_routes, shutdown, watch};
+use super::{Routes, Service, ServiceError, http, logging, no_routes, shutdown, telemetry, watch};
 use crate::librdkafka;
 use crate::record::error::Chain;
 
@@ -56,11 +56,22 @@ where
         Ok(opened) => opened,
         Err(error) => return report(&error),
     };
+    #[cfg(feature = "opentelemetry")]
+    let (export, service) = match telemetry::export::SpanExport::start(service) {
+        Ok(started) => started,
+        Err(error) => return report(&error),
+    };
+    #[cfg(not(feature = "opentelemetry"))]
+    telemetry::report_missing_feature();
     let watchdog = service.watch.spawn(shutdown::watchdog(service.ending.clone()));
     let code = runtime.block_on(run_until_ended(service, report, body));
     // A handler that blocks its thread must not prevent the process from exiting.
     runtime.shutdown_timeout(Duration::from_millis(200));
     librdkafka::wait_for_clients(CLIENT_CLOSE_TIMEOUT);
+    #[cfg(feature = "opentelemetry")]
+    if let Some(export) = export.filter(|_| code != ExitCode::from(ABORT_EXIT_CODE)) {
+        export.flush();
+    }
     watchdog.abort();
     code
 }
@@ -77,7 +88,8 @@ where
     };
     match (ending.error(), outcome) {
         (Some(error), _) => report(error),
-        (None, Err(error)) => report(&error),
+        // The watchdog takes the exit code from here if the last steps of the shutdown run out of time.
+        (None, Err(error)) => report(ending.error.get_or_init(|| error)),
         (None, Ok(())) => {
             tracing::info!("ended");
             ExitCode::SUCCESS

@@ -68,11 +68,25 @@ pub struct Queueing<'a, K: Format, V: Format> {
     headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
     /// The pending wait for space in the client's queue.
     room: Option<Pin<Box<dyn Future<Output = ()> + Send + 'a>>>,
+    /// Started by the first attempt, so that it includes the wait for space.
+    #[cfg(feature = "opentelemetry")]
+    span: Option<super::spans::RecordSpan>,
 }
 
 impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
     pub(crate) fn new(producer: &'a Producer, topic: Topic<K, V>, key: Payload<'a, K>, value: Payload<'a, V>) -> Self {
-        Self { producer, topic, key, value, partition: None, timestamp: None, headers: Vec::new(), room: None }
+        Self {
+            producer,
+            topic,
+            key,
+            value,
+            partition: None,
+            timestamp: None,
+            headers: Vec::new(),
+            room: None,
+            #[cfg(feature = "opentelemetry")]
+            span: None,
+        }
     }
 
     /// Adds a header. Names may repeat.
@@ -94,7 +108,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
     }
 
     /// Enqueues the record. Returns `false` if the queue is full.
-    fn try_queue(&self) -> Result<bool, SendError> {
+    fn try_queue(&mut self) -> Result<bool, SendError> {
         self.producer.report_lost()?;
         BUFFER.with_borrow_mut(|buffer| {
             buffer.clear();
@@ -108,7 +122,14 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
                 headers: &self.headers,
                 earlier: Compaction::Stays,
             };
-            let queued = self.producer.try_write(&record, Receipt::None)?.is_ok();
+            #[cfg(feature = "opentelemetry")]
+            let (span, mut headers) = (self.span.get_or_insert_with(|| self.producer.create_span(&record)), Vec::new());
+            #[cfg(feature = "opentelemetry")]
+            let record = span.inject(&record, &mut headers);
+            let written = self.producer.try_write(&record, Receipt::None);
+            #[cfg(feature = "opentelemetry")]
+            span.record(&written);
+            let queued = written?.is_ok();
             if buffer.capacity() > MAX_RETAINED_BYTES {
                 *buffer = Vec::new();
             }

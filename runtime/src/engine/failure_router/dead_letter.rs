@@ -87,7 +87,7 @@ impl FailureHistory {
 }
 
 /// The value of the `topology-kind` header.
-fn kind(failure: &Failure) -> &'static str {
+pub(crate) fn kind(failure: &Failure) -> &'static str {
     match failure {
         Failure::Undecodable { .. } | Failure::UnknownSchema { .. } => "poison",
         Failure::Handler(error) if error.is_retryable() => "failed",

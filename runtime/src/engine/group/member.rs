@@ -282,6 +282,8 @@ impl Member {
                 registry: service.registry().clone(),
                 readiness: Arc::clone(service.readiness()),
                 metrics: service.metrics().consumed(topic),
+                #[cfg(feature = "opentelemetry")]
+                tracer: service.tracer.clone().map(|tracer| (tracer, membership.group)),
             };
             (topic, (route, Arc::new(task_context)))
         });

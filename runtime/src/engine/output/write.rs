@@ -56,6 +56,10 @@ impl Output {
             {
                 record.earlier = Compaction::Stays;
             }
+            #[cfg(feature = "opentelemetry")]
+            let (span, mut headers) = (producer.create_span(&record), Vec::new());
+            #[cfg(feature = "opentelemetry")]
+            let mut record = span.inject(&record, &mut headers);
             let mut written = Ok(());
             if producer.doubts(&record) {
                 // Combining the partial aggregate later would change the record that was admitted.
@@ -67,6 +71,8 @@ impl Output {
             if written.is_ok() {
                 written = producer.write_for(&record, acks).await;
             }
+            #[cfg(feature = "opentelemetry")]
+            span.record(&written);
             let failure = match (written, number) {
                 (Ok(()), _) => continue,
                 (Err(error), number) if self.checks.is_due(number) => {

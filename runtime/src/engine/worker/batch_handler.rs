@@ -8,6 +8,7 @@ use crate::engine::EngineTask;
 use crate::engine::failure::Failure;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
+use crate::service::telemetry::traced;
 
 impl<H: EngineTask> Worker<H> {
     /// Passes up to `count` records per call. If a call fails, its records are processed one at a time, so that one bad
@@ -51,9 +52,12 @@ impl<H: EngineTask> Worker<H> {
                     batch.acks.at(*index);
                     let outcome = match first.take() {
                         Some(failure) => {
-                            Box::pin(self.retry_record(raw, failure, records.arrived, &mut batch.acks)).await
+                            traced!(
+                                self.process_span(raw),
+                                Box::pin(self.retry_record(raw, failure, records.arrived, &mut batch.acks))
+                            )
                         }
-                        None => self.handle(raw, records.arrived, &mut batch.acks).await,
+                        None => traced!(self.process_span(raw), self.handle(raw, records.arrived, &mut batch.acks)),
                     };
                     if outcome.is_err() {
                         return self.close(batch).await.and(outcome);
@@ -80,7 +84,10 @@ impl<H: EngineTask> Worker<H> {
             let _permit = self.permit().await;
             self.context.set_attempt(1);
             self.partition_states[0].turn();
-            let outcome = self.task.process_batch(raws, &self.context, &mut self.task_state, acks).await;
+            let outcome = traced!(
+                self.batch_span(raws),
+                self.task.process_batch(raws, &self.context, &mut self.task_state, acks)
+            );
             self.partition_states[0].turn();
             match outcome {
                 Err(Failure::UnknownSchema { schemas, id }) => self.learn(records.arrived, &schemas, id).await?,

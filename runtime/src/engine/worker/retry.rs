@@ -43,6 +43,8 @@ impl<H: EngineTask> Worker<H> {
                 tries -= 1;
             } else {
                 self.topics[raw.input].metrics.failed();
+                #[cfg(feature = "opentelemetry")]
+                super::spans::attempt_failed(&failure);
                 if was_last || !failure.is_retryable() || tries > retries {
                     if was_last || !self.trips_breaker(raw, &failure) {
                         return self.apply_on_error(raw, &failure, tries, acks).await;
@@ -115,6 +117,8 @@ impl<H: EngineTask> Worker<H> {
         tries: u32,
         acks: &mut AckTracker,
     ) -> Result<(), Halted> {
+        #[cfg(feature = "opentelemetry")]
+        super::spans::record_failed(failure);
         let applied =
             self.topics[raw.input].apply_on_error(self.task.topic(raw.input), raw, (tries, failure), acks).await;
         if let Err(error) = applied {

@@ -77,7 +77,12 @@ impl Config {
         let config = if self.served_at.is_some() { self } else { self.set("TOPOLOGY_HTTP_STATE", "off") };
         let address = config.served_at.unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into());
         let service = Service::new(info, Settings::of(config.variables, config.explicit)?, address)?;
-        Ok(Service { is_embedded: true, ..service })
+        Ok(Service {
+            is_embedded: true,
+            #[cfg(feature = "opentelemetry")]
+            tracer: Some(crate::service::telemetry::tracer::Tracer::global()),
+            ..service
+        })
     }
 }
 
