@@ -72,6 +72,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum size of a single-record batch, excluding the record's key, value and headers.
 const BATCH_OVERHEAD: usize = 128;
 
+/// The initial size of the buffer of a `send`, in bytes. An empty buffer would be reallocated several times per record.
+const ENCODING_CAPACITY: usize = 512;
+
 /// Sends records to Kafka. It is cheap to clone, and can be used from any task.
 #[derive(Clone)]
 pub struct Producer {
@@ -255,7 +258,7 @@ impl Producer {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Result<Delivery, SendError> {
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(ENCODING_CAPACITY);
         let (number, key, value) = self.encode(topic, key, value, &mut bytes)?;
         let record = Outgoing { topic: number, key: key.of(&bytes), value: value.of(&bytes), ..Outgoing::default() };
         self.deliver(&record).await
