@@ -14,7 +14,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FlockOperation, flock, syncfs};
+use rustix::fs::{FlockOperation, flock};
 
 use crate::error::Error;
 use crate::log::Logs;
@@ -157,7 +157,7 @@ impl Folder {
     ///
     /// When the disk refuses; then the next run checks.
     pub(crate) fn close(self) -> io::Result<()> {
-        syncfs(File::open(&self.path)?)?;
+        host::current().sync_directory(&self.path)?;
         fs::write(self.path.join(CLEAN), [])
     }
 }

@@ -139,8 +139,5 @@ fn brokers(machine: &Machine) -> Vec<BrokerStatus> {
 
 /// What the system says this process holds.
 fn memory() -> u64 {
-    let text = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = text.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let kib = line.and_then(|line| line.trim().trim_end_matches("kB").trim().parse::<u64>().ok());
-    kib.unwrap_or(0) * 1024
+    host::current().process(std::process::id()).map_or(0, |process| process.resident_bytes)
 }

@@ -49,7 +49,7 @@ impl Record {
     ///
     /// # Errors
     ///
-    /// When `/proc` cannot be read.
+    /// When the process table cannot be read.
     pub fn of_this_process(addresses: Vec<String>, control: PathBuf, ephemeral: bool) -> Result<Self, Error> {
         let missing = || Error::ProcUnavailable(io::Error::other("cannot read the entry of this process"));
         Ok(Self {

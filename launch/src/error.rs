@@ -31,8 +31,8 @@ pub enum Error {
         #[source]
         source: serde_json::Error,
     },
-    /// `/proc` cannot be read, so that processes have no identity.
-    #[error("cannot read `/proc`, which is needed to identify processes")]
+    /// The process table cannot be read, so that processes have no identity.
+    #[error("cannot read the process table, which is needed to identify processes")]
     ProcUnavailable(#[source] io::Error),
     /// Another supervisor holds the project.
     #[error("{}", locked_summary(*holder, *is_stopping))]
@@ -210,7 +210,9 @@ impl Error {
         Some(match self {
             Self::File { path, source, .. } => file_help(path, source)?,
             Self::Corrupt { path, .. } => corrupt_help(path),
-            Self::ProcUnavailable(_) => "mount /proc (containers: do not hide it), then try again".to_owned(),
+            Self::ProcUnavailable(_) => {
+                "on Linux, mount /proc; in a container or sandbox, allow access to process information".to_owned()
+            }
             Self::Locked { is_stopping: true, .. } => {
                 "try again in a moment; `topology status` shows what it waits for".to_owned()
             }

@@ -6,7 +6,7 @@
 //! In reading order:
 //!
 //! * [`folder`]: where a project keeps its local state (`.topology/`).
-//! * [`proc`]: what `/proc` says about processes, their identity and the owners of ports.
+//! * [`proc`]: the identity and resource usage of processes, and the owners of ports.
 //! * [`lock`], [`state`], [`run`]: one supervisor per project, what it has started, and how a crashed one is cleaned up.
 //! * [`command`]: helper processes (Maven, a storage tool, a build) that die with the future that runs them.
 //! * [`java`], [`distribution`]: finding a Java and an Apache Kafka.

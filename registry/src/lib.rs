@@ -361,7 +361,7 @@ async fn follow(config: ServerConfig, service: Arc<Service>, status: Status) -> 
 /// The URL under which the other registries reach this one.
 fn advertised(config: &Config, listening: SocketAddr) -> Result<String, Error> {
     let Some(url) = &config.advertise else {
-        let host = if listening.ip().is_unspecified() { machine() } else { None };
+        let host = if listening.ip().is_unspecified() { host::name() } else { None };
         let host = host.unwrap_or_else(|| match listening.ip() {
             IpAddr::V4(address) => address.to_string(),
             IpAddr::V6(address) => format!("[{address}]"),
@@ -371,12 +371,6 @@ fn advertised(config: &Config, listening: SocketAddr) -> Result<String, Error> {
     };
     let parsed = reqwest::Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
     parsed.map(|_| url.clone()).ok_or_else(|| Error::Advertise { url: url.clone() })
-}
-
-/// The name of this machine.
-fn machine() -> Option<String> {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
-    Some(name.trim().to_owned()).filter(|name| !name.is_empty())
 }
 
 /// Says where the registry listens, and who could listen in.

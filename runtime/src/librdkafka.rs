@@ -1,7 +1,7 @@
 //! Bindings to librdkafka's C API, for the cases where the Rust client is too slow, hides errors or panics.
 //!
 //! This is the only module with `unsafe`. It calls documented librdkafka functions, on pointers that this module or the
-//! Rust client owns, and two functions of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned
+//! Rust client owns, and three functions of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned
 //! version. In reading order:
 //!
 //! * [`fetch`]: takes fetched records in batches.
@@ -13,6 +13,7 @@
 //! * [`delete_records`]: deletes processed records.
 //! * [`offsets`], [`partitions`]: offset lists, the partitioner, and the metadata of committed offsets.
 //! * [`exit`](mod@exit): terminates a process whose clients hang.
+//! * [`host_name`](mod@host_name): the name of this machine.
 //! * [`memory`]: allocator settings, and waiting for client threads.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
@@ -20,6 +21,7 @@ mod delete_records;
 mod exit;
 mod fetch;
 mod headers;
+mod host_name;
 mod memory;
 mod offsets;
 mod outgoing;
@@ -33,6 +35,7 @@ pub(crate) use delete_records::DeleteRecords;
 pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
 pub(crate) use headers::{Header, Headers};
+pub(crate) use host_name::host_name;
 pub(crate) use memory::{share_arenas, wait_for_clients};
 pub(crate) use outgoing::CombineFn;
 pub(crate) use outgoing::{Compaction, Outgoing};

@@ -1,7 +1,6 @@
 //! The cluster's end of the control socket.
 
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,8 +14,6 @@ use crate::error::{Error, FaultError};
 use crate::fault::inject;
 use crate::net::shared::Shared;
 
-/// How long a path of a Unix socket may be on every system.
-const PATH_LIMIT: usize = 100;
 /// How long a request may be.
 const LINE_LIMIT: u64 = 1024 * 1024;
 
@@ -56,11 +53,11 @@ impl Drop for Left {
 /// Uses a socket's path; one that is too long for a socket is reached through its folder.
 pub(crate) fn short<T>(path: &Path, open: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else { return open(path) };
-    if path.as_os_str().len() <= PATH_LIMIT {
+    if path.as_os_str().len() <= host::MAX_SOCKET_PATH {
         return open(path);
     }
-    let folder = std::fs::File::open(folder)?;
-    open(&Path::new("/proc/self/fd").join(folder.as_raw_fd().to_string()).join(name))
+    let alias = host::current().alias(folder)?;
+    open(&alias.path().join(name))
 }
 
 async fn converse(shared: Arc<Shared>, stream: UnixStream) {

@@ -8,9 +8,6 @@ use sha2::{Digest, Sha256};
 use crate::folder::Project;
 use crate::proc::identity::hexadecimal;
 
-/// What fits into a socket address on Linux, less one for its end.
-const LONGEST: usize = 107;
-
 /// The path of the socket: inside the project if it fits, else in the runtime folder of the user or the temporary one.
 ///
 /// It follows from the project alone, so that a supervisor is found without its state.
@@ -29,7 +26,7 @@ pub(super) fn path(project: &Project) -> PathBuf {
 }
 
 fn fits(path: &Path) -> bool {
-    path.as_os_str().len() <= LONGEST
+    path.as_os_str().len() <= host::MAX_SOCKET_PATH
 }
 
 #[cfg(test)]

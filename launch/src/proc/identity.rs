@@ -1,10 +1,7 @@
 //! Who a process is, beyond a number that the system hands out again.
 
-use std::fs;
-
 use serde::{Deserialize, Serialize};
 
-use super::Stat;
 use crate::Error;
 
 /// The environment variable that marks everything one run of a supervisor started.
@@ -24,19 +21,19 @@ pub const PROCESS_VARIABLE: &str = "TOPOLOGY_PROCESS";
 pub struct Identity {
     /// The process id.
     pub pid: u32,
-    /// The start time in clock ticks since boot, field 22 of `/proc/<pid>/stat`.
+    /// The start time in the unit of [`host::Process::start`]: clock ticks since boot on Linux.
     pub start_ticks: u64,
 }
 
 impl Identity {
     /// The identity of a process that runs now.
     pub fn of(pid: u32) -> Option<Self> {
-        Stat::read(pid).map(|stat| Self { pid, start_ticks: stat.start_ticks })
+        host::current().process(pid).map(|process| Self { pid, start_ticks: process.start })
     }
 
     /// Whether this very process still runs (a zombie does not).
     pub fn is_alive(self) -> bool {
-        Stat::read(self.pid).is_some_and(|stat| stat.start_ticks == self.start_ticks && !stat.zombie)
+        host::current().process(self.pid).is_some_and(|process| process.start == self.start_ticks && !process.is_zombie)
     }
 }
 
@@ -60,8 +57,7 @@ impl RunId {
 
 /// The name of this boot of the machine. Identities of another boot mean nothing.
 pub fn boot_id() -> Result<String, Error> {
-    let path = "/proc/sys/kernel/random/boot_id";
-    fs::read_to_string(path).map(|id| id.trim().to_owned()).map_err(Error::ProcUnavailable)
+    host::current().boot_id().map_err(Error::ProcUnavailable)
 }
 
 /// Bytes as hexadecimal digits.
@@ -73,14 +69,9 @@ pub(crate) fn hexadecimal(bytes: &[u8]) -> String {
 /// Random bytes from the system.
 pub(crate) fn random<const N: usize>() -> Result<[u8; N], Error> {
     let mut bytes = [0; N];
-    let mut filled = 0;
-    while filled < N {
-        match rustix::rand::getrandom(&mut bytes[filled..], rustix::rand::GetRandomFlags::empty()) {
-            Ok(count) => filled += count,
-            Err(rustix::io::Errno::INTR) => {}
-            Err(errno) => return Err(Error::file("read random numbers from", "/dev/urandom".as_ref())(errno.into())),
-        }
-    }
+    host::current()
+        .fill_random(&mut bytes)
+        .map_err(Error::file("read random numbers from", "/dev/urandom".as_ref()))?;
     Ok(bytes)
 }
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Stat, all_pids};
+use super::all_pids;
 
 /// What a process and its descendants in the same group use.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -23,29 +23,25 @@ pub const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Debug)]
 pub(crate) struct Sample {
     at: Instant,
-    groups: BTreeMap<i32, (u64, u64)>,
+    groups: BTreeMap<u32, (Duration, u64)>,
 }
 
 impl Sample {
     pub(crate) fn take() -> Self {
-        let mut groups: BTreeMap<i32, (u64, u64)> = BTreeMap::new();
-        for stat in all_pids().unwrap_or_default().into_iter().filter_map(Stat::read) {
-            let (ticks, pages) = groups.entry(stat.group).or_default();
-            *ticks += stat.cpu_ticks;
-            *pages += stat.resident_pages;
+        let mut groups: BTreeMap<u32, (Duration, u64)> = BTreeMap::new();
+        for process in all_pids().unwrap_or_default().into_iter().filter_map(|pid| host::current().process(pid)) {
+            let (cpu_time, resident_bytes) = groups.entry(process.group).or_default();
+            *cpu_time += process.cpu_time;
+            *resident_bytes += process.resident_bytes;
         }
         Self { at: Instant::now(), groups }
     }
 
     /// The usage of the group of `leader` between `earlier` and this sample.
     pub(crate) fn usage_since(&self, earlier: &Self, leader: u32) -> Option<Usage> {
-        let group = i32::try_from(leader).ok()?;
-        let (ticks, pages) = *self.groups.get(&group)?;
-        let before = earlier.groups.get(&group).map_or(ticks, |(ticks, _)| *ticks);
-        let used = u32::try_from(ticks.saturating_sub(before)).unwrap_or(u32::MAX);
+        let (cpu_time, resident_bytes) = *self.groups.get(&leader)?;
+        let before = earlier.groups.get(&leader).map_or(cpu_time, |(cpu_time, _)| *cpu_time);
         let elapsed = self.at.duration_since(earlier.at).as_secs_f64().max(0.001);
-        let per_second = u32::try_from(rustix::param::clock_ticks_per_second()).unwrap_or(100);
-        let cpu_percent = 100.0 * f64::from(used) / f64::from(per_second) / elapsed;
-        Some(Usage { cpu_percent, resident_bytes: pages * rustix::param::page_size() as u64 })
+        Some(Usage { cpu_percent: 100.0 * cpu_time.saturating_sub(before).as_secs_f64() / elapsed, resident_bytes })
     }
 }

@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use crate::folder::Project;
 use crate::proc::group::{signal_group, signal_process};
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, boot_id};
-use crate::proc::{Stat, all_pids, command_line, environment_variable, holds_deleted, is_of_this_user};
+use crate::proc::{all_pids, command_line, environment_variable, is_of_this_user};
 use crate::state::{self, State};
 use crate::supervisor::Kind;
 use crate::{Error, Progress};
@@ -84,12 +84,12 @@ pub(super) async fn end_orphans(project: &Project, progress: Progress<'_>) -> Re
 
 /// Whether anything runs that a supervisor of the project started, or such a supervisor.
 pub(super) fn has_strays(project: &Project) -> Result<bool, Error> {
-    Ok(!supervisors_without_folder(project)?.is_empty() || !find_strays(project)?.is_empty())
+    Ok(!supervisors_without_folder(project).is_empty() || !find_strays(project)?.is_empty())
 }
 
 /// Asks supervisors to stop whose folder was deleted, and with it their lock. They end their processes in order.
 async fn end_supervisors(project: &Project, progress: Progress<'_>) -> Result<Vec<Orphan>, Error> {
-    let supervisors = supervisors_without_folder(project)?;
+    let supervisors = supervisors_without_folder(project);
     if supervisors.is_empty() {
         return Ok(Vec::new());
     }
@@ -103,14 +103,14 @@ async fn end_supervisors(project: &Project, progress: Progress<'_>) -> Result<Ve
 }
 
 /// Supervisors that hold the lock of a folder that is no more.
-fn supervisors_without_folder(project: &Project) -> Result<Vec<Found>, Error> {
+fn supervisors_without_folder(project: &Project) -> Vec<Found> {
     let lock = project.canonical_root().join("lock");
     let found = |pid: u32| {
-        let is_one = is_someone_else_of_this_user(pid) && holds_deleted(pid, &lock);
+        let is_one = is_someone_else_of_this_user(pid);
         let identity = Identity::of(pid).filter(|identity| is_one && identity.is_alive())?;
         Some(Found { name: "supervisor".to_owned(), kind: Kind::Service, identity, reach: Reach::Alone })
     };
-    Ok(all_pids()?.into_iter().filter_map(found).collect())
+    host::current().holders_of_deleted(&lock).into_iter().filter_map(found).collect()
 }
 
 /// What supervisors of the project have started and nobody lists.
@@ -181,7 +181,7 @@ fn signal(orphan: &Found, signal: Signal) {
     if !orphan.identity.is_alive() {
         return;
     }
-    if orphan.reach == Reach::Group && Stat::read(pid).is_some_and(|stat| u32::try_from(stat.group) == Ok(pid)) {
+    if orphan.reach == Reach::Group && host::current().process(pid).is_some_and(|process| process.group == pid) {
         signal_group(pid, signal);
     } else {
         signal_process(pid, signal);

@@ -2,32 +2,42 @@
 //!
 //! A process id alone is not enough: it may have been reused, in another container or after a reboot.
 
-use std::fs;
-use std::os::unix::fs::MetadataExt as _;
-
 /// This process, by a name that no other has had; `None` where the system does not tell.
 pub(super) fn own() -> Option<String> {
-    Some(format!("{}:{}:{}", place()?, std::process::id(), start("self")?))
+    Some(format!("{}:{}:{}", place()?, std::process::id(), start(std::process::id())?))
 }
 
 /// Whether this is a process of this machine that has ended. Of others nothing is known.
 pub(super) fn is_gone(process: &str) -> bool {
     let Some((there, start_then)) = process.rsplit_once(':') else { return false };
     let Some((there, id)) = there.rsplit_once(':') else { return false };
+    let Ok(id) = id.parse() else { return false };
     place().is_some_and(|here| here == there) && start(id).is_none_or(|start| start != start_then)
 }
 
 /// The start of the machine, what its processes are numbered in, and the user: those of others may be hidden.
 fn place() -> Option<String> {
-    let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
-    let namespace = fs::read_link("/proc/self/ns/pid").ok()?;
-    let user = fs::metadata("/proc/self").ok()?.uid();
-    Some(format!("{}:{}:{user}", boot.trim(), namespace.display()))
+    let host = host::current();
+    Some(format!("{}:{}:{}", host.boot_id().ok()?, host.pid_namespace()?, host.user(std::process::id())?))
 }
 
-/// When a process has started, in ticks since the start of the machine: field 22, where the second is a name in brackets.
-fn start(process: &str) -> Option<String> {
-    let line = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    let (_, after_name) = line.rsplit_once(')')?;
-    after_name.split_whitespace().nth(19).map(str::to_owned)
+/// The start time of a process, as runs store it.
+fn start(pid: u32) -> Option<String> {
+    host::current().process(pid).map(|process| process.start.to_string())
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_has_the_name_that_earlier_releases_stored() {
+        let script = "printf %s $(cat /proc/sys/kernel/random/boot_id):$(readlink /proc/self/ns/pid):$(id -u):$PPID:\
+                      $(cut -d ' ' -f 22 /proc/$PPID/stat)";
+        let stored = std::process::Command::new("sh").args(["-fc", script]).output().unwrap().stdout;
+        let stored = String::from_utf8(stored).unwrap();
+        assert_eq!(own().unwrap(), stored);
+        assert!(!is_gone(&stored));
+        assert!(is_gone(&format!("{stored}0")), "the id belongs to a process with another start time");
+    }
 }

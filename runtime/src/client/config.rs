@@ -177,9 +177,7 @@ fn instance_name(service: &Service) -> String {
 
 /// The host name of this machine or container.
 pub(crate) fn host_name() -> String {
-    let reported =
-        std::fs::read_to_string("/proc/sys/kernel/hostname").or_else(|_| std::fs::read_to_string("/etc/hostname"));
-    let name = reported.ok().or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
+    let name = crate::librdkafka::host_name().or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
     if name.trim().is_empty() { "host".to_owned() } else { name.trim().to_owned() }
 }
 
