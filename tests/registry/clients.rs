@@ -78,7 +78,7 @@ fn said_by_python(place: &Place, claims: &str) -> String {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
         .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test` sets it");
     let mut python = Command::new(python);
-    python.arg(binary::repository().join("tests/python/registry")).arg(claims).env("PYTHONDONTWRITEBYTECODE", "1");
+    python.arg(binary::repository().join("tests/python/registry")).arg(claims);
     if let Some(guard) = &place.guard {
         python.env("CA_FILE", &guard.authority);
     }

@@ -12,7 +12,7 @@ use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use tempfile::TempDir;
 
-use crate::{poll, ports};
+use crate::{class_archive, poll, ports};
 
 /// The version that the embedded cluster is compared with.
 const VERSION: &str = "4.3.1";
@@ -202,6 +202,7 @@ impl Drop for Kafka {
             drop(node.kill());
             drop(node.wait());
         }
+        class_archive::create(&self.configs[0].with_extension("classes"));
     }
 }
 
@@ -228,6 +229,7 @@ fn java(log: &Path) -> Command {
     let out = fs::File::create(log).expect("a temporary folder is writable");
     let mut command = Command::new(&distribution.java.program);
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path()]);
+    command.args(class_archive::option(distribution, &log.with_extension("classes")));
     command.stdin(Stdio::null()).stderr(out.try_clone().expect("a file can be shared")).stdout(out);
     command
 }

@@ -21,6 +21,7 @@
 pub mod acls;
 pub mod binary;
 pub mod browser;
+mod class_archive;
 pub mod deployed;
 pub mod fields;
 pub mod jars;

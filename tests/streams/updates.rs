@@ -121,7 +121,7 @@ topics:
 }
 
 #[test]
-fn flows_over_updates_equal_a_batch_computation_in_any_order_of_stages() {
+fn flows_over_updates_compile_and_equal_a_batch_computation_in_any_order_of_stages() {
     let folder = binary::repository().join("target/update-semantics");
     fs::create_dir_all(&folder).expect("the folder is writable");
     for (file, text) in [("topology.yaml", manifest().as_str()), ("win.avsc", WINDOW), ("total.json", TOTAL)] {

@@ -4,6 +4,7 @@
 mod commands;
 mod dependencies;
 mod layers;
+mod portability;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -74,6 +75,7 @@ pub(crate) fn run() -> Result<(), String> {
     let mut broken = layers::violations()?;
     broken.extend(commands::violations()?);
     broken.extend(dependencies::violations()?);
+    broken.extend(portability::violations()?);
     for (name, banned, why) in RULES {
         let arguments = ["tree", "--package", name, "--edges", "normal", "--prefix", "none", "--format", "{p}"];
         let tree = shell::output(shell::cargo().args(arguments))?;

@@ -2,6 +2,7 @@
 //!
 //! * [`mod@test`]: everything that must hold before a change lands; CI runs the same.
 //! * [`guard`]: the directions between crates that the architecture promises.
+//! * [`macos`]: a type check for macOS.
 //! * [`mod@bench`]: the figures of `docs/reference/benchmarks.md`.
 //! * [`package`]: what can be installed.
 //! * [`shell`]: running other programs, echoed and timed.
@@ -10,24 +11,27 @@
 
 mod test;
 mod guard;
+mod macos;
 mod bench;
 mod package;
 mod shell;
 
 use std::process::ExitCode;
 
-const USAGE: &str =
-    "usage: cargo xtask test [quick [CRATE] | long | build] | guard | bench [NAME...] | package [--profile PROFILE]";
+const USAGE: &str = "usage: cargo xtask test [quick [CRATE] | long | build | lint] | guard | macos | bench [NAME...] | package [--profile PROFILE]";
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let outcome = match words.as_slice() {
+        words if std::env::var_os(test::lints::WRAPPER).is_some() => test::lints::wrap(words),
         ["test"] => test::run(),
         ["test", "quick"] => test::quick::run(None),
         ["test", "quick", name] => test::quick::run(Some(name)),
         ["test", "long"] => test::run_long(),
         ["test", "build"] => test::build(),
+        ["test", "lint"] => test::lint(),
+        ["macos"] => macos::check(),
         ["guard"] => guard::run(),
         ["bench", names @ ..] => bench::run(names),
         ["package"] => package::run("release"),

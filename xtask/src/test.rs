@@ -3,17 +3,20 @@
 //! Most tests on clusters wait, so whatever needs only the CPU runs beside them:
 //!
 //! ```text
-//! format, guard, build ─┬─ suites with servers, one at a time ───────────────┬─ unit tests, oracles
-//!                       └─ at low priority: clippy, docs, generated code ────┴─ the live story
+//! format, guard, build ─┬─ suites with servers, one at a time ─┬─ tests/it ────────────────┬─ tests/live
+//!                       │                                      └─ its generated code (low) ┴─ unit tests, oracles
+//!                       └─ at low priority: the examples' runtime, doc tests, generated code; then clippy and rustdoc
 //! ```
 //!
-//! Only one suite that starts servers runs at a time, so they never compete for ports. The live story builds services and
-//! therefore waits for the low-priority work, which holds cargo's lock.
+//! The top row determines the total time, and the other work fills the cores that it leaves idle. `tests/live` builds services and
+//! therefore waits for the low-priority work that holds cargo's lock. Clippy and rustdoc do not hold it.
 //!
+//! * [`lints`]: clippy and rustdoc.
 //! * [`quick`]: the subset for the edit-test loop.
 //! * [`suite`]: builds and lists test binaries; [`runner`]: runs and times them; [`tools`]: what they need installed.
 
 pub(crate) mod quick;
+pub(crate) mod lints;
 mod suite;
 mod runner;
 mod tools;
@@ -25,6 +28,7 @@ use std::thread;
 
 use crate::guard;
 use crate::shell::{self, Priority};
+use lints::Lints;
 use runner::Runner;
 use suite::{Suite, WORKSPACE};
 use tools::Missing;
@@ -34,6 +38,15 @@ const COMPILING: &str = "compile";
 
 /// The suite that builds and runs the examples.
 const LIVE: &str = "tests/live";
+
+/// The suite with servers that needs the least CPU. Low-priority tests with deadlines run beside it; JVMs would starve them.
+const LIGHT: &str = "tests/it";
+
+/// The examples whose builds of the runtime, each with its own features, most tests with generated code share.
+const PREBUILT: [&str; 2] = ["shop", "bank"];
+
+/// The name of the second run of the tests of `host` and `launch`, with the implementation that macOS uses.
+const PORTABLE_HOST: &str = "portable host";
 
 /// The integration suites that start no server. Any other one is assumed to.
 const WITHOUT_SERVERS: [&str; 3] = ["codegen/it", "tests/schemas", "tests/streams"];
@@ -58,6 +71,13 @@ pub(crate) fn run_long() -> Result<(), String> {
 /// Does what precedes the tests. It needs none of the programs that they run, so CI downloads those meanwhile.
 pub(crate) fn build() -> Result<(), String> {
     Prepared::new(&Missing::find()).map(drop)
+}
+
+/// Runs only clippy and rustdoc.
+pub(crate) fn lint() -> Result<(), String> {
+    let runner = Runner::default();
+    Lints::plan()?.run(&runner);
+    runner.finish()
 }
 
 /// The test binaries, and the variables that say where the packages of other languages are.
@@ -86,41 +106,71 @@ fn run_with(mut variables: Vec<(&'static str, OsString)>) -> Result<(), String> 
     examples_are_fresh()?;
     suites.retain(|suite| missing.languages.is_empty() || suite.package != "tests");
     variables.extend(packages.into_iter().map(|(name, path)| (name, path.into())));
+    variables.extend(caches());
+    let lints = Lints::plan()?;
     let runner = Runner::new(variables, missing.skipped());
-    schedule(&runner, &suites);
+    if !missing.skipped().contains(&PORTABLE_HOST) {
+        test_portable_host(&runner, &suites);
+    }
+    schedule(&runner, &suites, &lints);
     let outcome = runner.finish();
     missing.report();
     outcome
 }
 
-/// Runs each test exactly once, and the checks that need cargo.
-fn schedule(runner: &Runner, suites: &[Suite]) {
+/// The variables with which Python and Java compile their libraries once, instead of in every process.
+fn caches() -> [(&'static str, OsString); 3] {
+    let class_archive = shell::target().join("kafka.jsa");
+    // An earlier run may have had another version of Java or Kafka.
+    drop(std::fs::remove_file(&class_archive));
+    [
+        ("PYTHONDONTWRITEBYTECODE", OsString::new()),
+        ("PYTHONPYCACHEPREFIX", shell::target().join("python-bytecode").into()),
+        ("TOPOLOGY_TEST_CLASS_ARCHIVE", class_archive.into()),
+    ]
+}
+
+fn test_portable_host(runner: &Runner, suites: &[Suite]) {
+    for suite in suites.iter().filter(|suite| ["host", "launch"].contains(&suite.package.as_str())) {
+        let mut command = shell::command(&suite.executable, Priority::Normal);
+        command.current_dir(shell::root().join(&suite.package)).env("TOPOLOGY_TEST_PORTABLE_HOST", "1");
+        runner.check(&format!("{} ({PORTABLE_HOST})", suite.name()), &mut command);
+    }
+}
+
+/// Runs each test exactly once, and the lints.
+fn schedule(runner: &Runner, suites: &[Suite], lints: &Lints) {
     let (live, others): (Vec<&Suite>, Vec<&Suite>) = suites.iter().partition(|suite| suite.name() == LIVE);
     let starts_servers = |suite: &&Suite| suite.target.is_some() && !WITHOUT_SERVERS.contains(&suite.name().as_str());
-    let (with_servers, without_servers): (Vec<&Suite>, Vec<&Suite>) = others.iter().copied().partition(starts_servers);
+    let (with_servers, without_servers): (Vec<&Suite>, Vec<&Suite>) = others.into_iter().partition(starts_servers);
+    let (light, heavy): (Vec<&Suite>, Vec<&Suite>) = with_servers.iter().partition(|suite| suite.name() == LIGHT);
     let test = |suite: &&Suite| runner.test(suite, &["--skip", COMPILING], Priority::Normal);
+    let compile = |suite: &&Suite| runner.test(suite, &[COMPILING], Priority::Low);
     thread::scope(|scope| {
         let background = scope.spawn(|| {
-            cargo_checks(runner);
-            for suite in &others {
-                runner.test(suite, &[COMPILING], Priority::Low);
-            }
+            cargo_steps(runner);
+            without_servers.iter().for_each(compile);
+            scope.spawn(|| lints.run(runner));
         });
-        with_servers.iter().for_each(test);
-        scope.spawn(|| without_servers.iter().for_each(test));
+        heavy.iter().for_each(test);
+        let foreground = scope.spawn(|| light.iter().for_each(test));
         background.join().expect("the runner records failures");
+        with_servers.iter().for_each(compile);
+        foreground.join().expect("the runner records failures");
+        scope.spawn(|| without_servers.iter().for_each(test));
         for suite in &live {
             runner.test(suite, &[], Priority::Normal);
         }
     });
 }
 
-fn cargo_checks(runner: &Runner) {
+fn cargo_steps(runner: &Runner) {
     let cargo = || shell::cargo_at(Priority::Low);
-    let clippy = ["clippy", "--all-targets", "--quiet"];
-    runner.check("clippy", cargo().args(clippy).args(WORKSPACE).args(["--", "--deny", "warnings"]));
-    let docs = ["doc", "--workspace", "--no-deps", "--document-private-items", "--quiet"];
-    runner.check("docs", cargo().args(docs).env("RUSTDOCFLAGS", "--deny warnings"));
+    for example in PREBUILT {
+        let mut build = cargo();
+        build.args(["build", "--quiet", "--package", "topology-runtime", "--manifest-path"]);
+        runner.check(&format!("runtime of {example}"), build.arg(format!("examples/{example}/Cargo.toml")));
+    }
     runner.check("doc tests", cargo().args(["test", "--doc", "--quiet", "--no-fail-fast"]).args(WORKSPACE));
 }
 

@@ -29,7 +29,7 @@ const SAID: [&str; 11] = [
 ];
 
 #[test]
-fn a_released_project_runs_with_the_services_that_people_wrote_for_it() {
+fn a_released_project_compiles_and_runs_with_the_services_that_people_wrote_for_it() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let depot = folder.path().join("depot");
     copy(&evidence("project"), &depot);

@@ -78,6 +78,26 @@ impl Runner {
         self.run(name, command, |_| {});
     }
 
+    /// Runs commands in order, as one step. It passes if each of them exits with 0 and prints no diagnostics.
+    pub(super) fn check_silent(&self, name: &str, commands: impl Iterator<Item = Command>) {
+        eprintln!("== {name}");
+        let (began, mut diagnostics) = (Instant::now(), String::new());
+        for mut command in commands {
+            match command.output() {
+                Ok(output) if output.status.success() || !output.stderr.is_empty() => {
+                    diagnostics += &String::from_utf8_lossy(&output.stderr);
+                }
+                Ok(output) => diagnostics += &format!("{command:?} ended with {}\n", output.status),
+                Err(error) => diagnostics += &format!("{command:?} could not be run: {error}\n"),
+            }
+        }
+        shell::record(name, began.elapsed());
+        if !diagnostics.is_empty() {
+            eprintln!("\n{diagnostics}\n== FAILED: {name}\n");
+            self.results().failures.push(format!("{name} reported warnings or errors"));
+        }
+    }
+
     /// Prints the time of each step and the slowest tests. Fails if any job has.
     pub(super) fn finish(self) -> Result<(), String> {
         let Results { mut tests, failures } = self.results.into_inner().unwrap_or_else(PoisonError::into_inner);

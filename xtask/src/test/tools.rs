@@ -8,9 +8,11 @@ use std::process::{Command, Stdio};
 use crate::shell;
 
 /// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
-const CLIENTS: [(&str, &str, &[&str]); 9] = [
+const CLIENTS: [(&str, &str, &[&str]); 11] = [
     ("curl", "--version", &["the_exported_job"]),
     ("promtool", "--version", &["in_promtool"]),
+    ("lsof", "-v", &[super::PORTABLE_HOST]),
+    ("sysctl", "-n kernel.ostype", &[super::PORTABLE_HOST]),
     ("kcat", "-V", &["kcat"]),
     ("npm", "--version", &["nodes_registry_clients", "oidc_provider", "in_a_browser"]),
     ("initdb", "--version", &["in_postgres"]),

@@ -1,0 +1,38 @@
+//! Type-checks the workspace for macOS on Apple silicon, from Linux. Nothing is linked or run, and no C code is compiled.
+
+use std::path::PathBuf;
+
+use crate::shell::{self, Priority};
+
+const TARGET: &str = "aarch64-apple-darwin";
+
+/// The variable that names another Rust installation, for when the pinned one lacks the target's standard library.
+const SYSROOT: &str = "TOPOLOGY_MACOS_SYSROOT";
+
+/// The `links` names of the crates whose build scripts need Apple's SDK. Cargo skips a script whose output is configured.
+const SKIPPED: [&str; 5] = ["jemalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
+
+/// The `cfg` flags of `openssl-sys` for OpenSSL 3.0.
+const OPENSSL_3: [&str; 6] = ["openssl", "ossl101", "ossl102", "ossl110", "ossl111", "ossl300"];
+
+/// Checks every library and binary with all features.
+pub(crate) fn check() -> Result<(), String> {
+    let mut cargo = shell::cargo();
+    if let Some(programs) = std::env::var_os(SYSROOT).map(|sysroot| PathBuf::from(sysroot).join("bin")) {
+        cargo = shell::command(programs.join("cargo"), Priority::Normal);
+        cargo.env("RUSTC", programs.join("rustc"));
+    }
+    cargo.args(["check", "--workspace", "--all-features", "--locked", "--keep-going", "--target", TARGET]);
+    cargo.args(["--exclude", "topology-bench", "--exclude", "topology-tests", "--exclude", "xtask"]);
+    cargo.arg("--target-dir").arg(shell::target().join("macos"));
+    for library in SKIPPED {
+        cargo.arg("--config").arg(format!("target.{TARGET}.{library}.rustc-link-lib=[]"));
+    }
+    // OpenSSL's bindings need the version that its script would have detected.
+    cargo.arg("--config").arg(format!("target.{TARGET}.openssl.rustc-cfg={OPENSSL_3:?}"));
+    // SQLite's script must run to provide its bindings. With this variable it compiles nothing.
+    cargo.env("LIBSQLITE3_SYS_USE_PKG_CONFIG", "1");
+    shell::step("macos", &mut cargo).map_err(|reason| {
+        format!("{reason}\n  help: if `core` is missing, run `rustup target add {TARGET}`, or set {SYSROOT}")
+    })
+}

@@ -1,0 +1,160 @@
+//! Runs clippy and rustdoc against the dependencies that the build has already compiled.
+//!
+//! `cargo clippy` and `cargo doc` cannot use a build's libraries: each analyses the dependencies again, and holds the lock on the
+//! target directory that tests with generated code need. So cargo only plans here. It runs a build with this program as its rustc
+//! wrapper, which prints the command line of each of the repository's crates instead of compiling it. Those command lines are
+//! then run with `clippy-driver` and `rustdoc`, without cargo.
+//!
+//! Cargo hashes the workspace wrapper into file names, so the artifacts of the real build are not touched.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::runner::Runner;
+use super::suite::WORKSPACE;
+use crate::shell::{self, Priority};
+
+/// The variable that is set when cargo runs this program as its rustc wrapper.
+pub(crate) const WRAPPER: &str = "XTASK_RUSTC_WRAPPER";
+
+/// Prefixes of the variables with which cargo describes a crate to the compiler.
+const CRATE_VARIABLES: [&str; 7] =
+    ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_CRATE_", "CARGO_BIN_", "CARGO_PRIMARY_", "CARGO_TARGET_TMPDIR", "OUT_DIR"];
+
+/// The crate that is documented without its features, as it is in a project that uses none.
+const WITHOUT_FEATURES: &str = "topology_runtime";
+
+/// The repository's crates, each after its dependencies.
+pub(super) struct Lints {
+    units: Vec<Unit>,
+    /// The root files of the targets that have documentation.
+    documented: BTreeSet<PathBuf>,
+}
+
+/// One invocation of the compiler.
+struct Unit {
+    /// Whether it belongs to the workspace. The benchmarks also depend on generated crates of an example.
+    is_member: bool,
+    arguments: Vec<String>,
+    variables: BTreeMap<String, String>,
+}
+
+impl Lints {
+    /// Asks cargo for the command lines. It builds the dependencies that are missing.
+    pub(super) fn plan() -> Result<Self, String> {
+        let mut cargo = shell::cargo();
+        cargo.args(["build", "--all-targets", "--quiet"]).args(WORKSPACE).env(WRAPPER, "1");
+        cargo.env("RUSTC_WRAPPER", wrapper()).env("RUSTC_WORKSPACE_WRAPPER", wrapper());
+        let lines = shell::step_with_output("plan lints", &mut cargo)?;
+        let units: Vec<Unit> = lines.lines().map(Unit::parse).collect::<Result<_, _>>()?;
+        let documented = documented()?;
+        if let Some(root) = documented.iter().find(|root| !units.iter().any(|unit| unit.builds(root))) {
+            return Err(format!("cargo did not plan to compile `{}`, so it would not be linted", root.display()));
+        }
+        Ok(Self { units, documented })
+    }
+
+    /// Runs both tools at low priority. Any warning is a failure.
+    pub(super) fn run(&self, runner: &Runner) {
+        runner.check_silent("clippy", self.units.iter().map(Unit::clippy));
+        let documented = self.units.iter().filter(|unit| self.documented.iter().any(|root| unit.builds(root)));
+        runner.check_silent("docs", documented.map(Unit::rustdoc));
+    }
+}
+
+/// Acts as cargo's rustc wrapper. For a workspace member, cargo puts the workspace wrapper before the compiler's command line.
+pub(crate) fn wrap(words: &[&str]) -> Result<(), String> {
+    let is_member = words.first().is_some_and(|first| Path::new(first) == wrapper());
+    let [rustc, arguments @ ..] = &words[usize::from(is_member)..] else {
+        return Err(format!("{WRAPPER} is set, but no compiler is named"));
+    };
+    let name = std::env::var("CARGO_CRATE_NAME").unwrap_or_default();
+    let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default());
+    // Without a crate name, cargo or a build script is querying the compiler.
+    let is_ours = !name.is_empty() && (is_member || package.starts_with(shell::root().join("examples")));
+    if is_ours && !name.starts_with("build_script_") {
+        let variables =
+            std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        let variables = variables.filter(|(name, _)| CRATE_VARIABLES.iter().any(|prefix| name.starts_with(prefix)));
+        println!("{}", json!([is_member, arguments, variables.collect::<BTreeMap<_, _>>()]));
+        return Ok(());
+    }
+    // Cargo needs the executable of a build script now, so it is linted while it is compiled.
+    let mut compiler = Command::new(if is_ours { "clippy-driver" } else { rustc });
+    let status = compiler.args(arguments).args(is_ours.then_some("--deny=warnings")).status();
+    let status = status.map_err(|error| format!("{compiler:?} did not start: {error}"))?;
+    if status.success() { Ok(()) } else { Err(format!("the compiler ended with {status}")) }
+}
+
+impl Unit {
+    fn parse(line: &str) -> Result<Self, String> {
+        let (is_member, arguments, variables) =
+            serde_json::from_str(line).map_err(|error| format!("cargo printed `{line}`: {error}"))?;
+        Ok(Self { is_member, arguments, variables })
+    }
+
+    /// Whether it compiles the crate with this root file, and not that crate's tests.
+    fn builds(&self, root: &Path) -> bool {
+        !self.has("--test") && self.arguments.iter().any(|argument| shell::root().join(argument) == root)
+    }
+
+    fn has(&self, argument: &str) -> bool {
+        self.arguments.iter().any(|own| own == argument)
+    }
+
+    /// Warnings are not denied, so that the crates that depend on this one are still linted.
+    fn clippy(&self) -> Command {
+        let mut command = self.command(if self.is_member { "clippy-driver" } else { "rustc" }, &[]);
+        command.arg("--emit=metadata");
+        command
+    }
+
+    fn rustdoc(&self) -> Command {
+        let name = &self.variables["CARGO_CRATE_NAME"];
+        let mut omitted = vec!["-C", "-l", "--out-dir"];
+        omitted.extend((name == WITHOUT_FEATURES).then_some("--cfg"));
+        let mut command = self.command("rustdoc", &omitted);
+        // In a shared directory, rustdoc would rewrite the search index of all crates for each of them.
+        command.arg("--document-private-items").arg("--out-dir").arg(shell::target().join("lint-docs").join(name));
+        // As `cargo doc` does: every item of a binary is private.
+        command.args(self.has("bin").then_some("--allow=rustdoc::private-intra-doc-links"));
+        command
+    }
+
+    /// The command line for another program, without the output formats and the `omitted` options, which each have a value.
+    fn command(&self, program: &str, omitted: &[&str]) -> Command {
+        let mut command = shell::command(program, Priority::Low);
+        command.envs(&self.variables);
+        let mut arguments = self.arguments.iter();
+        while let Some(argument) = arguments.next() {
+            if omitted.contains(&argument.as_str()) {
+                arguments.next();
+            } else if let Some(library) = argument.strip_suffix(".rlib") {
+                command.arg(format!("{library}.rmeta"));
+            } else if !["--emit=", "--error-format=", "--json="].iter().any(|option| argument.starts_with(option)) {
+                command.arg(argument);
+            }
+        }
+        command
+    }
+}
+
+/// This program. `current_exe` would name a deleted file after a build has replaced it.
+fn wrapper() -> PathBuf {
+    shell::root().join(shell::target()).join("debug/xtask")
+}
+
+fn documented() -> Result<BTreeSet<PathBuf>, String> {
+    let metadata = shell::output(shell::cargo().args(["metadata", "--no-deps", "--format-version", "1"]))?;
+    let metadata: Value = serde_json::from_str(&metadata).map_err(|error| format!("cargo metadata: {error}"))?;
+    let packages = metadata["packages"].as_array().into_iter().flatten();
+    let targets = packages.filter_map(|package| package["targets"].as_array()).flatten();
+    Ok(targets
+        .filter(|target| target["doc"] == true)
+        .filter_map(|target| target["src_path"].as_str())
+        .map(PathBuf::from)
+        .collect())
+}
