@@ -13,7 +13,8 @@ const SYSROOT: &str = "TOPOLOGY_MACOS_SYSROOT";
 const SKIPPED: [&str; 5] = ["jemalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
 
 /// The `cfg` flags of `openssl-sys` for OpenSSL 3.0.
-const OPENSSL_3: [&str; 6] = ["openssl", "ossl101", "ossl102", "ossl110", "ossl111", "ossl300"];
+const OPENSSL_3: [&str; 10] =
+    ["openssl", "ossl101", "ossl102", "ossl110", "ossl110f", "ossl111", "ossl111b", "ossl111c", "ossl111d", "ossl300"];
 
 /// Checks every library and binary with all features.
 pub(crate) fn check() -> Result<(), String> {
@@ -30,6 +31,7 @@ pub(crate) fn check() -> Result<(), String> {
     }
     // OpenSSL's bindings need the version that its script would have detected.
     cargo.arg("--config").arg(format!("target.{TARGET}.openssl.rustc-cfg={OPENSSL_3:?}"));
+    cargo.arg("--config").arg(format!("target.{TARGET}.openssl.version_number='30000000'"));
     // SQLite's script must run to provide its bindings. With this variable it compiles nothing.
     cargo.env("LIBSQLITE3_SYS_USE_PKG_CONFIG", "1");
     shell::step("macos", &mut cargo).map_err(|reason| {

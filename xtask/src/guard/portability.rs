@@ -5,8 +5,16 @@ use std::fs;
 use crate::shell;
 
 /// The product's source, as Git pathspecs. Tests and benchmarks run only on Linux.
-const SOURCES: [&str; 7] =
-    [":(glob)*/src/**/*.rs", ":!host/src/linux.rs", ":!benches", ":!tests", ":!xtask", ":!*/tests.rs", ":!*/tests/*"];
+const SOURCES: [&str; 8] = [
+    ":(glob)*/src/**/*.rs",
+    "runtime/*.rs",
+    ":!host/src/linux.rs",
+    ":!benches",
+    ":!tests",
+    ":!xtask",
+    ":!*/tests.rs",
+    ":!*/tests/*",
+];
 
 const LINUX_ONLY: [&str; 5] = ["\"/proc/", "\"/proc\"", "\"/sys/", "\"/dev/shm", "\"/etc/hostname"];
 

@@ -41,7 +41,8 @@ impl Suite {
     fn of_message(line: &str) -> Option<Self> {
         let message = serde_json::from_str::<Value>(line).ok()?;
         let (target, is_integration) = (&message["target"], message["target"]["kind"][0] == "test");
-        let package = Path::new(message["manifest_path"].as_str()?).parent()?.file_name()?;
+        let package = Path::new(message["manifest_path"].as_str()?).parent()?;
+        let package = package.strip_prefix(shell::root()).unwrap_or(package);
         let suite = Self {
             package: package.to_string_lossy().into_owned(),
             target: target["name"].as_str().filter(|_| is_integration).map(str::to_owned),
