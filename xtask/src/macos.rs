@@ -13,8 +13,10 @@ const SYSROOT: &str = "TOPOLOGY_MACOS_SYSROOT";
 const SKIPPED: [&str; 5] = ["jemalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
 
 /// The `cfg` flags of `openssl-sys` for OpenSSL 3.0.
-const OPENSSL_3: [&str; 10] =
-    ["openssl", "ossl101", "ossl102", "ossl110", "ossl110f", "ossl111", "ossl111b", "ossl111c", "ossl111d", "ossl300"];
+const OPENSSL_3: &[&str] = &[
+    "openssl", "ossl101", "ossl102", "ossl102f", "ossl102h", "ossl110", "ossl110f", "ossl110g", "ossl110h", "ossl111",
+    "ossl111b", "ossl111c", "ossl111d", "ossl300",
+];
 
 /// Checks every library and binary with all features.
 pub(crate) fn check() -> Result<(), String> {
