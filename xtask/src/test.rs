@@ -43,7 +43,7 @@ const LIVE: &str = "tests/live";
 const LIGHT: &str = "tests/it";
 
 /// The examples whose builds of the runtime, each with its own features, most tests with generated code share.
-const PREBUILT: [&str; 2] = ["shop", "bank"];
+const PREBUILT: [&str; 3] = ["shop", "bank", "parcels"];
 
 /// The name of the second run of the tests of `host` and `launch`, with the implementation that macOS uses.
 const PORTABLE_HOST: &str = "portable host";
