@@ -42,6 +42,7 @@ impl<'p> Executables<'p> {
                 service.name
             ))
         })?;
-        Ok(ServiceProgram { executable, root: &project.root, topology, service, environment, run })
+        let program = ServiceProgram { executable, root: &project.root, topology, service, environment, run };
+        program.require_settings().map(|()| program)
     }
 }

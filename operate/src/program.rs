@@ -15,7 +15,7 @@ use launch::proc::identity::RunId;
 use provision::Connection;
 use serde_json::json;
 use topology::Topology;
-use topology::ir::{Environment, Service};
+use topology::ir::{Environment, EnvironmentSetting, Service};
 
 use self::error_output::ErrorOutput;
 use crate::failure::Failure;
@@ -39,6 +39,21 @@ pub struct ServiceProgram<'a> {
 }
 
 impl ServiceProgram<'_> {
+    /// Fails if the flow uses settings and one refers to an unset variable. Its default would give other results than
+    /// the running instances have.
+    pub fn require_settings(&self) -> Result<(), Failure> {
+        let name = self.service.name.as_str();
+        let settings = self.environment.settings.iter().filter(|setting| setting.service == name);
+        for EnvironmentSetting { setting, value, .. } in settings.filter(|_| self.service.flow_reads_settings()) {
+            value.fill(|variable| std::env::var(variable).ok()).map_err(|missing| {
+                let variable = missing.name;
+                Failure::usage(format!("setting `{setting}` of `{name}` refers to `{variable}`, which is not set"))
+                    .help(format!("set `{variable}` to the value that the service runs with; its results depend on it"))
+            })?;
+        }
+        Ok(())
+    }
+
     /// A process in the project directory, with the service's settings.
     pub(crate) fn process(&self) -> Helper {
         let process = Helper::new(self.executable, self.run).current_dir(self.root);

@@ -11,12 +11,13 @@
 //! * [`failure`], [`failure_router`]: why a record failed, and its way to a retry topic or the dead-letter topic.
 //! * [`enrich`], [`mod@header`]: what a flow can ask about a record. [`reply`]: senders that wait for the outcome of a
 //!   record.
-//! * [`latency`]: processing-time metrics.
+//! * [`latency`]: processing-time metrics. [`flow_settings`]: the settings that user code sees.
 
 pub(crate) mod application;
 pub(crate) mod enrich;
 pub(crate) mod failure;
 pub(crate) mod failure_router;
+pub(crate) mod flow_settings;
 pub(crate) mod group;
 pub(crate) mod header;
 mod key_parallelism;

@@ -72,6 +72,8 @@ pub use api::*;
 pub use consumer::{BatchHandler, Consumer, Handler};
 pub use engine::enrich::Bounds;
 pub use engine::failure_router::FailureTopics;
+#[doc(hidden)]
+pub use engine::flow_settings::current_settings;
 pub use engine::header::header;
 pub use engine::output::{Output, Staged};
 pub use engine::policy::{self, OnError, Start, Then};

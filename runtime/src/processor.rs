@@ -3,6 +3,7 @@
 //! Many records of a partition are in flight at once. A record's outputs are passed to the producer in order, and its
 //! offset is committed only after every output was acknowledged. A crash in between duplicates outputs, but loses none.
 
+mod settings;
 #[cfg(feature = "streams")]
 pub(crate) mod stateful;
 
@@ -57,12 +58,13 @@ type BorrowingFlow<K, V> =
 pub struct Processor {
     pub(crate) application: Application<variant::Resources>,
     pub(crate) streams: variant::Definition,
+    settings: Option<settings::SettingsSource>,
 }
 
 impl Processor {
     /// Creates a processor in the consumer group `group`.
     pub fn new(info: ServiceInfo, group: &'static str) -> Self {
-        Self { application: Application::new(info, group), streams: variant::Definition::default() }
+        Self { application: Application::new(info, group), streams: variant::Definition::default(), settings: None }
     }
 
     common_settings!();

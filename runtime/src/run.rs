@@ -12,6 +12,10 @@ impl Processor {
     /// A process that the CLI starts does something else: `topology test` runs a test without a cluster, `topology history` reads the
     /// events of aggregates, and `topology replay` rebuilds the state from the input.
     pub fn run(self) -> ExitCode {
+        self.with_process_settings(Self::dispatch)
+    }
+
+    fn dispatch(self) -> ExitCode {
         if script::is_asked_for() {
             return script::run(self);
         }
@@ -29,7 +33,8 @@ impl Processor {
     /// # Errors
     ///
     /// Fails if the configuration is not valid, or outside a Tokio runtime. The handle reports later errors.
-    pub fn spawn(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
+    pub fn spawn(mut self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
+        self.load_settings(&config)?;
         // Joining the group would process live records during a test, or write state during a replay.
         let refusal =
             "`topology test`, `replay`, `history` and `aggregates` need a binary that calls `run`, not `spawn`";

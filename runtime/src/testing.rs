@@ -55,8 +55,10 @@ use crate::schema::format::{Format, Presence};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
+use crate::service::embed::Config;
 use crate::service::signal::StopSignal;
 
+pub use crate::engine::flow_settings::with_settings;
 #[cfg(feature = "streams")]
 pub use stateful::given::{Followed, Past, given};
 pub use written::{DeadLetter, Written};
@@ -156,7 +158,12 @@ impl From<Consumer> for Harness {
 }
 
 impl From<Processor> for Harness {
-    fn from(processor: Processor) -> Self {
+    /// Panics if the flow uses settings, one has no default, and [`Processor::with_settings`] was not called.
+    #[track_caller]
+    fn from(mut processor: Processor) -> Self {
+        if let Err(error) = processor.load_settings(&Config::new("")) {
+            panic!("{error}\n  help: a harness ignores the environment; call `with_settings` on the processor");
+        }
         Self::of_processor(processor, &BTreeMap::new())
     }
 }

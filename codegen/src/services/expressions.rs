@@ -11,11 +11,14 @@ use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Stmt, parse_quote};
 use topology::Topology;
 use topology::expression::{Expression, Used};
-use topology::ir::{Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, Service, Stage};
+use topology::ir::{
+    Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, Service, Setting, Stage,
+};
 
 use super::aggregate::{Result, Target};
 use super::fields::{self, Bound, Field};
 use super::names::{Names, StageNames, ident};
+use super::settings;
 use super::syntax::{self, bare_name, is_field_path, is_inferred, qualify_calls};
 
 /// The path of the module in the service's crate.
@@ -266,7 +269,7 @@ pub(crate) fn module(
         ));
     }
     let hidden = hidden(processor, &sites);
-    file.items.extend(sites.iter().map(|site| syn::Item::Fn(function(names, (site, processor), &hidden))));
+    file.items.extend(sites.iter().map(|site| syn::Item::Fn(function(names, service, (site, processor), &hidden))));
     Some(file)
 }
 
@@ -276,7 +279,12 @@ fn hidden<'p>(processor: &'p Processor, sites: &[Site<'_>]) -> Vec<&'p str> {
     functions.filter(|name| sites.iter().any(|site| site.function == name)).map(String::as_str).collect()
 }
 
-fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidden: &[&str]) -> ItemFn {
+fn function(
+    names: &Names<'_>,
+    service: &Service,
+    (site, processor): (&Site<'_>, &Processor),
+    hidden: &[&str],
+) -> ItemFn {
     let name = &site.function;
     let key = passed(names, site.key);
     let event = passed(names, site.event);
@@ -314,6 +322,11 @@ fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidde
             use ::topology_runtime::nullable::NotNull as _;
         )
     });
+    // It precedes the bindings, so a record field of the same name hides it.
+    let settings = (used.contains(Setting::VARIABLE) && !service.expression_settings().is_empty()).then(|| {
+        let name = settings::type_name(service);
+        quote!(let settings = crate::#name::current();)
+    });
     let bindings = bindings(site.seen(names), &used);
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
@@ -321,6 +334,7 @@ fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidde
             #(use crate::functions::#imports;)*
             #header
             #not_null
+            #settings
             #bindings
         }
     };

@@ -62,6 +62,7 @@ fn library(
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
     let settings = settings::of(service);
+    let reads_settings = settings::registration(service);
     let group = reading.group.as_str();
     let start = head::start(reading.start);
     let on_error = head::on_error(&reading.on_error);
@@ -132,6 +133,7 @@ fn library(
                 #(#sources)*
                 #(#enrichments)*
                 #headers
+                #reads_settings
                 #commands
                 #standby
                 .stages(&[#(#stages),*])

@@ -1,9 +1,8 @@
 //! The type of a service's own settings.
 
-use proc_macro2::TokenStream;
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use topology::ir::{Service, SettingKind};
-use topology::rust::ident::snake_case;
 
 use super::head::service_type;
 use super::names::ident;
@@ -14,16 +13,17 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
     if service.settings.is_empty() {
         return None;
     }
-    let name = ident(if service_type(&service.name) == "Settings" { "OwnSettings" } else { "Settings" });
+    let name = type_name(service);
+    let current = service.flow_reads_settings().then(current);
     let title = format!(" The settings of `{}`, read from environment variables.", service.name);
     let fields = service.settings.iter().map(|setting| {
-        let field = ident(&snake_case(setting.name.as_str()));
+        let field = ident(&setting.field());
         let doc = doc::of(setting.doc.as_deref(), &format!("The setting `{}`.", setting.name));
         let rust_type = rust_type(setting.kind);
         quote!(#doc pub #field: #rust_type,)
     });
     let reads = service.settings.iter().map(|setting| {
-        let field = ident(&snake_case(setting.name.as_str()));
+        let field = ident(&setting.field());
         let name = setting.name.as_str();
         let default = setting.default.as_ref().map_or_else(|| quote!(None), |default| quote!(Some(#default)));
         quote!(#field: own.take(#name, #default))
@@ -51,11 +51,38 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
                 topology_runtime::own_settings::from_config(config, Self::read)
             }
 
+            #current
+
             fn read(own: &mut topology_runtime::own_settings::OwnSettings) -> Self {
                 Self { #(#reads),* }
             }
         }
     })
+}
+
+/// The name of the type.
+pub(super) fn type_name(service: &Service) -> Ident {
+    ident(if service_type(&service.name) == "Settings" { "OwnSettings" } else { "Settings" })
+}
+
+/// The builder call that makes a processor read its settings at startup, if its flow uses them.
+pub(super) fn registration(service: &Service) -> Option<TokenStream> {
+    let name = type_name(service);
+    service.flow_reads_settings().then(|| quote!(.reads_settings(#name::read)))
+}
+
+fn current() -> TokenStream {
+    quote! {
+        /// The settings of the running service, for its expressions and functions.
+        ///
+        /// # Panics
+        ///
+        /// If it is called anywhere else, except inside [`testing::with_settings`].
+        #[track_caller]
+        pub fn current() -> &'static Self {
+            topology_runtime::current_settings()
+        }
+    }
 }
 
 fn rust_type(kind: SettingKind) -> TokenStream {

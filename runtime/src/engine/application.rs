@@ -14,6 +14,7 @@ use tokio::task::block_in_place;
 use super::Route;
 use super::enrich::{EnrichConfig, Enrichment};
 use super::failure_router::{FailureRouter, FailureTopics};
+use super::flow_settings::FlowSettings;
 use super::group::{self, GroupHooks, Membership};
 use super::output::Output;
 use super::policy::{OnError, Start};
@@ -45,6 +46,12 @@ pub(crate) struct TaskResources {
 }
 
 impl TaskResources {
+    /// The settings that the flow sees.
+    #[inline]
+    pub(crate) fn settings(&self) -> &FlowSettings {
+        &self.enrich_config.settings
+    }
+
     /// The output of a new task.
     pub(crate) fn output(&self) -> Output {
         let mut output = Output::new(self.producer.clone()).counting(StageCounts::new(self.stages, &self.metrics));

@@ -17,6 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
 use super::failure::bounded;
+use super::flow_settings::FlowSettings;
 use super::queue::Records;
 use super::{Failure, RawRecord, header};
 use crate::record::error::HandlerError;
@@ -44,6 +45,7 @@ type EnrichFn = Box<dyn Fn(&RawRecord<'_>, &TopicSchemas) -> Option<EnrichFuture
 pub(crate) struct EnrichConfig {
     enrichers: Vec<Enricher>,
     pub(crate) has_headers: bool,
+    pub(crate) settings: FlowSettings,
 }
 
 struct Enricher {
@@ -95,8 +97,11 @@ impl EnrichConfig {
 
     fn call(&self, enricher: &Enricher, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Option<EnrichCall> {
         self.expose_headers(raw);
-        let (future, permits, deadline) =
-            ((enricher.make_call)(raw, schemas)?, Arc::clone(&enricher.permits), enricher.deadline);
+        let (future, permits, deadline) = (
+            self.settings.scope(|| (enricher.make_call)(raw, schemas))?,
+            Arc::clone(&enricher.permits),
+            enricher.deadline,
+        );
         // The call starts before the span of its record does.
         #[cfg(feature = "opentelemetry")]
         let future = opentelemetry::trace::FutureExt::with_context(future, raw.trace_context());

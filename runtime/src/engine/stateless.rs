@@ -40,7 +40,8 @@ impl<P: RecordFn> StatelessTask<P> {
     pub(crate) async fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Result<(), Failure> {
         output.enrichment.take(raw, &self.schemas).await?;
         output.clear();
-        match catch_unwind(AssertUnwindSafe(|| (self.pass)(raw, &self.schemas, output))) {
+        let pass = || self.resources.settings().scope(|| (self.pass)(raw, &self.schemas, output));
+        match catch_unwind(AssertUnwindSafe(pass)) {
             Ok(passed) => passed?.map_err(Failure::Handler),
             Err(payload) => Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))),
         }

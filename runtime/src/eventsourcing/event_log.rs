@@ -4,6 +4,7 @@ use std::borrow::Borrow as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use crate::engine::flow_settings::FlowSettings;
 use crate::engine::output::Output;
 use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
@@ -20,7 +21,8 @@ use crate::streams::sub_topology::{Input, State, Step, SubTopology, typed_input}
 /// The event topic of an aggregate, and the functions that replay it.
 pub(crate) struct EventLog {
     pub(crate) schemas: TopicSchemas,
-    begin: Box<dyn Fn() -> Box<dyn EventReplay> + Send + Sync>,
+    begin: Box<dyn Fn(FlowSettings) -> Box<dyn EventReplay> + Send + Sync>,
+    settings: FlowSettings,
     /// Converts the key of a record to its state-store encoding.
     id: Read,
     /// Converts an event to its state-store encoding, which `shape` describes.
@@ -59,7 +61,7 @@ pub(crate) trait EventReplay: Send {
 impl EventLog {
     pub(super) fn of<S: State, K: Key, V: Key>(input: Arc<dyn Input<S>>, today: fn(V::Value) -> V::Value) -> Self {
         let schemas = input.schemas().clone();
-        let begin = move || -> Box<dyn EventReplay> { Box::new(Replayed::of(Arc::clone(&input))) };
+        let begin = move |settings| -> Box<dyn EventReplay> { Box::new(Replayed::of(Arc::clone(&input), settings)) };
         let id = |key: &[u8], schemas: &SideSchemas| {
             let mut id = Vec::new();
             K::write(K::decode(Some(key), schemas)?.borrow(), &mut id);
@@ -74,6 +76,7 @@ impl EventLog {
         Self {
             schemas,
             begin: Box::new(begin),
+            settings: FlowSettings::default(),
             id: Box::new(id),
             event: Box::new(event),
             shape,
@@ -81,8 +84,13 @@ impl EventLog {
         }
     }
 
+    /// Sets the settings that `evolve` and upcasts see.
+    pub(crate) fn with_settings(self, settings: FlowSettings) -> Self {
+        Self { settings, ..self }
+    }
+
     pub(crate) fn begin(&self) -> Box<dyn EventReplay> {
-        (self.begin)()
+        (self.begin)(self.settings.clone())
     }
 
     /// The id of the aggregate that an event belongs to. Empty if the key cannot be decoded: the aggregate writes no
@@ -93,7 +101,7 @@ impl EventLog {
 
     /// An event as JSON, and the name of its record type.
     pub(crate) fn event(&self, value: &[u8]) -> Result<(String, &'static str), Undecodable> {
-        let bytes = (self.event)(value, &self.schemas.value)?;
+        let bytes = self.settings.scope(|| (self.event)(value, &self.schemas.value))?;
         let contract = bytes.first().and_then(|number| self.shape.contracts().get(usize::from(*number)));
         let name = contract.map_or("", |contract| contract.name.rsplit('.').next().unwrap_or_default());
         Ok((self.printer.json(&bytes), name))
@@ -115,6 +123,7 @@ struct Replayed<S> {
     state: S,
     input: Arc<dyn Input<S>>,
     output: Output,
+    settings: FlowSettings,
     stage: &'static str,
     keys: JsonPrinter,
     has_places: bool,
@@ -122,22 +131,22 @@ struct Replayed<S> {
 }
 
 impl<S: State> Replayed<S> {
-    fn of(input: Arc<dyn Input<S>>) -> Self {
+    fn of(input: Arc<dyn Input<S>>, settings: FlowSettings) -> Self {
         let kept = StoreCatalog::of::<S>(Vec::new());
         let stage = kept.stages.iter().find_map(|stage| Some((stage.name, stage.rows?)));
         let (stage, rows) = stage.expect("an aggregate has a queryable state store");
         let [keys, printer] = [rows.key, rows.value].map(|shape| shape.printer(&kept.described));
         let has_places = rows.key.has_place();
-        Self { state: S::new(), input, output: Output::new(None), stage, keys, has_places, printer }
+        Self { state: S::new(), input, output: Output::new(None), settings, stage, keys, has_places, printer }
     }
 }
 
 impl<S: State> EventReplay for Replayed<S> {
     fn apply(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure> {
-        let Self { state, input, output, .. } = self;
+        let Self { state, input, output, settings, .. } = self;
         output.begin(raw);
         output.command(raw);
-        let happened = catch_unwind(AssertUnwindSafe(|| input.apply(raw, state, output)));
+        let happened = catch_unwind(AssertUnwindSafe(|| settings.scope(|| input.apply(raw, state, output))));
         let happened =
             happened.unwrap_or_else(|payload| Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))));
         state.each(&mut |_, store| if happened.is_ok() { store.keep() } else { store.undo() });

@@ -61,8 +61,9 @@ impl Processor {
     /// caused them, so this also enables [`exactly_once`](Self::exactly_once).
     #[must_use]
     pub fn part<S: State>(mut self, mut part: SubTopology<S>) -> Self {
-        let event_log = part.past.take().and_then(|log| log.downcast().ok());
-        self.streams.past = event_log.map(|log| *log).or(self.streams.past);
+        let event_log = part.past.take().and_then(|log| log.downcast::<EventLog>().ok());
+        let settings = self.application.enrich_config.settings.clone();
+        self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
         self.application.exactly_once = true;
         for changelog in SubTopology::<S>::changelogs() {
             self.streams.changelogs.push(changelog.name());
@@ -112,7 +113,7 @@ impl Processor {
     /// Takes the event time of a topic's records from their content. Default: their Kafka timestamps.
     #[must_use]
     pub fn event_time<K: Format, V: Format>(mut self, topic: Topic<K, V>, time: EventTime<K, V>) -> Self {
-        self.streams.event_time.extract(topic, time);
+        self.streams.event_time.extract(topic, time, self.application.enrich_config.settings.clone());
         self
     }
 
@@ -134,7 +135,7 @@ impl Processor {
 
     /// The topics that its checkpoints cover; `None` if it is stateless.
     pub(crate) fn layout(&self) -> Option<Layout> {
-        let Self { application, streams } = self;
+        let Self { application, streams, .. } = self;
         let is_aggregate = streams.commands.is_some() || streams.past.is_some();
         (!streams.changelogs.is_empty()).then(|| Layout {
             changelogs: streams.changelogs.clone(),

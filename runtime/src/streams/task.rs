@@ -189,7 +189,7 @@ impl<S: State> Task for StreamTask<S> {
         if self.resources.calls.is_some() {
             task_state.output.command(raw);
         }
-        let processed = guarded(|| self.apply(raw, timestamp, task_state));
+        let processed = self.guarded(|| self.apply(raw, timestamp, task_state));
         if let Some(router) =
             task_state.router.as_mut().filter(|_| processed.is_ok() && task_state.output.was_for_new_aggregate())
             && let Some(partition) = Box::pin(router.other_partition(raw)).await
@@ -275,7 +275,7 @@ impl<S: State> StreamTask<S> {
         emit: impl FnOnce(&mut StreamTaskState<S>) -> Result<bool, Failure>,
     ) -> Result<bool, Failure> {
         task_state.output.clear();
-        let outcome = match guarded(|| emit(task_state)) {
+        let outcome = match self.guarded(|| emit(task_state)) {
             Ok(false) => {
                 task_state.tracker.roll_back(&mut task_state.stores.state);
                 return Ok(false);
@@ -287,6 +287,14 @@ impl<S: State> StreamTask<S> {
             Err(failure) => Err(failure),
         };
         self.settle(task_state, outcome).map(|()| true)
+    }
+
+    /// Runs expressions with their settings, and turns a panic into the failure of its record.
+    #[inline]
+    fn guarded<T>(&self, step: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+        let panicked =
+            |payload: Box<dyn std::any::Any + Send>| Failure::Handler(HandlerError::reject(panics::message(&*payload)));
+        catch_unwind(AssertUnwindSafe(|| self.resources.engine.settings().scope(step))).map_err(panicked)?
     }
 
     /// Commits the changes of a step that succeeded, or rolls them back.
@@ -310,14 +318,6 @@ impl<S: State> StreamTask<S> {
         task_state.tracker.commit(&mut task_state.stores.state);
         Ok(())
     }
-}
-
-/// Turns a panic of an expression into the failure of its record.
-#[inline]
-fn guarded<T>(step: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
-    let panicked =
-        |payload: Box<dyn std::any::Any + Send>| Failure::Handler(HandlerError::reject(panics::message(&*payload)));
-    catch_unwind(AssertUnwindSafe(step)).map_err(panicked)?
 }
 
 /// The failure of a record, or that of the timer that fired before it.

@@ -79,6 +79,7 @@ impl<'c> Flow<'c> {
                 let other = self.get("join").and_then(|name| self.sibling(name)).filter(|_| !is_left);
                 self.fields(other.and_then(|other| self.output(other, Side::Value)), rest)
             }
+            ["settings"] if self.settings().next().is_some() => self.settings().collect(),
             _ => self.fields(value, &path),
         }
     }
@@ -92,6 +93,7 @@ impl<'c> Flow<'c> {
             ("other", "The value of the joined record.", self.operation == "map" && self.get("join").is_some()),
             ("state", "The state of this key.", self.operation == "process"),
             ("stage", "Sends records and sets timers.", self.operation == "process"),
+            ("settings", "The settings of the processor.", self.settings().next().is_some()),
             ("window", "The window.", is_aggregate && self.cursor.outline.child(self.stage, "window").is_some()),
             ("before", "The result so far.", is_aggregate && self.cursor.before().contains("fold(")),
         ];
@@ -179,6 +181,14 @@ impl<'c> Flow<'c> {
 
     fn sibling(&self, name: &str) -> Option<usize> {
         self.cursor.outline.child(self.cursor.outline.nodes[self.stage].parent, name)
+    }
+
+    /// The fields of the variable `settings`.
+    fn settings(&self) -> impl Iterator<Item = Completion> {
+        let outline = &self.cursor.outline;
+        let processor = outline.nodes[outline.nodes[self.stage].parent].parent;
+        let settings = outline.child(processor, "settings").into_iter().flat_map(|node| outline.children(node));
+        settings.filter_map(|node| Some(CompletionKind::Field.item(snake_case(outline.key(node)?), "setting")))
     }
 
     /// The inputs of a cogroup.

@@ -135,6 +135,8 @@ pub struct Functions {
     pub aggregates: Option<BTreeSet<String>>,
     /// Whether it uses the `tracing` crate.
     pub logs: bool,
+    /// Whether it may call `Settings::current`, itself or in another file.
+    pub reads_settings: bool,
 }
 
 /// The properties of a consumer.

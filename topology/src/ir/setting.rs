@@ -1,6 +1,9 @@
 //! The application settings of a service.
 
+use super::{Service, Stage};
+use crate::expression::{Expression, Used};
 use crate::name::SettingName;
+use crate::rust::ident::snake_case;
 use crate::source::Location;
 
 /// A configuration value that a service reads at startup.
@@ -16,6 +19,37 @@ pub struct Setting {
     pub default: Option<String>,
     /// Its description.
     pub doc: Option<String>,
+}
+
+impl Setting {
+    /// The variable through which expressions read the settings.
+    pub const VARIABLE: &str = "settings";
+
+    /// The name of its field in Rust.
+    pub fn field(&self) -> String {
+        snake_case(self.name.as_str())
+    }
+}
+
+impl Service {
+    /// The fields of the variable `settings` in expressions. A function of that name hides the variable.
+    pub fn expression_settings(&self) -> &[Setting] {
+        let functions = self.processor().and_then(|processor| processor.functions.as_ref());
+        let is_hidden = functions.is_some_and(|functions| functions.names.contains(Setting::VARIABLE));
+        if is_hidden { &[] } else { &self.settings }
+    }
+
+    /// Whether the expressions or functions of a processor use its settings. Only then does it need them to start.
+    pub fn flow_reads_settings(&self) -> bool {
+        let Some(processor) = self.processor().filter(|_| !self.settings.is_empty()) else { return false };
+        let has_variable = !self.expression_settings().is_empty();
+        let reads = |expression: &Expression| {
+            expression.words().contains("Settings::current")
+                || (has_variable && expression.parse().is_ok_and(|it| Used::of(&it).contains(Setting::VARIABLE)))
+        };
+        processor.functions.as_ref().is_some_and(|functions| functions.reads_settings)
+            || processor.flow.iter().flat_map(Stage::expressions).any(|(expression, _)| reads(expression))
+    }
 }
 
 /// The type of a setting.

@@ -7,6 +7,7 @@
 //! * [`rules`]: the explanations.
 //! * [`syntax`]: parsing, with a limit on nesting.
 //! * [`mod@scope`]: the names in scope.
+//! * [`settings`]: the fields of the variable `settings`.
 //! * [`infer`]: type inference for simple cases.
 //! * [`walk`]: checks every subexpression.
 //! * [`mod@aggregate`]: the result types of aggregate functions.
@@ -19,6 +20,7 @@ mod keys;
 mod rules;
 mod syntax;
 mod scope;
+mod settings;
 mod infer;
 mod walk;
 
@@ -47,12 +49,13 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
     let rust = RustTypes::new(&topology.avro);
     let types = Types::of(topology, &rust);
-    for (_, processor) in topology.processors() {
+    for (service, processor) in topology.processors() {
         for (stage, has_headers) in processor.flow.iter().zip(processor.sees_headers()) {
             // What an expression sees is what its stage reads: another stage, or a topic.
             let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
-            let over = |input| Scope { has_headers, functions, ..scope(&types, input) };
+            let settings = service.expression_settings();
+            let over = |input| Scope { has_headers, functions, settings, ..scope(&types, input) };
             let scope = over(input);
             for (expression, role) in stage.expressions() {
                 check_role((processor, stage), (expression, role), &scope, findings);
@@ -126,6 +129,7 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
         may_assign: false,
         has_headers: false,
         functions: None,
+        settings: &[],
     }
 }
 

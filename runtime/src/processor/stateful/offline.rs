@@ -52,7 +52,7 @@ impl Processor {
         connect: impl FnOnce(&[TopicSchemas]) -> Producer,
         config: OfflineConfig,
     ) -> OfflineProcessor {
-        let Self { application, streams } = self;
+        let Self { application, streams, .. } = self;
         let state = OfflineState {
             kept: MemoryChangelogs::default(),
             changelogs: streams.changelogs,

@@ -56,7 +56,7 @@ impl Processor {
         let config = reading_whole(config::consumer_config(service, self.application.group));
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
-        let Self { mut application, streams } = self;
+        let Self { mut application, streams, .. } = self;
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;

@@ -30,7 +30,8 @@ impl<S: State> Requests for StreamTask<S> {
         while let Some(next_query) = task_state.next_query.take().or_else(|| queries.try_recv().ok()) {
             let mut query = Query::new(next_query.wanted());
             // The results of a stage are computed by expressions of the flow, which can panic.
-            let shown = catch_unwind(AssertUnwindSafe(|| task_state.stores.state.show(&mut query)));
+            let show = || self.resources.engine.settings().scope(|| task_state.stores.state.show(&mut query));
+            let shown = catch_unwind(AssertUnwindSafe(show));
             next_query.answer(shown.map(|()| query.into_answer()).map_err(|payload| panics::message(&*payload)));
         }
     }

@@ -5,6 +5,7 @@ use std::hash::Hasher as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use crate::engine::flow_settings::FlowSettings;
 use crate::engine::{Failure, RawRecord};
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
@@ -85,11 +86,16 @@ pub(crate) struct Declared {
 }
 
 impl Declared {
-    pub(crate) fn extract<K: Format, V: Format>(&mut self, topic: Topic<K, V>, time: EventTime<K, V>) {
+    pub(crate) fn extract<K: Format, V: Format>(
+        &mut self,
+        topic: Topic<K, V>,
+        time: EventTime<K, V>,
+        settings: FlowSettings,
+    ) {
         let extractor = move |raw: &RawRecord<'_>, schemas: &TopicSchemas, timestamp: i64| {
             // An expression that panics here panics again in its stage, which fails the record.
             let lent = AssertUnwindSafe(|| raw.lend(&topic, schemas, |key, value| time(key, value, timestamp)));
-            catch_unwind(lent).unwrap_or(Ok(None))
+            settings.scope(|| catch_unwind(lent)).unwrap_or(Ok(None))
         };
         self.extractors.push((topic.name(), Arc::new(extractor)));
     }

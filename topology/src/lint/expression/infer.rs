@@ -180,7 +180,7 @@ impl Infer<'_> {
             Expr::Path(path) => self.path(path),
             Expr::Unary(unary) => self.unary(unary, depth),
             Expr::Binary(binary) => self.binary(binary, depth),
-            Expr::Field(field) => self.field(field, depth),
+            Expr::Field(field) => self.setting(field).or_else(|| self.field(field, depth)),
             Expr::MethodCall(call) => self.method(call, depth),
             Expr::Call(call) => self.call(call, depth),
             Expr::Cast(cast) => cast_type(&cast.ty),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::{NamedKind, TypeId};
 
-use crate::ir::{Payload, Topology};
+use crate::ir::{Payload, Setting, Topology};
 use crate::rust::ident::snake_case;
 use crate::rust::{NullPlace, RustField, RustType, RustTypes, record};
 use crate::source::Location;
@@ -57,6 +57,8 @@ pub(super) struct Scope<'s> {
     pub(super) has_headers: bool,
     /// The functions that the processor has of its own.
     pub(super) functions: Option<&'s BTreeSet<String>>,
+    /// The fields of the variable `settings`.
+    pub(super) settings: &'s [Setting],
 }
 
 impl<'t> Types<'t> {
@@ -169,6 +171,7 @@ impl<'s> Scope<'s> {
         let is_there = name == "key"
             || self.also.contains(&name)
             || (self.other.is_some() && name == "other")
+            || (!self.settings.is_empty() && name == Setting::VARIABLE)
             || (self.has_headers && name == "header");
         is_there || self.functions.is_some_and(|functions| functions.contains(name)) || self.name(name).is_some()
     }

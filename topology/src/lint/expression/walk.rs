@@ -13,6 +13,7 @@ use super::scope::{Defined, Scope};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
+use crate::ir::Setting;
 use crate::rust::{RustField, RustType};
 use crate::source::Location;
 use crate::verbatim::Verbatim;
@@ -111,6 +112,7 @@ impl<'ast> Visit<'ast> for Walk<'_> {
                 self.member(name, fields, &types.name(id));
             }
         }
+        self.findings.extend(self.infer.unknown_setting(field, self.expression));
         visit::visit_expr_field(self, field);
     }
 
@@ -169,6 +171,11 @@ impl Walk<'_> {
             return;
         }
         let finding = UNKNOWN_NAME.finding(format!("`{name}` is not known in this expression"));
+        if name == Setting::VARIABLE {
+            let finding = finding.label(self.at(ident), "the processor declares no settings");
+            self.findings.push(finding.help("declare them next to `flow`, such as `settings: { limit: 100 }`"));
+            return;
+        }
         if name == "header" {
             self.findings.push(
                 finding

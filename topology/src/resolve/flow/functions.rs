@@ -26,6 +26,7 @@ pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &m
             declared: field.location(),
             aggregates: aggregates(tokens.clone()),
             logs: logs(tokens.clone()),
+            reads_settings: reads_settings(tokens.clone()),
             names: public(tokens),
         }),
         Err(error) => {
@@ -47,6 +48,14 @@ fn logs(tokens: TokenStream) -> bool {
         TokenTree::Group(group) => logs(group.stream()),
         TokenTree::Punct(_) | TokenTree::Literal(_) => false,
     })
+}
+
+fn reads_settings(tokens: TokenStream) -> bool {
+    let mut words = Vec::new();
+    flatten(tokens, &mut words);
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let has_other_files = words.windows(3).any(|words| matches!(words, ["mod", _, ";"] | ["include", "!", _]));
+    has_other_files || (words.contains(&"current") && words.iter().any(|word| word.ends_with("Settings")))
 }
 
 /// The types `X` of all `impl Aggregate for X`; none where a file may have more of them than can be seen.
