@@ -15,7 +15,7 @@ use launch::folder::Project as StateFolder;
 use serde::Serialize;
 use tokio::sync::mpsc::unbounded_channel;
 use topology::Topology;
-use topology::ir::{Operation, Service, Stage, Start, TopicId};
+use topology::ir::{Service, Stage};
 
 use self::handshake::Handshake;
 use crate::context::{ClusterContext, Group};
@@ -86,7 +86,7 @@ impl<'a> Rebuild<'a> {
         mut progress: impl FnMut(Option<Progress>) + Send,
     ) -> Result<RebuildReport, Failure> {
         let (context, topology, name) = (self.context, program.topology, self.service.name.as_str());
-        let tables = tables(topology, self.service).map(|topic| topology[topic].name.to_string()).collect();
+        let tables = topology.rebuilt_tables(self.service).into_iter().map(str::to_owned).collect();
         let process = program.admin_process(&context.connection, ReplayRequest { tables, swap: !options.dry_run });
         // The rebuilt state may not fit in memory.
         let state = StateFolder::new(program.root).environment(program.environment.name.as_str()).state();
@@ -177,17 +177,6 @@ fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Serv
     Ok(service)
 }
 
-/// The compacted output topics of a processor, except those that another service also writes.
-fn tables<'t>(topology: &'t Topology, service: &'t Service) -> impl Iterator<Item = TopicId> + 't {
-    let written: BTreeSet<TopicId> = service.writes().map(|topic| topic.value).collect();
-    written.into_iter().filter(|topic| topology[*topic].tombstones && !is_shared(topology, service, *topic))
-}
-
-fn is_shared(topology: &Topology, service: &Service, topic: TopicId) -> bool {
-    let others = topology.services.iter().filter(|other| other.name != service.name);
-    others.flat_map(Service::writes).any(|written| written.value == topic)
-}
-
 /// The topics whose earliest records have been deleted.
 fn truncated(group: &Group) -> BTreeSet<&str> {
     let partitions = group.positions.iter().filter(|(_, position)| position.bounds.first > 0);
@@ -196,37 +185,11 @@ fn truncated(group: &Group) -> BTreeSet<&str> {
 
 /// The reasons why the rebuilt state may differ. `truncated` are the topics whose earliest records have been deleted.
 fn warnings(topology: &Topology, service: &Service, truncated: &BTreeSet<&str>) -> Vec<String> {
-    let mut warnings = BTreeSet::new();
-    for stage in service.processor().iter().flat_map(|processor| &processor.flow) {
-        let Some(topic) = stage.operation.source() else { continue };
-        let topic = &topology[topic.value];
-        let name = topic.name.as_str();
-        match stage.operation {
-            Operation::Global { .. } => {
-                warnings.insert(format!(
-                    "`{name}` is a global table: lookups use its current rows, not the historical ones"
-                ));
-            }
-            Operation::Source { .. } if topic.tombstones => {
-                warnings.insert(format!("`{name}` is compacted: records removed by compaction are not replayed"));
-            }
-            _ => {}
-        }
-        if truncated.contains(name) {
-            warnings.insert(format!(
-                "the earliest records of `{name}` were deleted: the rebuilt state will not include them"
-            ));
-        }
-    }
-    for topic in service.writes().filter(|topic| topology[topic.value].tombstones) {
-        if is_shared(topology, service, topic.value) {
-            let name = &topology[topic.value].name;
-            warnings.insert(format!("`{name}` is not rebuilt, because another service also writes it"));
-        }
-    }
-    if service.reading().is_some_and(|reading| reading.start == Start::Latest) {
-        let name = &service.name;
-        warnings.insert(format!("`{name}` has `start: latest`: the rebuilt state will also include earlier records"));
+    let mut warnings = topology.rebuild_warnings(service);
+    let sources = service.reads().map(|topic| topology[topic.value].name.as_str());
+    for name in sources.filter(|name| truncated.contains(name)) {
+        warnings
+            .insert(format!("the earliest records of `{name}` were deleted: the rebuilt state will not include them"));
     }
     warnings.into_iter().collect()
 }
@@ -274,7 +237,6 @@ processors:
                 "the earliest records of `sales` were deleted: the rebuilt state will not include them",
             ]
         );
-        let own: Vec<&str> = tables(&topology, report).map(|topic| topology[topic].name.as_str()).collect();
-        assert_eq!(own, ["counts"]);
+        assert_eq!(topology.rebuilt_tables(report), ["counts"]);
     }
 }

@@ -1,16 +1,22 @@
-//! Operations that the CLI runs in a processor's binary, because they need the processor's code.
+//! Operations that run in a processor's binary, because they need the processor's code.
 //!
-//! [`topology_codec::admin`] defines the requests and replies.
+//! [`topology_codec::admin`] defines the requests and replies of the CLI.
 //!
 //! * [`driver`]: what all operations share. It reads through [`reader`], and they write through [`writer`].
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`.
+//! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
+//!   [`inactive_group`] checks that no instance runs.
 
 mod driver;
 mod reader;
 mod writer;
 mod history;
 mod replay;
+mod arguments;
+mod standalone;
+mod terminal;
+mod inactive_group;
 
 use std::process::ExitCode;
 
@@ -18,11 +24,14 @@ use serde_json::Value;
 use topology_codec::admin::{HistoryRequest, Operation, ReplayRequest};
 
 use crate::processor::Processor;
+use crate::service::admin_arguments;
 
-/// An operation, with the request that the CLI passed in its environment variable.
+/// An operation, with the request that the CLI passed in its environment variable or the operator as arguments.
 pub(crate) enum AdminMode {
     History(Value),
     Replay(Value),
+    /// The arguments after `admin`.
+    Standalone(Vec<String>),
 }
 
 impl AdminMode {
@@ -30,13 +39,15 @@ impl AdminMode {
     pub(crate) fn requested() -> Option<Self> {
         let request = |variable| serde_json::from_str(&std::env::var(variable).ok()?).ok();
         let history = request(HistoryRequest::VARIABLE).map(Self::History);
-        history.or_else(|| request(ReplayRequest::VARIABLE).map(Self::Replay))
+        let from_cli = history.or_else(|| request(ReplayRequest::VARIABLE).map(Self::Replay));
+        from_cli.or_else(|| admin_arguments::get().map(Self::Standalone))
     }
 
     pub(crate) fn run(self, processor: Processor) -> ExitCode {
         match self {
             Self::History(request) => driver::run(processor, request, history::run),
             Self::Replay(request) => driver::run(processor, request, replay::run),
+            Self::Standalone(arguments) => standalone::run(processor, &arguments),
         }
     }
 }

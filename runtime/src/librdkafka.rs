@@ -9,7 +9,7 @@
 //! * [`outgoing`], [`report`]: its records and its delivery reports.
 //! * [`transactions`]: its transactions.
 //! * [`headers`]: record headers as bytes.
-//! * [`topic_ids`]: fetches topic ids.
+//! * [`topic_ids`]: fetches topic ids. [`group_members`](mod@group_members): describes a consumer group.
 //! * [`delete_records`]: deletes processed records.
 //! * [`offsets`], [`partitions`]: offset lists, the partitioner, and the metadata of committed offsets.
 //! * [`exit`](mod@exit): terminates a process whose clients hang.
@@ -20,6 +20,7 @@
 mod delete_records;
 mod exit;
 mod fetch;
+mod group_members;
 mod headers;
 mod host_name;
 mod memory;
@@ -34,6 +35,7 @@ mod write;
 pub(crate) use delete_records::DeleteRecords;
 pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
+pub(crate) use group_members::group_members;
 pub(crate) use headers::{Header, Headers};
 pub(crate) use host_name::host_name;
 pub(crate) use memory::{share_arenas, wait_for_clients};

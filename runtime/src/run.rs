@@ -10,7 +10,8 @@ impl Processor {
     /// Runs the processor until the process is asked to stop (exit code 0) or a record stops it (exit code 1).
     ///
     /// A process that the CLI starts does something else: `topology test` runs a test without a cluster, `topology history` reads the
-    /// events of aggregates, and `topology replay` rebuilds the state from the input.
+    /// events of aggregates, and `topology replay` rebuilds the state from the input. With the argument `admin`, the process
+    /// runs these operations without the CLI.
     pub fn run(self) -> ExitCode {
         self.with_process_settings(Self::dispatch)
     }

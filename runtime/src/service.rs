@@ -6,8 +6,9 @@
 //! * [`token`]: HTTP authentication.
 //! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors.
 //! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
-//! * [`backoff`], [`panics`]: retry delays, and panics in user code.
+//! * [`backoff`], [`panics`]: retry delays, and panics in user code. [`admin_arguments`]: the command line.
 
+pub(crate) mod admin_arguments;
 pub(crate) mod backoff;
 pub mod context;
 pub mod embed;

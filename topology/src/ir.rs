@@ -27,6 +27,7 @@ mod rows;
 mod schedule;
 mod upstream;
 mod event_time;
+mod rebuild;
 mod test;
 
 use std::collections::BTreeMap;

@@ -76,6 +76,7 @@ fn library(
         service.writes().map(|topic| (topic.value, names.constant(topic.value))).collect();
     let sinks = sinks.into_values();
     let standby = service.processor().and_then(|processor| processor.standby).map(|_| quote!(.standby()));
+    let replay_scope = replay_scope(names, service);
     let stages = flow.counted();
     let others = others.iter().filter_map(|(path, _)| Some(ident(path.strip_prefix("src/")?.strip_suffix(".rs")?)));
     let others = others.map(|name| quote!(mod #name;));
@@ -136,12 +137,20 @@ fn library(
                 #reads_settings
                 #commands
                 #standby
+                #replay_scope
                 .stages(&[#(#stages),*])
                 #(.global(topics::#globals))*
                 #(.sink(topics::#sinks))*
                 #(.repartition(state::#repartitions))*
         }
     }
+}
+
+/// The builder call with the facts that `admin replay` needs from the manifest.
+fn replay_scope(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
+    service.processor().filter(|processor| processor.has_state() && !service.is_aggregate())?;
+    let (tables, warnings) = (names.topology.rebuilt_tables(service), names.topology.rebuild_warnings(service));
+    Some(quote!(.replay_scope(&[#(#tables),*], &[#(#warnings),*])))
 }
 
 /// The code for a service that takes a handler: the trait, the parameter, the argument, and the `Arc` that shares it.

@@ -20,11 +20,13 @@ use tokio::task::block_in_place;
 use topology_codec::admin::{ErrorReply, Operation, Progress, Request};
 
 use super::reader::{MergingReader, REQUEST_TIMEOUT};
+use super::terminal::{self, Printable, Terminal};
 use crate::client::config;
 use crate::engine::{Failure, RawRecord};
 use crate::processor::Processor;
 use crate::record::error::Chain;
 use crate::schema::topic_schemas::SideSchemas;
+use crate::service::settings::Settings;
 use crate::service::{self, Service, ServiceError};
 use crate::streams::operator::global_table::follow::learn;
 use crate::streams::state::restore::{QuietContext, reading_whole};
@@ -44,6 +46,8 @@ pub(super) struct Driver<O> {
     pub(super) partition_counts: HashMap<String, i32>,
     /// Whether the CLI accepts progress reports.
     pub(super) reports_progress: bool,
+    /// Replaces the CLI if an operator has started the process.
+    pub(super) terminal: Option<Arc<Terminal>>,
     operation: PhantomData<O>,
 }
 
@@ -95,22 +99,24 @@ pub(super) fn run<O: Operation>(
         }
     };
     let report = if status_replies { send_error } else { service::failed };
-    service::run_reporting(processor.application.info, report, async move |service| {
+    service::run_reporting(processor.application.info, Settings::from_env, report, async move |service| {
         let driver = Driver::connect(service, processor.application.group, status_replies)?;
         execute(processor, operation, driver).await
     })
 }
 
 impl<O: Operation> Driver<O> {
-    fn connect(service: Service, group: &'static str, reports_progress: bool) -> Result<Self, ServiceError> {
+    pub(super) fn connect(service: Service, group: &'static str, reports_progress: bool) -> Result<Self, ServiceError> {
         let mut config = reading_whole(config::consumer_config(&service, group));
         // Many partitions are read at once, and each has its own fetch queue.
         config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
+        // A static member would fence an instance with the same id, and would stay in the group after the operation.
+        config.remove("group.instance.id");
         let metadata = blocking(|| QuietContext::consumer(&config)?.fetch_metadata(None, REQUEST_TIMEOUT))?;
         let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
         let topics = metadata.topics().iter();
         let partition_counts = topics.map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect();
-        Ok(Self { service, group, config, partition_counts, reports_progress, operation: PhantomData })
+        Ok(Self { service, group, config, partition_counts, reports_progress, terminal: None, operation: PhantomData })
     }
 
     pub(super) fn partition_count(&self, topic: &str) -> Result<i32, ServiceError> {
@@ -161,9 +167,16 @@ impl<O: Operation> Driver<O> {
         if self.service.ending().is_set() { Err(interrupted()) } else { Ok(()) }
     }
 
-    /// Sends a result to the CLI. Fails if stdout is closed.
-    pub(super) fn send(&self, output: &O::Output) -> Result<(), ServiceError> {
-        send_line(serde_json::to_string(output))
+    /// Sends a result to the CLI or the terminal. Fails if stdout is closed.
+    pub(super) fn send(&self, output: &O::Output) -> Result<(), ServiceError>
+    where
+        O::Output: Printable,
+    {
+        let json = serde_json::to_string(output);
+        match &self.terminal {
+            Some(terminal) => terminal.print(output, json),
+            None => send_line(json),
+        }
     }
 }
 
@@ -189,10 +202,14 @@ impl<O: Operation> Scan<'_, O> {
         if driver.reports_progress && self.reported.elapsed() >= REPORT_INTERVAL {
             self.reported = Instant::now();
             let (read, of) = reader.progress();
-            send_line(serde_json::to_string(&match self.phase {
+            let progress = match self.phase {
                 Phase::Replaying => Progress::Replaying { read, of },
                 Phase::Comparing => Progress::Comparing { compared: read, of },
-            }))?;
+            };
+            match driver.terminal {
+                Some(_) => terminal::note(&progress.text()),
+                None => send_line(serde_json::to_string(&progress))?,
+            }
         }
         driver.check_interrupt().map(|()| true)
     }

@@ -84,6 +84,9 @@ impl History {
             let message = "cannot rebuild the state: the aggregate's key has a schema";
             return Err(error(message, "use a string, number or bytes key for the aggregate"));
         }
+        // The writer would wait for a missing changelog.
+        self.driver.partition_count(self.changelog)?;
+        self.driver.require_inactive_group()?;
         // Committed events can follow an open transaction. The state would lose them if the read ended there.
         let partitions = self.event_partitions()?;
         let mut reader = blocking(|| MergingReader::open(&self.driver.config, &partitions))?;
@@ -96,6 +99,8 @@ impl History {
         let topics = [TopicSchemas::of(Topic::<Bytes, Bytes>::new(topic))];
         let writer = StateWriter::connect(&config::producer_config(service, &topics), &topics, service)?;
         writer.producer.await_topics(service).await?;
+        // An instance may have started while the events were read.
+        self.driver.require_inactive_group()?;
         let written = block_in_place(|| {
             states.iter().try_for_each(|(key, (value, time))| {
                 // The changelog is co-partitioned with the commands, so the key determines the partition.

@@ -12,6 +12,7 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 use tokio::time::timeout;
 
+use super::driver::error;
 use crate::engine::RawRecord;
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::librdkafka::{Batch, PartitionQueue};
@@ -47,6 +48,8 @@ struct PartitionCursor {
     first: i64,
     next: i64,
     end: i64,
+    /// Whether the brokers have refused a fetch for lack of an ACL.
+    is_denied: bool,
 }
 
 impl MergingReader {
@@ -92,6 +95,7 @@ impl MergingReader {
                 first,
                 next: first,
                 end: first,
+                is_denied: false,
             });
         }
         client.assign(&all)?;
@@ -175,6 +179,10 @@ impl MergingReader {
                 }
             }
             let Some(index) = waiting else { return oldest.map(|(_, index)| index) };
+            if let Some(PartitionCursor { topic, .. }) = self.cursors.iter().find(|cursor| cursor.is_denied) {
+                let help = "grant the principal `Read` on the topic, or use other credentials; nothing was changed";
+                ending.fail(error(format!("not authorized to read topic `{topic}`"), help));
+            }
             if ending.is_set() {
                 return None;
             }
@@ -227,6 +235,7 @@ impl PartitionCursor {
                     continue;
                 }
                 Some(RDKafkaErrorCode::PartitionEOF) => self.next = self.next.max(record.offset()),
+                Some(RDKafkaErrorCode::TopicAuthorizationFailed) => self.is_denied = true,
                 Some(code) => tracing::warn!(topic = self.topic, "{code}"),
             }
             self.index += 1;

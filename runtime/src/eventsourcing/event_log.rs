@@ -4,10 +4,11 @@ use std::borrow::Borrow as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use super::gateway::select_contract;
 use crate::engine::flow_settings::FlowSettings;
 use crate::engine::output::Output;
 use crate::engine::{Failure, RawRecord};
-use crate::record::error::HandlerError;
+use crate::record::error::{Chain, HandlerError};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
 use crate::service::panics;
@@ -28,6 +29,7 @@ pub(crate) struct EventLog {
     /// Converts an event to its state-store encoding, which `shape` describes.
     event: Read,
     shape: Shape,
+    record_key: fn(&str, &SideSchemas) -> Result<Vec<u8>, String>,
     printer: JsonPrinter,
 }
 
@@ -80,6 +82,7 @@ impl EventLog {
             id: Box::new(id),
             event: Box::new(event),
             shape,
+            record_key: record_key::<S, K>,
             printer: shape.printer(&[]),
         }
     }
@@ -97,6 +100,11 @@ impl EventLog {
     /// such keys.
     pub(crate) fn id(&self, raw: &RawRecord<'_>) -> Vec<u8> {
         (self.id)(raw.key.unwrap_or_default(), &self.schemas.key).unwrap_or_default()
+    }
+
+    /// The record key for an aggregate id that an operator has typed. The error describes the expected format.
+    pub(crate) fn record_key(&self, id: &str) -> Result<Vec<u8>, String> {
+        (self.record_key)(id, &self.schemas.key)
     }
 
     /// An event as JSON, and the name of its record type.
@@ -117,6 +125,23 @@ impl EventLog {
         });
         Ok(())
     }
+}
+
+fn record_key<S: State, K: Key>(id: &str, schemas: &SideSchemas) -> Result<Vec<u8>, String> {
+    let shape = Shape::of::<K>();
+    if shape.has_place() {
+        return shape.parse(id).map_err(|expected| format!("expected {expected}"));
+    }
+    let json = serde_json::from_str(id).map_err(|cause| format!("expected JSON: {cause}"))?;
+    let (number, json) = select_contract(shape.contracts(), &json)?;
+    let mut key = Vec::new();
+    schemas.write_frame(number, &mut key);
+    key.extend(shape.printer(&StoreCatalog::of::<S>(Vec::new()).described).bytes(number, json)?);
+    // Keys are compared as bytes, so their fields must be in the order in which the service writes them.
+    let decoded = K::decode(Some(&key), schemas).map_err(|cause| Chain(&cause).to_string())?;
+    key.clear();
+    K::encode(decoded.borrow(), schemas, &mut key);
+    Ok(key)
 }
 
 struct Replayed<S> {

@@ -179,7 +179,7 @@ impl CommandTopic {
 }
 
 /// Selects the command type in a topic with several: `{"Deposit": {...}}`.
-fn select_contract<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Value), String> {
+pub(super) fn select_contract<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Value), String> {
     if contracts.len() == 1 {
         return Ok((0, json));
     }

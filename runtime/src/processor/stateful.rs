@@ -43,6 +43,14 @@ pub(crate) struct Definition {
     commands: Option<CommandTopic>,
     /// The events of that aggregate, if they can be replayed.
     pub(crate) past: Option<EventLog>,
+    pub(crate) replay_scope: Option<ReplayScope>,
+}
+
+/// The arguments of [`Processor::replay_scope`].
+#[derive(Clone, Copy)]
+pub(crate) struct ReplayScope {
+    pub(crate) tables: &'static [&'static str],
+    pub(crate) warnings: &'static [&'static str],
 }
 
 /// The route of a stateless task, which forwards watermarks if it writes a repartition topic that carries them.
@@ -85,6 +93,14 @@ impl Processor {
     #[must_use]
     pub fn standby(mut self) -> Self {
         self.streams.has_standby = true;
+        self
+    }
+
+    /// Enables the command `admin replay`. It also rebuilds `tables`, the compacted topics that only this processor
+    /// writes. `warnings` are reasons why the rebuilt state may differ, which the operator has to accept.
+    #[must_use]
+    pub fn replay_scope(mut self, tables: &'static [&'static str], warnings: &'static [&'static str]) -> Self {
+        self.streams.replay_scope = Some(ReplayScope { tables, warnings });
         self
     }
 

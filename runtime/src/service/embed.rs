@@ -77,6 +77,7 @@ where
 {
     let runtime = Handle::try_current()
         .map_err(|_| Error(format!("cannot start `{}` outside a Tokio runtime; use `run` instead", info.name)))?;
+    super::admin_arguments::refuse(info).map_err(|error| Error::of(&error))?;
     let service = config.into_service(info).map_err(|error| Error::of(&error))?;
     let (publish, outcome) = watch::channel(None);
     let (finish, finished) = oneshot::channel();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 
 use super::context::ServiceInfo;
-use super::settings::Settings;
+use super::settings::{Settings, SettingsError};
 use super::{Routes, Service, ServiceError, http, logging, no_routes, shutdown, telemetry, watch};
 use crate::librdkafka;
 use crate::record::error::Chain;
@@ -25,18 +25,21 @@ const CLIENT_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Runs `body` as a service, with the startup and shutdown that all kinds of service share.
 pub(crate) fn run(info: ServiceInfo, body: impl AsyncFnOnce(Service) -> Result<(), ServiceError>) -> ExitCode {
-    run_reporting(info, failed, body)
+    run_with_routes(info, no_routes(), body)
 }
+
+/// Reads the settings of the process.
+pub(crate) type ReadSettings = fn() -> Result<Settings, SettingsError>;
 
 /// Reports a fatal error, and returns the exit code.
 pub(crate) type ErrorReporter = fn(&ServiceError) -> ExitCode;
 
-/// Like [`run`], but a fatal error goes to `report` instead of stderr.
-pub(crate) fn run_reporting<F>(info: ServiceInfo, report: ErrorReporter, body: F) -> ExitCode
+/// Like [`run`], but with other settings, and a fatal error goes to `report` instead of stderr.
+pub(crate) fn run_reporting<F>(info: ServiceInfo, settings: ReadSettings, report: ErrorReporter, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
-    run_process(info, no_routes(), report, body)
+    run_process(info, settings, no_routes(), report, body)
 }
 
 /// Like [`run`], with additional HTTP routes.
@@ -44,15 +47,18 @@ pub(crate) fn run_with_routes<F>(info: ServiceInfo, routes: Routes, body: F) -> 
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
-    run_process(info, routes, failed, body)
+    if let Err(error) = super::admin_arguments::refuse(info) {
+        return failed(&error);
+    }
+    run_process(info, Settings::from_env, routes, failed, body)
 }
 
-fn run_process<F>(info: ServiceInfo, routes: Routes, report: ErrorReporter, body: F) -> ExitCode
+fn run_process<F>(info: ServiceInfo, settings: ReadSettings, routes: Routes, report: ErrorReporter, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
     librdkafka::share_arenas();
-    let (runtime, service) = match open(info, routes) {
+    let (runtime, service) = match open(info, settings, routes) {
         Ok(opened) => opened,
         Err(error) => return report(&error),
     };
@@ -97,8 +103,8 @@ where
     }
 }
 
-fn open(info: ServiceInfo, routes: Routes) -> Result<(Runtime, Service), ServiceError> {
-    let settings = Settings::from_env()?;
+fn open(info: ServiceInfo, settings: ReadSettings, routes: Routes) -> Result<(Runtime, Service), ServiceError> {
+    let settings = settings()?;
     logging::begin(settings.log_filter(), settings.log_format());
     let threads = thread::available_parallelism().map_or(MIN_THREADS, |cores| cores.get().max(MIN_THREADS));
     let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build();

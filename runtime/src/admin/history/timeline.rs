@@ -12,6 +12,7 @@ use topology_codec::admin::{EventMetadata, HistoryOutput, TimelineRequest};
 
 use super::{FailedEvent, History};
 use crate::admin::driver::{Phase, ProcessError, error, send_line};
+use crate::admin::terminal::{EventLine, note};
 use crate::engine::RawRecord;
 use crate::librdkafka::partitions::partition_of;
 use crate::record::headers::{COMMAND, VERSION};
@@ -59,11 +60,21 @@ impl History {
             Ok(())
         };
         let outcome = self.driver.read(&mut self.open(&[(topic, partition)])?, Phase::Replaying, apply).await;
+        if entries.is_empty() && outcome.is_ok() && self.driver.terminal.is_some() {
+            note("no events were found");
+        }
         for TimelineEntry { offset, time, version, command, event, state } in entries {
             let (event, name) = self.event_log.event(&event).map_err(ServiceError::client)?;
             let time = time.map(|time| TimestampMillis(time).to_string());
             let metadata = EventMetadata { command, name: name.to_owned(), offset, partition, time, version };
-            send_line(metadata.to_line(&event, &self.state_json(&store_key, Some(&state))))?;
+            let state = self.state_json(&store_key, Some(&state));
+            let json = metadata.to_line(&event, &state);
+            match &self.driver.terminal {
+                Some(terminal) => {
+                    terminal.print(&EventLine { metadata: &metadata, event: &event, state: &state }, json)?
+                }
+                None => send_line(json)?,
+            }
         }
         self.driver.send(&HistoryOutput::Hidden { hidden })?;
         outcome

@@ -1,7 +1,8 @@
 //! Replaces the stored state with the rebuilt state, in one transaction with the matching offsets.
 //!
 //! Everything that the cluster might reject is tried before any instance has to stop. The CLI then stops the instances
-//! and confirms on stdin. After that, only the records that arrived in the meantime have to be processed.
+//! and confirms on stdin; without the CLI, the process waits for the group to be empty.
+//! After that, only the records that arrived in the meantime have to be processed.
 
 use std::fmt::Display;
 use std::io;
@@ -39,10 +40,14 @@ impl Replay<'_> {
     pub(super) async fn swap(&mut self, difference: Difference) -> Result<(), ServiceError> {
         let (driver, writer) = (self.driver, self.connect_writer(difference)?);
         let transaction = block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map_err(not_replaced)?;
-        let confirmation = await_confirmation(driver.service.ending().clone());
-        driver.send(&ReplayOutput::Ready { ready: true })?;
-        if confirmation.await.is_err() {
-            return Ok(());
+        if driver.terminal.is_some() {
+            driver.await_inactive_group().await?;
+        } else {
+            let confirmation = await_confirmation(driver.service.ending().clone());
+            driver.send(&ReplayOutput::Ready { ready: true })?;
+            if confirmation.await.is_err() {
+                return Ok(());
+            }
         }
         let mut topics: Vec<&str> = self.sources.ends().map(|(topic, ..)| topic).collect();
         topics.extend(self.repartitions.iter().map(|(topic, _)| *topic));
