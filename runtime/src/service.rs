@@ -4,7 +4,7 @@
 //! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
 //! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`], [`telemetry`]: observability.
 //! * [`token`]: HTTP authentication.
-//! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors.
+//! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors. [`group_protocol`]: KIP-848.
 //! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
 //! * [`backoff`], [`panics`]: retry delays, and panics in user code. [`admin_arguments`]: the command line.
 
@@ -13,6 +13,7 @@ pub(crate) mod backoff;
 pub mod context;
 pub mod embed;
 mod error;
+pub(crate) mod group_protocol;
 mod http;
 pub(crate) mod logging;
 mod look_up;

@@ -16,6 +16,8 @@ use crate::{class_archive, poll, ports};
 
 /// The version that the embedded cluster is compared with.
 const VERSION: &str = "4.3.1";
+/// The newest version that `up` knows.
+const NEWEST: &str = "4.4.0";
 /// Any 16 bytes, in URL-safe base64.
 const CLUSTER_ID: &str = "ZGlmZmVyZW50aWFsLS0tMQ";
 /// How many seconds the nodes may take to form a cluster.
@@ -82,6 +84,7 @@ const SINGLE: &[(&str, &str)] = &[
 /// Running nodes.
 #[derive(Debug)]
 pub struct Kafka {
+    distribution: Distribution,
     nodes: Vec<Child>,
     configs: Vec<PathBuf>,
     addresses: Vec<String>,
@@ -105,7 +108,7 @@ impl Kafka {
     ///
     /// If Kafka cannot be had or does not start.
     pub fn start_with(settings: &[(&str, &str)]) -> Self {
-        Self::start_nodes(3, settings)
+        Self::start_nodes(distribution().clone(), 3, settings)
     }
 
     /// Starts one node with more settings, and waits until it answers.
@@ -114,10 +117,19 @@ impl Kafka {
     ///
     /// If Kafka cannot be had or does not start.
     pub fn single(settings: &[(&str, &str)]) -> Self {
-        Self::start_nodes(1, &[SINGLE, settings].concat())
+        Self::start_nodes(distribution().clone(), 1, &[SINGLE, settings].concat())
     }
 
-    fn start_nodes(count: usize, settings: &[(&str, &str)]) -> Self {
+    /// Like [`single`](Self::single), with the newest version.
+    ///
+    /// # Panics
+    ///
+    /// If Kafka cannot be fetched or does not start.
+    pub fn newest(settings: &[(&str, &str)]) -> Self {
+        Self::start_nodes(find(NEWEST), 1, &[SINGLE, settings].concat())
+    }
+
+    fn start_nodes(distribution: Distribution, count: usize, settings: &[(&str, &str)]) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let ports = ports::free::<9>();
         let (clients, rest) = ports.split_at(3);
@@ -136,15 +148,21 @@ impl Kafka {
             .collect();
         for config in &configs {
             let log = config.with_extension("format.log");
-            let mut format = java(&log);
+            let mut format = java(&distribution, &log);
             format.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).arg(config);
             let status = format.status().expect("java starts");
             assert!(status.success(), "{}", fs::read_to_string(&log).unwrap_or_default());
         }
-        let nodes = configs.iter().map(|config| node(config)).collect();
+        let nodes = configs.iter().map(|config| node(&distribution, config)).collect();
         let addresses = |ports: &[u16]| ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        let kafka =
-            Self { nodes, addresses: addresses(clients), sasl_addresses: addresses(sasl), configs, _folder: folder };
+        let kafka = Self {
+            distribution,
+            nodes,
+            addresses: addresses(clients),
+            sasl_addresses: addresses(sasl),
+            configs,
+            _folder: folder,
+        };
         kafka.wait();
         kafka
     }
@@ -157,7 +175,7 @@ impl Kafka {
     pub fn kill(&mut self, index: usize) {
         self.nodes[index].kill().expect("the node can be killed");
         self.nodes[index].wait().expect("the node ends");
-        self.nodes[index] = node(&self.configs[index]);
+        self.nodes[index] = node(&self.distribution, &self.configs[index]);
     }
 
     /// The brokers' addresses, in the order of their ids.
@@ -213,19 +231,20 @@ impl Drop for Kafka {
 /// If there is none to be had.
 pub fn distribution() -> &'static Distribution {
     static FOUND: OnceLock<Distribution> = OnceLock::new();
-    FOUND.get_or_init(|| {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.expect("a runtime can be made");
-        let version = VERSION.parse().expect("it is a version");
-        let run = RunId::new().expect("a run has an id");
-        let found = runtime.block_on(Distribution::find(&version, &run, &|_| {}));
-        found.unwrap_or_else(|error| panic!("Apache Kafka {VERSION} is needed: {error}"))
-    })
+    FOUND.get_or_init(|| find(VERSION))
+}
+
+fn find(version: &str) -> Distribution {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.expect("a runtime can be made");
+    let version = version.parse().expect("it is a version");
+    let run = RunId::new().expect("a run has an id");
+    let found = runtime.block_on(Distribution::find(&version, &run, &|_| {}));
+    found.unwrap_or_else(|error| panic!("Apache Kafka {version} is needed: {error}"))
 }
 
 /// Java with Kafka on its class path, and everything that it says in `log`.
-fn java(log: &Path) -> Command {
-    let distribution = distribution();
+fn java(distribution: &Distribution, log: &Path) -> Command {
     let out = fs::File::create(log).expect("a temporary folder is writable");
     let mut command = Command::new(&distribution.java.program);
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path()]);
@@ -234,11 +253,16 @@ fn java(log: &Path) -> Command {
     command
 }
 
-fn node(config: &Path) -> Child {
+fn node(distribution: &Distribution, config: &Path) -> Child {
     // Kafka reads these settings only as system properties.
     let text = fs::read_to_string(config).expect("the file was just written");
     let system = text.lines().filter(|line| line.starts_with("org.apache.kafka.")).map(|line| format!("-D{line}"));
-    java(&config.with_extension("log")).args(system).arg("kafka.Kafka").arg(config).spawn().expect("java starts")
+    java(distribution, &config.with_extension("log"))
+        .args(system)
+        .arg("kafka.Kafka")
+        .arg(config)
+        .spawn()
+        .expect("java starts")
 }
 
 fn place(id: usize, [client, sasl, controller]: [u16; 3], voters: &str, folder: &Path) -> String {

@@ -14,6 +14,7 @@ use rdkafka::statistics::Statistics;
 
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::backoff::Backoff;
+use crate::service::group_protocol::GroupProtocol;
 use crate::service::readiness::{Need, Readiness};
 use crate::service::settings::Settings;
 use crate::service::{Service, ServiceError};
@@ -74,6 +75,7 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
             .set("session.timeout.ms", session_timeout.as_millis().to_string())
             .set("max.poll.interval.ms", session_timeout.as_millis().max(300_000).to_string());
     }
+    GroupProtocol::of(service.settings()).adapt(&mut config);
     overridden(config, service.settings())
 }
 

@@ -16,7 +16,7 @@ mod writers;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -142,6 +142,8 @@ pub(crate) struct Transactions {
     producer: Producer,
     requests: Arc<Sender<Request>>,
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
+    /// Locked from the last check of partition ownership until the coordinator has the offsets.
+    sending_offsets: Arc<Mutex<()>>,
     /// The metadata that is committed with every offset.
     offset_metadata: Arc<str>,
 }
@@ -185,6 +187,7 @@ impl Transactions {
             group: Arc::clone(&group),
             offset_metadata: Arc::clone(&offset_metadata),
             requests: taken,
+            sending_offsets: Arc::default(),
             ending: ending.clone(),
             open: Vec::new(),
             attempted: 0,
@@ -196,12 +199,18 @@ impl Transactions {
         {
             return Err(ServiceError::client(error));
         }
-        Ok((Self { producer: producer.clone(), requests, group, offset_metadata }, committing))
+        let sending_offsets = Arc::clone(&committing.sending_offsets);
+        Ok((Self { producer: producer.clone(), requests, group, sending_offsets, offset_metadata }, committing))
     }
 
     /// Whether offsets are committed with metadata.
     pub(crate) fn has_offset_metadata(&self) -> bool {
         !self.offset_metadata.is_empty()
+    }
+
+    /// Blocks until no offsets of lost partitions are being sent to the group coordinator.
+    pub(crate) fn await_offsets_in_flight(&self) {
+        drop(self.sending_offsets.lock());
     }
 
     /// Sets the consumer whose offsets are committed.
@@ -257,6 +266,7 @@ pub(crate) struct Committing {
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
     offset_metadata: Arc<str>,
     requests: Receiver<Request>,
+    sending_offsets: Arc<Mutex<()>>,
     ending: Shutdown,
     open: Vec<PendingCommit>,
     /// How many of the pending commits belong to a transaction whose commit was requested.
@@ -449,12 +459,14 @@ impl Committing {
             offsets.into_iter().map(|((topic, partition), end)| (topic, partition, end)).collect();
         let group = self.group.get().and_then(|group| group.metadata());
         let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
+        let sending = self.sending_offsets.lock();
         // Checked after reading the group metadata: a partition that is lost later gets a new owner only in a later
         // generation.
         if written.iter().any(PendingCommit::is_lost) {
             return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
         }
         self.with_retries(|| self.writer().send_offsets(&offsets, &self.offset_metadata, &group, CALL_TIMEOUT))?;
+        drop(sending);
         self.attempted = commits;
         self.with_retries(|| self.writer().commit(CALL_TIMEOUT))?;
         self.writers.next();

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use tracing_subscriber::EnvFilter;
 
+use super::group_protocol::GroupProtocol;
 use super::logging::LogFormat;
 use super::token::HttpTokens;
 use environment::Environment;
@@ -154,7 +155,8 @@ impl Settings {
             log: env.log(),
             log_format: env.log_format(),
         };
-        let problems = env.into_problems();
+        let mut problems = env.into_problems();
+        problems.extend(GroupProtocol::conflicts(&settings).0);
         if problems.is_empty() { Ok(settings) } else { Err(SettingsError(problems)) }
     }
 

@@ -115,7 +115,7 @@ pub(super) const RULES: &[Rule] =
     &[OLD_KAFKA, UNKNOWN_KAFKA, TWO_BROKERS, NO_REGISTRY, PLAINTEXT_SECRET, WRITTEN_SECRET];
 
 /// The newest release lines that are known, oldest first.
-const LAST_MINOR: [(u32, u32); 2] = [(3, 9), (4, 3)];
+const LAST_MINOR: [(u32, u32); 2] = [(3, 9), (4, 4)];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let contract = topology.topics.iter().find(|topic| has_schema(topic));
@@ -174,7 +174,7 @@ fn version(cluster: &KafkaCluster) -> Option<Diagnostic> {
         UNKNOWN_KAFKA
             .finding(format!("Kafka {text} is not a known version"))
             .label(location, "this version")
-            .note("The known versions are 3.0 to 3.9 and 4.0 to 4.3.")
+            .note("The known versions are 3.0 to 3.9 and 4.0 to 4.4.")
             .help("write `version: \"4.3.1\"`, unless you mean a newer release")
     })
 }

@@ -31,6 +31,7 @@ use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
 use crate::engine::transactions::{ProcessedOffset, Transactions};
 use crate::engine::worker::TaskContext;
 use crate::librdkafka::{PartitionQueue, TopicId};
+use crate::service::group_protocol::GroupProtocol;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::{Need, Readiness, Stuck};
 use crate::service::settings::OnGap;
@@ -244,6 +245,7 @@ pub(crate) struct Member {
     pub(super) transactions: Option<Arc<Transactions>>,
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
     on_gap: OnGap,
+    protocol: GroupProtocol,
     pub(super) ending: Shutdown,
     assignment: Mutex<Assignment>,
     pub(super) co_partitioning: CoPartitioning,
@@ -293,6 +295,7 @@ impl Member {
             transactions,
             checkpointer: membership.hooks.checkpointer,
             on_gap: service.settings().on_gap(),
+            protocol: GroupProtocol::of(service.settings()),
             ending: service.ending().clone(),
             assignment: Mutex::default(),
             co_partitioning: CoPartitioning::default(),
@@ -364,6 +367,11 @@ impl Member {
     pub(super) fn revoke(&self, client: &Client, list: &TopicPartitionList) {
         let removed = self.assignment().remove(list);
         self.release(client, removed);
+        // A member's epoch stays the same while it has more partitions to revoke, so it may not fence offsets in flight.
+        // Once they have arrived, the next owner waits for their transaction.
+        if let (GroupProtocol::Consumer, Some(transactions)) = (self.protocol, &self.transactions) {
+            transactions.await_offsets_in_flight();
+        }
     }
 
     fn revoke_all(&self, client: &Client) {
@@ -571,8 +579,8 @@ impl Member {
 
     /// Handles an error from polling. Errors are transient unless the client has failed fatally.
     fn handle_poll_error(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
-        if let Some((_, reason)) = client.client().fatal_error() {
-            return Err(ServiceError::Fatal { reason });
+        if let Some((code, reason)) = client.client().fatal_error() {
+            return Err(ServiceError::Fatal { reason: self.protocol.explain(code, reason) });
         }
         config::note_client_error(error, &error.to_string(), &self.readiness);
         Ok(())

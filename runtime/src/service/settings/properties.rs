@@ -48,7 +48,6 @@ pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
         "isolation.level" => {
             unless(&["read_committed"], "records of aborted transactions would be processed and restored into state")
         }
-        "group.protocol" => unless(&["classic"], "services do not support the consumer rebalance protocol of KIP-848"),
         "allow.auto.create.topics" => unless(&["false"], "topics are created by `topology apply`"),
         "statistics.interval.ms" => Some("the lag metrics depend on it"),
         _ => None,

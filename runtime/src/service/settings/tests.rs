@@ -142,7 +142,6 @@ fn has_one_name_for_each_property() {
     let told = problems(&both);
     assert!(told[0].contains("the same property as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{told:?}");
     assert!(problems(&[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "read_uncommitted")])[0].contains("aborted transactions"));
-    assert!(problems(&[("TOPOLOGY_KAFKA_GROUP_PROTOCOL", "consumer")])[0].contains("KIP-848"));
     assert!(problems(&[("TOPOLOGY_KAFKA_REQUEST_REQUIRED_ACKS", "1")])[0].contains("records could be lost"));
 }
 
