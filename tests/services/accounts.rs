@@ -144,6 +144,7 @@ async fn deposit(producer: Producer, context: Context) -> Result<(), HandlerErro
     for number in 1_u64.. {
         let command = format!("deposit {number}");
         while let Err(error) = producer.ask(&COMMANDS, TILL, &command).id(number.to_string()).await {
+            println!("failed: {error}");
             if matches!(error, CommandError::Refused { .. } | CommandError::Outdated { .. }) {
                 return Err(error.into());
             }

@@ -1,5 +1,7 @@
 //! `/state` and `/commands` with `TOPOLOGY_HTTP_TOKEN`.
 
+use std::time::Instant;
+
 use topology_tests::{binary, poll};
 
 use crate::accounts::{KEY_OF_EACH_PARTITION, make_topics};
@@ -46,6 +48,9 @@ pub(crate) fn state_and_commands_need_the_token() {
         outcome => Err(outcome.transcript()),
     });
     Service::start("caller", &cluster, &[(TOKEN, OLD)]).wait_for("deposited 1", 1);
+    let start = Instant::now();
+    Service::start("caller", &cluster, &[]).wait_for("is missing or wrong; set TOPOLOGY_HTTP_TOKEN", 1);
+    assert!(start.elapsed().as_secs() < 25, "a refused token is not retried for 30 s");
     let metrics = instances[0].get("/metrics").expect("metrics need no token");
     assert!(metrics.contains(r#"topology_service_ready{topology="tests",name="account"} 1"#), "{metrics}");
     assert!(instances.iter().all(|instance| !instance.said().contains("token-0123")));

@@ -133,10 +133,15 @@ impl<'a> IntoFuture for CommandRequest<'a> {
             loop {
                 let (pending, request) = (Arc::clone(&client), Arc::clone(&request));
                 let answer = spawn_blocking(move || pending.ask(&request)).await;
-                match answer.unwrap_or_else(|error| Err(unsent(error.to_string()))) {
+                let (answer, may_retry) = match answer {
+                    Ok(Ok(HttpReply { outcome, is_denied })) => (outcome, !is_denied),
+                    Ok(Err(error)) => (Err(error), true),
+                    Err(error) => (Err(unsent(error.to_string())), true),
+                };
+                match answer {
                     // The command has an id, so retrying is idempotent.
                     Err(error @ (CommandError::Unsent { .. } | CommandError::Unknown { .. }))
-                        if began.elapsed() < RETRY_TIMEOUT =>
+                        if may_retry && began.elapsed() < RETRY_TIMEOUT =>
                     {
                         is_in_doubt |= matches!(error, CommandError::Unknown { .. });
                         tracing::debug!(topic = self.topic, "retrying a command: {error}");
@@ -162,6 +167,13 @@ pub(crate) struct CommandClient {
     known: Mutex<RoutingCache>,
 }
 
+/// The result of sending a command to an instance.
+struct HttpReply {
+    outcome: Result<u64, CommandError>,
+    /// Whether the instance has refused the token, which a retry would send again.
+    is_denied: bool,
+}
+
 /// Cached partition count and owner addresses.
 #[derive(Debug, Default)]
 struct RoutingCache {
@@ -184,19 +196,20 @@ impl CommandClient {
     }
 
     /// Sends a command to the instance that owns its aggregate. Blocks.
-    fn ask(&self, request: &Command) -> Result<u64, CommandError> {
+    fn ask(&self, request: &Command) -> Result<HttpReply, CommandError> {
         let unsent = |reason| CommandError::Unsent { reason };
         let partition = partition_of(&request.key, self.partitions().map_err(unsent)?);
         let known = self.known().addresses.get(&partition).cloned();
         let address = known.map_or_else(|| self.address(partition), Ok).map_err(unsent)?;
         let answer = post(&address, request, &self.tokens).map_err(|reason| CommandError::Unknown { reason });
+        let is_denied = matches!(answer, Ok((401, _)));
         let answer = answer.and_then(|(status, text)| response(&address, status, &text));
         if matches!(answer, Err(CommandError::Unsent { .. } | CommandError::Unknown { .. })) {
             self.known().addresses.remove(&partition);
         } else {
             self.known().addresses.insert(partition, address);
         }
-        answer
+        Ok(HttpReply { outcome: answer, is_denied })
     }
 
     /// The partition count of the topic.
@@ -243,6 +256,9 @@ fn response(address: &str, status: u16, text: &str) -> Result<u64, CommandError>
         response["error"].as_str().map_or_else(|| format!("{address} responded with status {status}"), str::to_owned);
     match status {
         200 => Ok(version),
+        401 => {
+            Err(CommandError::Unsent { reason: format!("{reason}; set TOPOLOGY_HTTP_TOKEN to the service's token") })
+        }
         409 => Err(CommandError::Outdated { version }),
         422 => Err(CommandError::Refused { reason, version }),
         500 => Err(CommandError::Failed { reason }),
