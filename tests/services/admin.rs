@@ -27,6 +27,11 @@ const GLANCE: Duration = Duration::from_secs(2);
 pub(crate) trait Servers {
     /// Every broker's address, comma-separated.
     fn servers(&self) -> String;
+
+    /// The variables that every service on this cluster gets. They override those of a test.
+    fn variables(&self) -> &'static [(&'static str, &'static str)] {
+        &[]
+    }
 }
 
 impl Servers for Kafka {

@@ -133,7 +133,7 @@ fn kill_one(number: usize, cluster: &mut impl Mortal, counters: &mut Fleet, rand
 
 /// Lets `hurt` do its worst under load so many times, and claims that each customer's count went up one by one to what it has
 /// ordered. Gives all counts, and what the instances have said.
-fn survive<C: Mortal>(
+pub(crate) fn survive<C: Servers>(
     name: &str,
     cluster: &mut C,
     (role, instances): (&'static str, usize),

@@ -17,6 +17,7 @@ pub(crate) const SESSION: [(&str, &str); 2] =
 pub(crate) struct Fleet {
     program: Program,
     servers: String,
+    variables: &'static [(&'static str, &'static str)],
     instances: Vec<Service>,
     said: String,
     /// Where instances write what they keep when they end in order.
@@ -43,7 +44,14 @@ impl Fleet {
 
     fn of(program: Program, count: usize, cluster: &dyn Servers) -> Self {
         let state = tempfile::tempdir().expect("a temporary folder can be made");
-        let mut fleet = Self { program, servers: cluster.servers(), instances: Vec::new(), said: String::new(), state };
+        let mut fleet = Self {
+            program,
+            servers: cluster.servers(),
+            variables: cluster.variables(),
+            instances: Vec::new(),
+            said: String::new(),
+            state,
+        };
         fleet.instances = (0..count).map(|instance| fleet.service(instance)).collect();
         fleet
     }
@@ -112,7 +120,7 @@ impl Fleet {
         let number = instance.to_string();
         let state = self.state.path().to_str().expect("it is text");
         let own = [("TOPOLOGY_INSTANCE", number.as_str()), ("TOPOLOGY_STATE_FOLDER", state)];
-        let environment = [SESSION[0], SESSION[1], own[0], own[1]];
+        let environment = [&SESSION, &own, self.variables].concat();
         match &self.program {
             Program::Role(role) => Service::start(role, &self.servers, &environment),
             Program::Generated(program) => Service::start_program(program, &self.servers, &environment),

@@ -15,8 +15,10 @@ mod embedding;
 mod ends;
 mod failures;
 mod fleet;
+mod flow_settings;
 mod foreign;
 mod gaps;
+mod group_protocol;
 mod handlers;
 mod interchange;
 mod kills;
@@ -329,12 +331,53 @@ const CLAIMS: &[Claim] = &[
         "watermarks::tests_of_the_manifest_run_on_real_partitions",
         watermarks::manifest::tests_of_the_manifest_run_on_real_partitions,
     ),
+    (
+        "flow_settings::unit_tests_use_defaults_or_given_settings",
+        flow_settings::unit_tests_use_defaults_or_given_settings,
+    ),
+    (
+        "flow_settings::services_on_one_thread_see_their_own_settings",
+        flow_settings::services_on_one_thread_see_their_own_settings,
+    ),
+    (
+        "flow_settings::lint_checks_the_names_and_types_of_settings",
+        flow_settings::lint_checks_the_names_and_types_of_settings,
+    ),
+    (
+        "group_protocol::counts_are_exact_through_rebalances_on_the_newest_kafka",
+        group_protocol::counts_are_exact_through_rebalances_on_the_newest_kafka,
+    ),
+    (
+        "group_protocol::operations_work_on_the_embedded_cluster",
+        group_protocol::operations_work_on_the_embedded_cluster,
+    ),
+    (
+        "group_protocol::variables_that_the_brokers_would_override_are_refused",
+        group_protocol::variables_that_the_brokers_would_override_are_refused,
+    ),
+    ("watermarks::standalone::a_denied_read_is_an_error", watermarks::standalone::a_denied_read_is_an_error),
+    (
+        "watermarks::standalone::a_consumer_does_not_start_in_place_of_an_admin_command",
+        watermarks::standalone::a_consumer_does_not_start_in_place_of_an_admin_command,
+    ),
+    ("watermarks::standalone::an_aggregate_is_verified_and_rebuilt", || {
+        watermarks::standalone::an_aggregate_is_verified_and_rebuilt(&admin::cluster());
+    }),
+    ("watermarks::standalone::a_processor_is_replayed", || {
+        watermarks::standalone::a_processor_is_replayed(&admin::cluster());
+    }),
     ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
 ];
 
 /// What takes minutes, and differs from the claims above only in the cluster.
-const LONG_CLAIMS: &[Claim] =
-    &[("topics_change_under_services_on_apache_kafka", topics::topics_change_under_services_on_apache_kafka)];
+const LONG_CLAIMS: &[Claim] = &[
+    ("topics_change_under_services_on_apache_kafka", topics::topics_change_under_services_on_apache_kafka),
+    ("group_protocol::operations_work_on_the_newest_kafka", group_protocol::operations_work_on_the_newest_kafka),
+    (
+        "group_protocol::a_cluster_without_the_protocol_stops_the_service",
+        group_protocol::a_cluster_without_the_protocol_stops_the_service,
+    ),
+];
 
 fn main() -> ExitCode {
     if let Ok(role) = std::env::var(process::ROLE) {

@@ -32,13 +32,18 @@ impl Service {
 
     /// Starts the executable of a generated service.
     pub(crate) fn start_program(program: &Path, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
-        let mut command = Command::new(program);
+        Self::start_command(&mut Command::new(program), cluster, environment)
+    }
+
+    /// Starts an executable with arguments.
+    pub(crate) fn start_command(command: &mut Command, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
         let is_setting = |name: &str| name.starts_with("TOPOLOGY_") || name.starts_with("OTEL_");
         for (name, _) in std::env::vars_os().filter(|(name, _)| is_setting(&name.to_string_lossy())) {
             command.env_remove(name);
         }
         command.env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
-        command.envs(environment.iter().copied()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.envs(environment.iter().chain(cluster.variables()).copied());
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the service starts");
         let said = Arc::default();
         let stdout = collect(child.stdout.take().expect("it is piped"), &said);
@@ -143,7 +148,7 @@ impl Service {
     }
 
     /// Everything that it has said, once it has ended.
-    fn last_words(&mut self) -> String {
+    pub(crate) fn last_words(&mut self) -> String {
         for listener in self.listeners.iter_mut().filter_map(Option::take) {
             listener.join().expect("listening does not fail");
         }

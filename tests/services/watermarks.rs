@@ -4,12 +4,14 @@
 //! * [`backlog`]: a day of records on Apache Kafka, with kills.
 //! * [`inputs`]: bad and missing input.
 //! * [`manifest`]: `topology test`.
+//! * [`standalone`]: admin commands of the binaries, without the CLI.
 //! * [`upgrade`]: state and repartition topics that a release without watermarks has written.
 
 pub(crate) mod backlog;
 mod batch;
 pub(crate) mod inputs;
 pub(crate) mod manifest;
+pub(crate) mod standalone;
 pub(crate) mod upgrade;
 
 use std::collections::BTreeSet;

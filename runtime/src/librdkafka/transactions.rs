@@ -58,6 +58,12 @@ impl GroupMetadata {
         }
     }
 
+    /// Whether the coordinator has admitted the member. A member of the consumer protocol has an id before that.
+    pub(crate) fn has_joined(&self) -> bool {
+        // SAFETY: the metadata is alive.
+        unsafe { bindings::rd_kafka_consumer_group_metadata_generation_id(self.0.as_ptr()) > 0 }
+    }
+
     fn names_a_member(&self) -> bool {
         let metadata = self.0.as_ptr();
         // SAFETY: the metadata is alive, and its member id is a C string or null.

@@ -30,7 +30,7 @@ use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
 use crate::engine::transactions::{ProcessedOffset, Transactions};
 use crate::engine::worker::TaskContext;
-use crate::librdkafka::{PartitionQueue, TopicId};
+use crate::librdkafka::{GroupMetadata, PartitionQueue, TopicId};
 use crate::service::group_protocol::GroupProtocol;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::{Need, Readiness, Stuck};
@@ -196,6 +196,7 @@ fn poll_until_shutdown(
         if counted.elapsed() >= END_OFFSETS_INTERVAL {
             counted = Instant::now();
             member.update_suspended_lag(client);
+            member.report_empty_assignment(client);
             fetches.check(client);
             // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
             member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
@@ -539,6 +540,18 @@ impl Member {
             && let Err(error) = client.commit(offsets, CommitMode::Async)
         {
             tracing::debug!(group = self.group, "cannot commit offsets: {error}");
+        }
+    }
+
+    /// Updates the readiness of a member without partitions, which gets no rebalance under the consumer protocol.
+    fn report_empty_assignment(&self, client: &Client) {
+        if self.protocol == GroupProtocol::Classic || self.assignment().iter().next().is_some() {
+            return;
+        }
+        if GroupMetadata::of(client).is_some_and(|metadata| metadata.has_joined()) {
+            self.readiness.met(Need::Group);
+        } else {
+            self.readiness.waits(Need::Group, format!("joining group `{}`", self.group));
         }
     }
 

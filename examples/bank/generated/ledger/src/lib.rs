@@ -52,6 +52,7 @@ pub fn processor() -> Processor {
             topology_runtime::stream::SubTopology::<state::BalancesState>::new()
                 .input(topics::ACCOUNT_EVENTS, flow::stage_events),
         )
+        .replay_scope(&["balances"], &[])
         .stages(&["events", "balances", "out"])
         .sink(topics::BALANCES)
 }

@@ -79,6 +79,7 @@ pub fn processor() -> Processor {
             ],
             is_timed: true,
         })
+        .replay_scope(&["note-words"], &[])
         .stages(
             &[
                 "payments",

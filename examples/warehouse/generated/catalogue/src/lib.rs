@@ -56,6 +56,7 @@ pub fn processor() -> Processor {
                 .input(topics::ARTICLES, flow::stage_articles)
                 .input(state::STAGE_OFFERS_ANSWERS, flow::stage_offers_answers),
         )
+        .replay_scope(&["offers"], &[])
         .stages(&["articles", "listed", "suppliers", "offers", "out"])
         .sink(topics::OFFERS)
         .repartition(state::STAGE_OFFERS_QUESTIONS)

@@ -52,6 +52,7 @@ pub fn processor() -> Processor {
                 .input(topics::SALES, flow::stage_sales)
                 .input(topics::DELIVERIES, flow::stage_deliveries),
         )
+        .replay_scope(&["moves", "owed", "repricings"], &[])
         .stages(
             &[
                 "sales",

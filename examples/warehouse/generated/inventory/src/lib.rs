@@ -86,6 +86,7 @@ pub fn processor() -> Processor {
             is_timed: true,
         })
         .standby()
+        .replay_scope(&["stock", "places", "orders"], &[])
         .stages(
             &[
                 "shelves",

@@ -133,6 +133,7 @@ pub fn processor(handler: impl Shipping) -> Processor {
             },
         )
         .with_headers()
+        .replay_scope(&[], &[])
         .stages(
             &[
                 "deliveries",

@@ -63,6 +63,12 @@ pub fn processor() -> Processor {
                 }),
         )
         .table_input("prices")
+        .replay_scope(
+            &["demand"],
+            &[
+                "`articles` is a global table: lookups use its current rows, not the historical ones",
+            ],
+        )
         .stages(
             &[
                 "prices",
