@@ -3,7 +3,7 @@
 //! Brokers then own the timeouts and the assignor. Any assignor preserves co-partitioning, because a member subscribes to
 //! only one topic of each co-partitioned set.
 
-use rdkafka::config::ClientConfig;
+use auth::kafka::ClientConfig;
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::settings::{Settings, SettingsError};
