@@ -112,8 +112,14 @@ fn against_finds_a_changed_primitive_format() {
     let folder = project::manifest("topology: shop\nversion: 1\ntopics: { notes: { key: string, value: string } }\n");
     commit(folder.path());
     project::edit(&folder.path().join("topology.yaml"), "key: string, value: string", "key: long, value: bytes");
-    let found = binary::run(folder.path(), &["lint", "--against", "HEAD"]).transcript();
+    let found = binary::run(folder.path(), &["lint", "--against", "HEAD"]).expect_code(1).transcript();
     assert!(found.contains("the key format of topic `notes`") && !found.contains("the value format"), "{found}");
+    project::edit(
+        &folder.path().join("topology.yaml"),
+        "bytes",
+        "bytes, allow: { topic::format-changed: it is empty }",
+    );
+    binary::run(folder.path(), &["lint", "--against", "HEAD"]).expect_code(0);
 }
 
 #[test]

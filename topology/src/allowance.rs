@@ -91,7 +91,7 @@ impl<'t> Scopes<'t> {
         let (Some(label), Some(allowances)) = (finding.labels.first(), self.by_code.get(finding.code)) else {
             return Vec::new();
         };
-        if finding.severity == Severity::Error || finding.code == crate::POLICY_VIOLATION {
+        if !crate::explain::can_be_allowed(finding.code, finding.severity) || finding.code == crate::POLICY_VIOLATION {
             return Vec::new();
         }
         let declared = self.schemas.get(&label.location.file).map_or(&[][..], Vec::as_slice);

@@ -49,6 +49,12 @@ impl Rule {
     }
 }
 
+/// Whether `allow` can suppress a finding. The one error that it can suppress is harmless for an empty topic, which lint
+/// cannot see.
+pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
+    severity != Severity::Error || code == crate::compatibility::PRIMITIVE_CHANGED
+}
+
 /// The rule of a code, or of an old name of that code.
 pub fn explain(code: &str) -> Option<&'static Rule> {
     let code = alias::current_code(code);

@@ -22,10 +22,12 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         };
         let message = format!("the {} format of topic `{}` has changed", side.as_str(), topic.name);
         (now.value != before && now.value != Payload::Bytes).then(|| {
-            Diagnostic::warning(PRIMITIVE_CHANGED, message)
+            Diagnostic::error(PRIMITIVE_CHANGED, message)
                 .label(now.location, format!("this was `{format}`"))
                 .note("Existing records keep the old format. Consumers fail to decode them, or decode wrong values.")
-                .help("write the new format to a new topic, unless this one is empty in every environment")
+                .help(
+                    "write the new format to a new topic; if this one is empty in every environment, `allow` this code",
+                )
         })
     };
     new.managed_topics().flat_map(|topic| [(topic, Side::Key), (topic, Side::Value)]).filter_map(finding).collect()

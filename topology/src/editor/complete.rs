@@ -7,7 +7,6 @@ use super::Project;
 use super::cursor::Cursor;
 use super::outline::{Outline, ROOT};
 use super::variables::Flow;
-use crate::diagnostic::Severity;
 use crate::explain;
 use crate::grammar::environment::{CLUSTER, PROVIDERS};
 use crate::grammar::{self, MANIFEST, MapKey, Shape, Symbol, Type};
@@ -124,7 +123,7 @@ impl Completer<'_> {
                 grammar::topic_configs().map(|name| CompletionKind::Key.item(name, "")).collect()
             }
             Type::Map(MapKey::LintCode, _) => {
-                let allowed = explain::rules().filter(|rule| rule.severity != Severity::Error);
+                let allowed = explain::rules().filter(|rule| explain::can_be_allowed(rule.code, rule.severity));
                 allowed.map(|rule| CompletionKind::Value.item(rule.code, rule.summary)).collect()
             }
             _ => Vec::new(),

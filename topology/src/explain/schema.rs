@@ -32,7 +32,7 @@ pub(super) const RULES: &[Rule] = &[
     },
     Rule {
         code: crate::compatibility::PRIMITIVE_CHANGED,
-        severity: Severity::Warning,
+        severity: Severity::Error,
         summary: "A key or value that was `string`, `int` or `long` in an earlier revision, and has another format now.",
         why: "Existing records keep the old format, and a key in another format goes to another partition. `plan` cannot \
               detect this.",

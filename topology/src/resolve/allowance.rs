@@ -3,7 +3,7 @@
 //! It is read in a separate pass, because it has the same meaning everywhere.
 
 use super::fields::{Field, Fields, Shortened, Subject, both_names};
-use crate::diagnostic::{Diagnostic, Severity};
+use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::Allowance;
 use crate::source::{Location, Spanned};
@@ -93,7 +93,7 @@ fn refusal(code: &Spanned<String>, findings: &mut Findings) -> Option<Diagnostic
             None => finding.help("write the code that `topology lint` prints above the finding"),
         });
     };
-    (rule.severity == Severity::Error).then(|| {
+    (!crate::explain::can_be_allowed(rule.code, rule.severity)).then(|| {
         Diagnostic::error("allow::error", format!("`{code}` is an error, which cannot be allowed"))
             .label(code.location, "this code")
             .note("A topology with an error cannot run.")
