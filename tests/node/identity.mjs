@@ -53,7 +53,7 @@ function accepts(headers) {
 const [cert, key, ca] = ["server.pem", "server.pem", "ca.pem"].map((name) => readFileSync(`${folder}/${name}`));
 https
   .createServer({ cert, key, ca, requestCert: true }, (request, response) => {
-    if (!accepts(request.headers)) return response.writeHead(401).end('{"error_code":401,"message":"the token is not accepted"}');
+    if (!accepts(request.headers)) return response.writeHead(401).end(`{"message":"${request.headers.authorization}: the token is not accepted"}`);
     const { method, url: path, headers } = request;
     const forwarded = http.request({ host: "127.0.0.1", port: registryPort, method, path, headers }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode, answer.headers)),

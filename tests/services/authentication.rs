@@ -223,14 +223,14 @@ impl Counters {
 /// A service with these variables says in `/ready` why it cannot log in.
 #[track_caller]
 fn service_reports(server: &String, variables: &[(&str, &str)], expected: &str) {
-    let service = Service::start("copier once", server, variables);
+    let service = Service::start("reader", server, &[variables, &[("TOPOLOGY_LOG", "trace")]].concat());
     service.ready_until(expected, |ready: &Value| ready["ready"] == false && ready.to_string().contains(expected));
     has_no_secret(&service.kill());
 }
 
 #[track_caller]
 fn has_no_secret(text: &str) {
-    assert!(!["hunter2", "eyJ", "PRIVATE KEY"].iter().any(|secret| text.contains(secret)), "{text}");
+    assert!(!["hunter2", "eyJ", "PRIVATE KEY", "POST./token"].iter().any(|secret| text.contains(secret)), "{text}");
 }
 
 fn get(url: &str) -> Result<String, String> {

@@ -133,8 +133,6 @@ fn mechanism_name(mechanism: SaslMechanism) -> &'static str {
 }
 
 /// Substitutes `${VARIABLE}`s and makes paths absolute.
-///
-/// Where the manifest's variable is not set or its file does not exist, as in a container, the `TOPOLOGY_*` variable is used.
 fn fill(
     declared: &[AuthVariable],
     setting: &'static str,
@@ -149,12 +147,12 @@ fn fill(
             Ok(path) if *kind == AuthVariableKind::File => {
                 // Released versions resolved `ca_file` against the working directory.
                 let earlier = (name == "TOPOLOGY_SSL_CA_FILE").then(|| path.clone());
-                let others = lookup(name).into_iter().chain(earlier).flat_map(std::path::absolute);
+                let others = earlier.and_then(|path| std::path::absolute(path).ok());
                 let existing = [root.join(&path)].into_iter().chain(others).find(|file| file.exists());
                 existing.unwrap_or_else(|| root.join(path)).display().to_string()
             }
             Ok(text) => text,
-            Err(source) => lookup(name).ok_or(Error::Credentials { setting, source })?,
+            Err(source) => return Err(Error::Credentials { setting, source }),
         };
         variables.insert(name.clone(), value);
         if let Some(prefix) = name.strip_suffix("TOKEN_COMMAND") {

@@ -164,7 +164,7 @@ impl Transport {
         match agent.run(request) {
             Ok(answer) => {
                 let pause = named_pause(&answer);
-                (read(answer), pause)
+                (read(answer, &self.http), pause)
             }
             Err(error) => (Err(unanswered(&error)), None),
         }
@@ -192,7 +192,7 @@ fn may_pass(refusal: &Refusal, repeat: Repeat) -> bool {
     }
 }
 
-fn read(mut answer: Response<ureq::Body>) -> Result<String, Refusal> {
+fn read(mut answer: Response<ureq::Body>, http: &HttpClient) -> Result<String, Refusal> {
     let status = answer.status();
     if status.is_redirection() {
         let place = answer.headers().get("location").and_then(|place| place.to_str().ok()).unwrap_or("nowhere");
@@ -205,7 +205,7 @@ fn read(mut answer: Response<ureq::Body>) -> Result<String, Refusal> {
         .limit(ANSWER_LIMIT_BYTES)
         .read_to_string()
         .map_err(|error| unanswered(&error))?;
-    if status.is_success() { Ok(text) } else { Err(refusal(status.as_u16(), &text)) }
+    if status.is_success() { Ok(text) } else { Err(refusal(status.as_u16(), &http.redact(&text))) }
 }
 
 fn refusal(status: u16, text: &str) -> Refusal {

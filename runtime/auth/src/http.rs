@@ -41,6 +41,14 @@ impl HttpClient {
         Ok(agent)
     }
 
+    /// Removes the token from a message of the server, which may echo it.
+    pub fn redact(&self, message: &str) -> String {
+        match self.credentials.tokens.as_ref().and_then(|tokens| tokens.last()) {
+            Some(token) => message.replace(token.reveal(), "***"),
+            None => message.to_owned(),
+        }
+    }
+
     /// Starts a request with the configured headers, and with the token or else `authorization`. May wait for a token.
     pub fn request(&self, authorization: Option<&str>) -> Result<Builder, Error> {
         let bearer = self.credentials.token()?.map(|token| format!("Bearer {}", token.reveal()));

@@ -212,6 +212,7 @@ impl Registry {
             return Err(RegistryError::Moved { url: server.url.clone(), status, place });
         }
         let text = answer.body_mut().read_to_string().map_err(unreachable)?;
+        let text = if status >= 400 { server.http.redact(&text) } else { text };
         let body = serde_json::from_str(&text).unwrap_or(Value::Null);
         self.judge(status, path, body)
     }

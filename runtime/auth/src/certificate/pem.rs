@@ -21,7 +21,10 @@ impl CertificateFiles {
         let leaf = chain.first().ok_or("the file contains no complete PEM certificate")?;
         let key = self.decrypt(key)?;
         if !leaf.public_key().is_ok_and(|public| public.public_eq(&key)) {
-            return Err(format!("the key `{}` does not match it", self.key_file));
+            return Err(format!(
+                "the key `{}` does not match it (the client's certificate must come first)",
+                self.key_file
+            ));
         }
         let starts = time(leaf.not_before()).map_err(failed)?;
         if starts > SystemTime::now() + CLOCK_SKEW {

@@ -118,7 +118,16 @@ pub(crate) async fn run(
     }
     handle.set(GroupHandle(Arc::downgrade(&client))).ok();
     let asked = Arc::clone(&client);
-    config::await_topics(service, topics.clone(), move |topic| config::topic_state(asked.client(), topic)).await?;
+    let state = move |topic: &str| {
+        let state = config::topic_state(asked.client(), topic);
+        // Nothing else polls the client yet, and the reason for a failed login is among its events.
+        let deadline = Instant::now() + POLL_TIMEOUT;
+        while state != config::TopicState::Exists && Instant::now() < deadline {
+            asked.poll(POLL_TIMEOUT);
+        }
+        state
+    };
+    config::await_topics(service, topics.clone(), state).await?;
     start::position(service, &client, start, &sources).await?;
     service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
