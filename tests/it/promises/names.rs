@@ -13,7 +13,7 @@ use super::released_lines;
 
 #[test]
 fn the_runtime_still_has_every_released_metric_and_variable() {
-    let source = source(&binary::repository().join("runtime/src"));
+    let source = ["runtime/src", "runtime/auth/src"].map(|path| source(&binary::repository().join(path))).concat();
     let mut gone = released_lines("names.txt");
     gone.retain(|name| {
         // The Prometheus encoder may add the prefix of a metric and the suffix of a counter.

@@ -19,13 +19,25 @@ const SETTING: Rule = Rule {
               limit.",
     why: "The platform refuses to create the topic, or ignores the setting.",
     example: "\
-environments: { prod: { profile: msk-serverless, cluster: { provider: external, bootstrap_servers: [\"b1:9098\"] } } }
+environments:
+  prod:
+    profile: msk-serverless
+    cluster:
+      provider: external
+      bootstrap_servers: [\"b1:9098\"]
+      security: { protocol: sasl_ssl, mechanism: aws-msk-iam, region: eu-west-1 }
 topics: { clicks: { value: string, config: { segment.ms: 1h } } }
 producers: { web: { topics: [clicks] } }
 consumers: { log: { topics: [clicks] } }
 ",
     fix: "\
-environments: { prod: { profile: msk-serverless, cluster: { provider: external, bootstrap_servers: [\"b1:9098\"] } } }
+environments:
+  prod:
+    profile: msk-serverless
+    cluster:
+      provider: external
+      bootstrap_servers: [\"b1:9098\"]
+      security: { protocol: sasl_ssl, mechanism: aws-msk-iam, region: eu-west-1 }
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
 consumers: { log: { topics: [clicks] } }
@@ -83,14 +95,26 @@ const RIGHTS: Rule = Rule {
               creates.",
     why: "The platform would ignore or remove the ACLs.",
     example: "\
-environments: { prod: { profile: msk-serverless, cluster: { provider: external, bootstrap_servers: [\"b1:9098\"] } } }
+environments:
+  prod:
+    profile: msk-serverless
+    cluster:
+      provider: external
+      bootstrap_servers: [\"b1:9098\"]
+      security: { protocol: sasl_ssl, mechanism: aws-msk-iam, region: eu-west-1 }
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
 consumers: { log: { topics: [clicks] } }
 access: {}
 ",
     fix: "\
-environments: { prod: { profile: msk-serverless, cluster: { provider: external, bootstrap_servers: [\"b1:9098\"] } } }
+environments:
+  prod:
+    profile: msk-serverless
+    cluster:
+      provider: external
+      bootstrap_servers: [\"b1:9098\"]
+      security: { protocol: sasl_ssl, mechanism: aws-msk-iam, region: eu-west-1 }
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
 consumers: { log: { topics: [clicks] } }
