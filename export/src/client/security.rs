@@ -100,7 +100,7 @@ impl ClientSettings<'_> {
                 settings.secret("schema.registry.bearer.auth.client.secret", REGISTRY, "OAUTH_CLIENT_SECRET");
             }
             Some(token) => {
-                settings.notes.push(self.callback_note("a bearer token provider for the registry", REGISTRY, token))
+                settings.notes.push(self.callback_note("a bearer token provider for the registry", REGISTRY, token));
             }
             None => {}
         }
