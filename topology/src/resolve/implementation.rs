@@ -19,7 +19,8 @@ pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Fin
         }
         return Some(Implementation::Generated);
     };
-    let of_launch: &[&str] = if external.is_some() { &["command", "image", "ready", "ports", "resources"] } else { &[] };
+    let of_launch: &[&str] =
+        if external.is_some() { &["command", "image", "ready", "ports", "resources"] } else { &[] };
     for field in OF_RUNTIME.iter().chain(of_launch).filter_map(|key| fields.get(key)) {
         let (key, cause_key) = (field.key_name(), cause.key_name());
         let message = format!("`{key}` of {} cannot be used with `{cause_key}`", fields.subject);
