@@ -115,6 +115,6 @@ fn secret(prefix: [Option<&str>; 2], key: &str) -> String {
 
 /// A template in which Compose replaces the variables and nothing else.
 fn interpolated(template: &Template) -> String {
-    // NUL stands in for the `$` of each reference while the text around it is escaped.
+    // NUL stands in for the `$` of each reference while the rest of the string is escaped.
     literal(&service::substituted(template, |name| required(name).replace('$', "\0"))).replace('\0', "$")
 }

@@ -70,7 +70,7 @@ impl Cluster {
         let mut bytes =
             broker.send_request(key, version, |buffer| request.encode_versioned(version, buffer)).await.ok()?;
         let response = CreateDelegationTokenResponse::decode_versioned(version, &mut bytes).ok()?;
-        // A generic error response names `ANONYMOUS`, whoever has asked.
+        // A generic error response names `ANONYMOUS` for every client.
         let is_specific = matches!(
             response.error_code,
             ErrorCode::InvalidPrincipalType | ErrorCode::DelegationTokenRequestNotAllowed
