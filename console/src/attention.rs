@@ -15,29 +15,37 @@ pub(crate) struct Reason {
     pub(crate) what: String,
     /// The page that says more.
     pub(crate) page: &'static str,
+    /// The group or process on that page, if it is about one.
+    #[serde(skip)]
+    pub(crate) subject: Option<String>,
 }
 
 /// Everything that somebody should look at, the worst first.
 pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     let mut reasons = Vec::new();
-    let mut add = |page: &'static str, what: String| reasons.push(Reason { what, page });
+    let mut about =
+        |page, subject: Option<&String>, what| reasons.push(Reason { what, page, subject: subject.cloned() });
     for BrokerLiveness { id, address, problem, silent_ms } in &seen.pulse.brokers {
         if let Some(why) = problem {
-            add("/brokers", format!("broker {id} at {address} has not responded for {}: {why}", span(*silent_ms)));
+            about(
+                "/brokers",
+                None,
+                format!("broker {id} at {address} has not responded for {}: {why}", span(*silent_ms)),
+            );
         }
     }
     if let Err(why) = &seen.comparison {
-        add("/topics", format!("the cluster cannot be compared with the manifest: {why}"));
+        about("/topics", None, format!("the cluster cannot be compared with the manifest: {why}"));
     }
     if let Err(why) = &seen.now.groups {
-        add("/groups", format!("consumer lag is unknown: {why}"));
+        about("/groups", None, format!("consumer lag is unknown: {why}"));
     }
     if let Some(failure) = &seen.now.failure {
-        add("/brokers", failure.clone());
+        about("/brokers", None, failure.clone());
     }
     for process in seen.now.processes.iter().flat_map(|status| &status.processes) {
         if let Some(trouble) = trouble(&process.record) {
-            add("/services", trouble);
+            about("/services", Some(&process.record.name), trouble);
         }
     }
     if let Ok(comparison) = &seen.comparison {
@@ -47,21 +55,21 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
         ] {
             match count {
                 0 => {}
-                count => add("/brokers", format!("{what}: {count}")),
+                count => about("/brokers", None, format!("{what}: {count}")),
             }
         }
     }
     for status in seen.now.groups.iter().flatten() {
         let verdict = seen.verdict(&status.group);
         if let Some(why) = &status.problem {
-            add("/groups", format!("the lag of group {} is unknown: {why}", status.group));
+            about("/groups", Some(&status.group), format!("the lag of group {} is unknown: {why}", status.group));
         } else if verdict.needs_attention() {
             let lag = status.lag.unwrap_or_default();
-            add("/groups", format!("group {}: {}, lag {lag}", status.group, verdict.words()));
+            about("/groups", Some(&status.group), format!("group {}: {}, lag {lag}", status.group, verdict.words()));
         }
     }
     if let Ok(comparison) = &seen.comparison {
-        differences(comparison, add);
+        differences(comparison, |page, what| about(page, None, what));
     }
     reasons
 }
@@ -116,6 +124,6 @@ mod tests {
         let mut seen = Seen::new(Err("nobody looks".to_owned()));
         seen.see(Now::of(vec![status]));
         let what = "the lag of group billing is unknown: not authorised".to_owned();
-        assert!(reasons(&seen).contains(&Reason { what, page: "/groups" }));
+        assert!(reasons(&seen).contains(&Reason { what, page: "/groups", subject: Some("billing".to_owned()) }));
     }
 }

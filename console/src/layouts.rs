@@ -7,11 +7,18 @@ use provision::Layout;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use crate::system::System;
 use crate::watch::{REST, Watch, apart};
 
 /// For so long nobody asks the brokers again what they have.
 const FRESH: Duration = Duration::from_secs(5);
+
+/// The interval of the background refresh while a page is open, while none is, and after slow responses.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
+const IDLE_SAMPLE_INTERVAL: Duration = Duration::from_mins(1);
+const MAX_SAMPLE_INTERVAL: Duration = Duration::from_mins(5);
+
+/// The background refresh waits this many times as long as the last request took.
+const SAMPLE_BACKOFF: u32 = 500;
 
 /// A page that can do without a layout waits for so long for one.
 const LAYOUT_TIMEOUT: Duration = Duration::from_millis(150);
@@ -21,8 +28,8 @@ pub(crate) type Known = Arc<Result<Layout, String>>;
 
 /// The layout of a system, as it was last asked.
 #[derive(Debug)]
-pub(crate) struct Layouts<S> {
-    watch: Arc<Watch<S>>,
+pub(crate) struct Layouts {
+    watch: Arc<Watch>,
     last: Mutex<Option<Last>>,
     /// One asks, and the others wait for that answer.
     turn: Semaphore,
@@ -35,9 +42,23 @@ struct Last {
     took: Duration,
 }
 
-impl<S: System> Layouts<S> {
-    pub(crate) fn new(watch: &Arc<Watch<S>>) -> Arc<Self> {
-        Arc::new(Self { watch: Arc::clone(watch), last: Mutex::default(), turn: Semaphore::new(1) })
+impl Layouts {
+    /// Creates the cache, and refreshes it in the background for the throughput charts until it is dropped.
+    pub(crate) fn start(watch: &Arc<Watch>) -> Arc<Self> {
+        let layouts = Arc::new(Self { watch: Arc::clone(watch), last: Mutex::default(), turn: Semaphore::new(1) });
+        let weak = Arc::downgrade(&layouts);
+        tokio::spawn(async move {
+            loop {
+                tokio::time::sleep(FRESH).await;
+                let Some(layouts) = weak.upgrade() else { break };
+                let least = if layouts.watch.is_attended() { SAMPLE_INTERVAL } else { IDLE_SAMPLE_INTERVAL };
+                let pause = |last: &Last| (last.took * SAMPLE_BACKOFF).clamp(least, MAX_SAMPLE_INTERVAL);
+                if layouts.last().is_none_or(|last| last.since.elapsed() >= pause(&last)) {
+                    layouts.fresh().await;
+                }
+            }
+        });
+        layouts
     }
 
     /// As it was a moment ago.
@@ -48,6 +69,9 @@ impl<S: System> Layouts<S> {
         }
         let (watch, begun) = (Arc::clone(&self.watch), Instant::now());
         let layout = Arc::new(apart(move || watch.system.layout()).await);
+        if let Ok(layout) = &*layout {
+            self.watch.lock().see_layout(layout);
+        }
         let last = Last { layout: Arc::clone(&layout), since: Instant::now(), took: begun.elapsed() };
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(last);
         layout

@@ -35,6 +35,12 @@ mod pages;
 mod document;
 mod metrics;
 pub mod access;
+mod series;
+mod events;
+mod throughput;
+mod ui;
+mod assets;
+mod routes;
 mod server;
 
 pub use access::Access;

@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::events::Event;
+use crate::series::Metric;
+
 const VERSION: u32 = 1;
 
 /// How far every group was at one moment.
@@ -16,11 +19,18 @@ pub(crate) struct Moment<'a> {
     /// What each group had committed, and what there was, over all its partitions.
     #[serde(borrow)]
     pub(crate) groups: BTreeMap<Cow<'a, str>, (i64, i64)>,
+    /// The mean or the maximum of each time series since the previous line, by metric and subject.
+    #[serde(borrow, default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) series: BTreeMap<Metric, BTreeMap<Cow<'a, str>, f32>>,
+    /// The events since the previous line.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) events: Vec<Event>,
 }
 
 impl<'a> Moment<'a> {
     pub(crate) fn new(at: u64, groups: impl Iterator<Item = (&'a str, (i64, i64))>) -> Self {
-        Self { version: VERSION, at, groups: groups.map(|(name, point)| (name.into(), point)).collect() }
+        let groups = groups.map(|(name, point)| (name.into(), point)).collect();
+        Self { version: VERSION, at, groups, series: BTreeMap::new(), events: Vec::new() }
     }
 
     /// None for a line that was cut off, or that a later release has written.

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::system::{Coming, Records, System, Wanted};
+use crate::system::{Coming, Records, Wanted};
 use crate::watch::Watch;
 
 /// So many records are shown.
@@ -56,12 +56,7 @@ struct Tail {
 
 impl Tails {
     /// What has come of a topic. Who asks first has it followed.
-    pub(crate) async fn records<S: System>(
-        &self,
-        watch: &Arc<Watch<S>>,
-        topic: &str,
-        wanted: &Wanted,
-    ) -> Result<Records, String> {
+    pub(crate) async fn records(&self, watch: &Arc<Watch>, topic: &str, wanted: &Wanted) -> Result<Records, String> {
         let tail = self.of(watch, topic, wanted)?;
         let begun = Instant::now();
         while !lock(&tail).is_settled && begun.elapsed() < BEGINNING {
@@ -72,7 +67,7 @@ impl Tails {
         tail.shown()
     }
 
-    fn of<S: System>(&self, watch: &Arc<Watch<S>>, topic: &str, wanted: &Wanted) -> Result<Arc<Mutex<Tail>>, String> {
+    fn of(&self, watch: &Arc<Watch>, topic: &str, wanted: &Wanted) -> Result<Arc<Mutex<Tail>>, String> {
         let mut tails = lock(&self.0);
         tails.retain(|_, tail| !lock(tail).is_over());
         let id = (topic.to_owned(), wanted.clone());

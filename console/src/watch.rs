@@ -6,13 +6,17 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use launch::status::ProcessStatus;
-use provision::{ClusterLiveness, GroupStatus};
+use provision::{ClusterLiveness, GroupStatus, Layout};
 use tokio::sync::oneshot;
 
 use crate::course::{Course, Point};
+use crate::events::{self, Events};
 use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
 use crate::moment::Moment;
+use crate::series::{Key, Metric, Store};
 use crate::system::{Comparison, Now, System};
+use crate::throughput::Throughput;
+use crate::ui::units;
 
 /// How often something is looked at.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +41,10 @@ const COMPARE: Rhythm =
 const FEEL: Rhythm =
     Rhythm { every: Duration::from_secs(1), unseen: Duration::from_secs(10), longest: Duration::from_secs(1) };
 
+/// That of the dead-letter count, which reads every dead-letter topic.
+const DEAD_LETTERS: Rhythm =
+    Rhythm { every: Duration::from_secs(5), unseen: Duration::from_hours(1), longest: Duration::from_mins(2) };
+
 /// For so long after a question, somebody sees what is found.
 const ATTENTION: Duration = Duration::from_secs(30);
 
@@ -49,6 +57,11 @@ pub(crate) struct Seen {
     pub(crate) now: Arc<Now>,
     pub(crate) comparison: Result<Arc<Comparison>, String>,
     pub(crate) pulse: ClusterLiveness,
+    pub(crate) series: Store,
+    pub(crate) events: Events,
+    pub(crate) throughput: Throughput,
+    /// The number of dead letters that have not been replayed, if it is known.
+    pub(crate) dead_letters: Option<usize>,
     groups: BTreeMap<String, Followed>,
     /// The ends of the topics that no group reads, in the last minute.
     unread: BTreeMap<String, Course>,
@@ -72,7 +85,19 @@ impl Seen {
     pub(crate) fn new(comparison: Result<Comparison, String>) -> Self {
         let (now, comparison) = (Arc::new(Now::of(Vec::new())), comparison.map(Arc::new));
         let (groups, nothing) = (BTreeMap::new(), History::default());
-        Self { now, comparison, pulse: ClusterLiveness::default(), groups, unread: BTreeMap::new(), nothing, kept: 0 }
+        Self {
+            now,
+            comparison,
+            pulse: ClusterLiveness::default(),
+            series: Store::default(),
+            events: Events::default(),
+            throughput: Throughput::default(),
+            dead_letters: None,
+            groups,
+            unread: BTreeMap::new(),
+            nothing,
+            kept: 0,
+        }
     }
 
     /// How far a group is.
@@ -111,12 +136,22 @@ impl Seen {
 
     /// Adds a moment of an earlier run; the oldest one comes first.
     fn recall(&mut self, text: &str) {
-        let Some(Moment { at, groups, .. }) = Moment::read(text).filter(|moment| moment.at + DAY_MS > now()) else {
+        let Some(Moment { at, groups, series, events, .. }) =
+            Moment::read(text).filter(|moment| moment.at + DAY_MS > now())
+        else {
             return;
         };
         for (group, (committed, end)) in groups {
-            self.groups.entry(group.into_owned()).or_default().history.recall(Point { at, committed, end });
+            let point = Point { at, committed, end };
+            self.series.record_sparse(Key::new(Metric::Lag, &group), at, units::float(point.lag().unsigned_abs()));
+            self.groups.entry(group.into_owned()).or_default().history.recall(point);
         }
+        for (metric, values) in series {
+            for (subject, value) in values {
+                self.series.record_sparse(Key::new(metric, &subject), at, value.into());
+            }
+        }
+        events.into_iter().for_each(|event| self.events.add(event));
         self.kept = at;
     }
 
@@ -124,6 +159,10 @@ impl Seen {
     pub(crate) fn see(&mut self, now: Now) -> Option<String> {
         let at = self::now();
         self.see_unread(at, &now.written);
+        events::changes(at, &self.now, &now).for_each(|event| self.events.add(event));
+        if let Ok(comparison) = &self.comparison {
+            self.throughput.see_offsets(&mut self.series, at, &now, &comparison.observed);
+        }
         self.now = Arc::new(now);
         let groups = self.now.groups.as_ref().ok()?;
         self.groups.values_mut().for_each(|followed| followed.index = None);
@@ -135,6 +174,13 @@ impl Seen {
             followed.history.add(at, status, &self.now.delayed);
             followed.verdict = followed.history.verdict(status);
             followed.index = Some(index);
+            // The lag of some partitions only would look like a drop.
+            let is_complete = status.problem.is_none() && status.partitions.iter().all(|found| found.end.is_some());
+            if let Some(lag) = status.lag.filter(|_| is_complete) {
+                let age = followed.history.age().map_or(0, |age| age.milliseconds);
+                self.series.record(Key::new(Metric::Lag, &status.group), at, units::float(lag));
+                self.series.record(Key::new(Metric::TimeLag, &status.group), at, units::float(age) / 1000.0);
+            }
         }
         // Those of a broker that is away come back with it.
         self.groups.retain(|_, followed| followed.index.is_some() || followed.history.is_of_today(at));
@@ -142,12 +188,25 @@ impl Seen {
             return None;
         }
         let points = self.groups.iter().filter_map(|(name, followed)| Some((name, followed.history.at(at)?)));
-        let moment = Moment::new(at, points.map(|(name, point)| (name.as_str(), (point.committed, point.end))));
-        if moment.groups.is_empty() {
+        let mut moment = Moment::new(at, points.map(|(name, point)| (name.as_str(), (point.committed, point.end))));
+        let since = self.kept.max(at - 2 * SPARSE_MS);
+        // The lag follows from the offsets of the groups.
+        for (key, value) in self.series.summaries(since).filter(|(key, _)| key.metric != Metric::Lag) {
+            moment.series.entry(key.metric).or_default().insert((*key.subject).into(), value);
+        }
+        moment.events = self.events.since(self.kept).cloned().collect();
+        if moment.groups.is_empty() && moment.series.is_empty() {
             return None;
         }
+        let line = moment.text();
+        self.series.expire(at);
         self.kept = at;
-        Some(moment.text())
+        Some(line)
+    }
+
+    /// Takes the sizes and end offsets of all partitions.
+    pub(crate) fn see_layout(&mut self, layout: &Layout) {
+        self.throughput.see_layout(&mut self.series, now(), layout);
     }
 
     fn see_unread(&mut self, at: u64, written: &BTreeMap<String, i64>) {
@@ -161,23 +220,28 @@ impl Seen {
 }
 
 /// In milliseconds since 1970.
-fn now() -> u64 {
+pub(crate) fn now() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// A system, and what was seen of it.
-#[derive(Debug)]
-pub(crate) struct Watch<S> {
-    pub(crate) system: S,
+pub(crate) struct Watch {
+    pub(crate) system: Box<dyn System>,
     seen: Mutex<Seen>,
     /// When somebody asked last.
     asked: Mutex<Instant>,
 }
 
-impl<S: System> Watch<S> {
+impl std::fmt::Debug for Watch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Watch").finish_non_exhaustive()
+    }
+}
+
+impl Watch {
     /// Looks once, and goes on in the background until nobody holds the watch any more.
-    pub(crate) fn begin(system: S) -> Arc<Self> {
+    pub(crate) fn begin(system: Box<dyn System>) -> Arc<Self> {
         let mut seen = Seen::new(system.compare());
         system.recall(&mut |moment| seen.recall(moment));
         let watch = Arc::new(Self { system, seen: Mutex::new(seen), asked: Mutex::new(Instant::now()) });
@@ -192,6 +256,12 @@ impl<S: System> Watch<S> {
             let begun = Instant::now();
             let comparison = watch.system.compare().map(Arc::new);
             watch.lock().comparison = comparison;
+            begun.elapsed()
+        });
+        repeat(&watch, DEAD_LETTERS, |watch| {
+            let begun = Instant::now();
+            let queues = watch.system.dead_letters().ok();
+            watch.lock().dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
             begun.elapsed()
         });
         watch
@@ -213,11 +283,13 @@ impl<S: System> Watch<S> {
         self.lock()
     }
 
-    fn is_attended(&self) -> bool {
+    /// Whether a page was requested recently.
+    pub(crate) fn is_attended(&self) -> bool {
         self.asked.lock().unwrap_or_else(PoisonError::into_inner).elapsed() < ATTENTION
     }
 
-    fn lock(&self) -> MutexGuard<'_, Seen> {
+    /// The polled state, for a background task.
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Seen> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -230,7 +302,7 @@ pub(crate) async fn apart<T: Send + 'static>(work: impl FnOnce() -> T + Send + '
 }
 
 /// Looks again and again. Each look says how long the cluster took for it, which the pause after it goes by.
-fn repeat<S: System>(watch: &Arc<Watch<S>>, rhythm: Rhythm, look: fn(&Watch<S>) -> Duration) {
+fn repeat(watch: &Arc<Watch>, rhythm: Rhythm, look: fn(&Watch) -> Duration) {
     let watch = Arc::downgrade(watch);
     thread::spawn(move || {
         let (mut pause, mut begun) = (rhythm.every, Instant::now());

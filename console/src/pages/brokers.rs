@@ -1,150 +1,161 @@
-//! Brokers, and whether work and data are shared out among them.
+//! The brokers, the balance of leaders and replicas among them, and the partitions that lack replicas.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
+use axum::response::Html;
 use maud::{Markup, html};
-use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
-use provision::render::{ids, size};
+use provision::observed::{Broker, BrokerLiveness, Controllers, Folder, Partition};
+use provision::render::ids;
 use provision::{ClusterLiveness, Layout};
 
-use super::leaders::leaders;
-use super::{Place, Renewal, page, span, topic_link, unknown};
+use super::{partitions, reassignments};
+use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
-/// More partitions that lack something are not listed.
-const MOST: usize = 100;
+/// With fewer partitions per broker, a deviation from an even share means nothing.
+const MIN_PARTITIONS_FOR_SKEW: usize = 10;
 
-/// With fewer partitions for each broker, a share says nothing.
-const ENOUGH: usize = 10;
+/// A deviation from an even share is shown from this many percent.
+const SKEW_PERCENT: i64 = 10;
 
-/// So many percent away from an equal share are worth a look.
-const SKEWED: i64 = 10;
-
-pub(crate) fn brokers(place: &Place, pulse: &ClusterLiveness, layout: &Result<Layout, String>) -> Markup {
-    let content = html! {
-        (silent(pulse))
-        @match layout {
-            Err(why) => (unknown(why)),
-            Ok(layout) => { (list(layout)) (lacking(layout)) (leaders(place, layout)) },
-        }
-    };
-    page(place, "/brokers", "Brokers", Renewal::Live, &content)
+/// A broker that is in the cluster metadata, or that only the replica lists name.
+#[derive(Default)]
+struct Row<'a> {
+    id: i32,
+    broker: Option<&'a Broker>,
+    leaders: usize,
+    replicas: usize,
+    out_of_sync: usize,
 }
 
-/// Those that do not answer at this moment: the cluster itself takes longer to notice.
-fn silent(pulse: &ClusterLiveness) -> Markup {
-    html! {
-        @for BrokerLiveness { id, address, problem, silent_ms } in &pulse.brokers {
+pub(crate) fn brokers(view: &View, liveness: &ClusterLiveness, layout: &Result<Layout, String>) -> Html<String> {
+    Page::new(view, Section::Brokers, "Brokers").live().render(html! {
+        // The cluster itself takes longer to notice.
+        @for BrokerLiveness { id, address, problem, silent_ms } in &liveness.brokers {
             @if let Some(why) = problem {
-                p .bad { "Broker " (id) " at " (address) " has not responded for " (span(*silent_ms)) ": " (why) }
+                @let silence = units::duration(silent_ms / 1000 * 1000);
+                (ui::notice(Tone::Bad, format!("Broker {id} at {address} has not responded for {silence}: {why}")))
             }
+        }
+        @match layout {
+            Err(why) => (ui::unavailable("Brokers", why)),
+            Ok(layout) => {
+                @let rows = rows(layout);
+                (summary(liveness, layout, &rows))
+                div .card { (table(view, liveness, layout, rows)) }
+                (degraded(view, layout))
+                (reassignments::reassignments(view, layout))
+            },
+        }
+    })
+}
+
+fn rows(layout: &Layout) -> Vec<Row<'_>> {
+    let live =
+        layout.brokers.iter().map(|broker| (broker.id, Row { id: broker.id, broker: Some(broker), ..Row::default() }));
+    let mut rows: BTreeMap<i32, Row<'_>> = live.collect();
+    for partition in layout.partitions() {
+        for &id in &partition.replicas {
+            let row = rows.entry(id).or_insert_with(|| Row { id, ..Row::default() });
+            row.replicas += 1;
+            row.leaders += usize::from(partition.leader == Some(id));
+            row.out_of_sync += usize::from(!partition.in_sync.contains(&id));
+        }
+    }
+    rows.into_values().collect()
+}
+
+fn is_up(liveness: &ClusterLiveness, row: &Row<'_>) -> bool {
+    row.broker.is_some() && !liveness.brokers.iter().any(|broker| broker.id == row.id && broker.problem.is_some())
+}
+
+fn summary(liveness: &ClusterLiveness, layout: &Layout, rows: &[Row<'_>]) -> Markup {
+    let up = rows.iter().filter(|row| is_up(liveness, row)).count();
+    let counter = |label, tone, test: fn(&&Partition) -> bool| {
+        let count = layout.partitions().filter(test).count();
+        Tile::new(label, units::count(count)).tone(if count > 0 { tone } else { Tone::Neutral })
+    };
+    ui::tiles([
+        Tile::new("Brokers", format!("{up} / {}", rows.len())).tone(if up < rows.len() {
+            Tone::Bad
+        } else {
+            Tone::Neutral
+        }),
+        counter("Partitions", Tone::Neutral, |_| true),
+        counter("Under-replicated", Tone::Warning, |partition| partition.in_sync.len() < partition.replicas.len()),
+        counter("Offline", Tone::Bad, |partition| partition.leader.is_none()),
+        Tile::new("Size", units::bytes(layout.partitions().map(|partition| partition.bytes).sum())),
+    ])
+}
+
+fn table(view: &View, liveness: &ClusterLiveness, layout: &Layout, rows: Vec<Row<'_>>) -> Markup {
+    let (partitions, replicas) = (layout.partitions().count(), rows.iter().map(|row| row.replicas).sum());
+    let is_controller = |id| layout.controllers.as_ref().is_some_and(|Controllers { leader, .. }| *leader == id);
+    let text = |text: Option<&String>| html! { (text.map_or(units::UNKNOWN, String::as_str)) };
+    Table::<Row<'_>>::new("Brokers", "broker")
+        .text(
+            "Broker",
+            |row| html! { (row.id) @if is_controller(row.id) { " " (ui::badge(Tone::Info, "Controller")) } },
+        )
+        .sorted_by(|row| row.id)
+        .text("Status", |row| {
+            if is_up(liveness, row) { ui::badge(Tone::Good, "Up") } else { ui::badge(Tone::Bad, "Not responding") }
+        })
+        .text("Address", |row| text(row.broker.map(|broker| format!("{}:{}", broker.host, broker.port)).as_ref()))
+        .text("Rack", |row| text(row.broker.and_then(|broker| broker.rack.as_ref())))
+        .text("Version", |row| text(row.broker.and_then(|broker| broker.release.as_ref())))
+        .number("Leaders", |row| share(row.leaders, partitions, layout.brokers.len()))
+        .sorted_by(|row| row.leaders)
+        .number("Replicas", |row| share(row.replicas, replicas, layout.brokers.len()))
+        .sorted_by(|row| row.replicas)
+        .value("Out of ISR", |row| Some(row.out_of_sync), units::count)
+        .text("Log directories", |row| html! { @if let Some(broker) = row.broker { (log_directories(broker)) } })
+        .render(view, rows)
+}
+
+/// A count, and its deviation from an even share if that is significant.
+fn share(count: usize, total: usize, brokers: usize) -> Markup {
+    let is_meaningful = brokers > 1 && total >= brokers * MIN_PARTITIONS_FOR_SKEW;
+    let percent = is_meaningful.then(|| i64::try_from(count * brokers * 100 / total).unwrap_or(i64::MAX) - 100);
+    html! {
+        (units::count(count))
+        @if let Some(percent) = percent.filter(|percent| percent.abs() >= SKEW_PERCENT) {
+            " " small .warning title="Deviation from an even share" { (format!("({percent:+} %)")) }
         }
     }
 }
 
-fn list(layout: &Layout) -> Markup {
-    let present: BTreeSet<i32> = layout.brokers.iter().map(|broker| broker.id).collect();
-    let absent: BTreeSet<i32> = layout
-        .partitions()
-        .flat_map(|partition| &partition.replicas)
-        .copied()
-        .filter(|id| !present.contains(id))
-        .collect();
+fn log_directories(broker: &Broker) -> Markup {
     html! {
-        div .wide tabindex="0" role="region" aria-label="Brokers" {
-            table {
-                thead {
-                    tr {
-                        th { "Broker" } th { "Address" } th { "Rack" } th { "Kafka" } th { "Leaders" } th { "Replicas" } th { "Out of sync" }
-                        th { "Log directories" }
-                    }
+        @for Folder { path, bytes, disk_bytes, free_bytes } in &broker.folders {
+            div {
+                (units::bytes(*bytes))
+                @if let Some((disk, free)) = disk_bytes.zip(*free_bytes) {
+                    ", " (units::bytes(free)) " of " (units::bytes(disk)) " free"
                 }
-                tbody {
-                    @for broker in &layout.brokers { (row(layout, broker)) }
-                    @for id in absent {
-                        tr {
-                            th scope="row" { (id) }
-                            td colspan="7" { span .bad { "not responding" } ", with replicas of " (replicas(layout, id)) " partitions" }
-                        }
-                    }
-                }
+                " " small .mono { (path) }
             }
         }
-        p { "“Leaders” and “Replicas” count partitions; a percentage shows significant skew from an even share. “Out \
-             of sync” counts the broker's replicas that are not in the ISR." }
+        @if let Some(why) = &broker.problem { span .bad { "unknown: " (why) } }
     }
 }
 
-fn row(layout: &Layout, broker: &Broker) -> Markup {
-    let leads = layout.partitions().filter(|partition| partition.leader == Some(broker.id)).count();
-    let all = layout.partitions().map(|partition| partition.replicas.len()).sum();
-    let is_behind =
-        |partition: &&Partition| partition.replicas.contains(&broker.id) && !partition.in_sync.contains(&broker.id);
-    let behind = layout.partitions().filter(is_behind).count();
-    let count = layout.brokers.len();
-    let is_controller = layout.controllers.as_ref().is_some_and(|controllers| controllers.leader == broker.id);
-    html! {
-        tr {
-            th scope="row" { (broker.id) @if is_controller { " " small { "controller" } } }
-            td { (broker.host) ":" (broker.port) }
-            td { (broker.rack.as_deref().unwrap_or_default()) }
-            td { (broker.release.as_deref().unwrap_or_default()) }
-            td .number { (share(leads, layout.partitions().count(), count)) }
-            td .number { (share(replicas(layout, broker.id), all, count)) }
-            td .number { span .bad[behind > 0] { (behind) } }
-            td {
-                @for folder in &broker.folders { div { (self::folder(folder)) } }
-                @if let Some(why) = &broker.problem { span .bad { "unknown: " (why) } }
-            }
-        }
-    }
-}
-
-fn replicas(layout: &Layout, broker: i32) -> usize {
-    layout.partitions().filter(|partition| partition.replicas.contains(&broker)).count()
-}
-
-/// A number, and how far it is from an equal share.
-fn share(number: usize, all: usize, brokers: usize) -> String {
-    if brokers < 2 || all < brokers * ENOUGH {
-        return number.to_string();
-    }
-    let percent = i64::try_from(number * brokers * 100 / all).unwrap_or(i64::MAX) - 100;
-    if percent.abs() < SKEWED { number.to_string() } else { format!("{number} ({percent:+} %)") }
-}
-
-fn folder(Folder { path, bytes, disk_bytes, free_bytes }: &Folder) -> Markup {
-    html! {
-        (path) ": " (size(*bytes))
-        @if let Some((disk, free)) = disk_bytes.zip(*free_bytes) { ", " (size(free)) " of " (size(disk)) " free" }
-    }
-}
-
-/// Partitions that nobody leads, or that a replica is behind of.
-fn lacking(layout: &Layout) -> Markup {
+/// The offline and under-replicated partitions; empty if there are none.
+fn degraded(view: &View, layout: &Layout) -> Markup {
     let all = layout.topics.iter().flat_map(|(topic, partitions)| partitions.iter().map(move |found| (topic, found)));
-    let lacking =
-        all.filter(|(_, partition)| partition.leader.is_none() || partition.in_sync.len() < partition.replicas.len());
-    let lacking: Vec<_> = lacking.collect();
-    html! {
-        h2 { "Offline and under-replicated partitions" }
-        @if lacking.is_empty() { p { "None." } } @else {
-            p { (lacking.len()) @if lacking.len() > MOST { "; showing the first " (MOST) } }
-            div .wide tabindex="0" role="region" aria-label="Partitions" {
-                table {
-                    thead { tr { th { "Topic" } th { "Partition" } th { "Leader" } th { "Replicas" } th { "ISR" } } }
-                    tbody {
-                        @for (topic, partition) in lacking.into_iter().take(MOST) {
-                            tr {
-                                th scope="row" { (topic_link(topic)) }
-                                td .number { (partition.number) }
-                                td { @match partition.leader { Some(leader) => (leader), None => span .bad { "none" } } }
-                                td { (ids(&partition.replicas)) }
-                                td { (ids(&partition.in_sync)) }
-                            }
-                        }
-                    }
-                }
-            }
-        }
+    let mut rows: Vec<(&String, &Partition)> =
+        all.filter(|(_, found)| found.leader.is_none() || found.in_sync.len() < found.replicas.len()).collect();
+    if rows.is_empty() {
+        return html! {};
     }
+    rows.sort_by_key(|(_, partition)| partition.leader.is_some());
+    let table = Table::<(&String, &Partition)>::new("Offline and under-replicated partitions", "partition")
+        .prefix("partition-")
+        .searchable(|(topic, _)| *topic)
+        .text("Topic", |(topic, _)| ui::topic_link(topic))
+        .number("Partition", |(_, partition)| html! { (partition.number) })
+        .text("Status", |(_, partition)| partitions::status(partition))
+        .value("Leader", |(_, partition)| partition.leader, |leader| leader.to_string())
+        .text("Replicas", |(_, partition)| html! { (ids(&partition.replicas)) })
+        .text("ISR", |(_, partition)| html! { (ids(&partition.in_sync)) });
+    ui::card("Offline and under-replicated partitions", table.render(view, rows))
 }

@@ -1,81 +1,77 @@
-//! One consumer group: how far it is on each partition, and who is in it.
+//! One consumer group: its lag over time, its offsets and its members.
 
+use std::cmp::Reverse;
+
+use axum::response::Html;
 use maud::{Markup, html};
 use provision::GroupStatus;
+use provision::observed::{GroupMember, PartitionLag};
 use topology::Topology;
 
-use super::groups::owner;
-use super::{Place, Renewal, action_link, chart, page, services, span, topic_link, unknown};
+use super::groups;
+use crate::series::{Key, Metric};
+use crate::ui::chart::{self, Chart, Unit};
+use crate::ui::{self, Page, Section, Table, Tile, View, units};
 use crate::watch::Seen;
 
-/// More partitions are not shown; those where most waits come first.
-const MOST: usize = 200;
+/// The error for a group that the cluster does not have.
+pub(crate) const NOT_FOUND: &str = "consumer group not found";
 
-/// Why nothing is known of a group.
-pub(crate) const NOBODY: &str = "consumer group not found";
-
-pub(crate) fn group(place: &Place, topology: Option<&Topology>, seen: &Seen, name: &str) -> Markup {
-    let content = match (&seen.now.groups, seen.status(name)) {
-        (Err(why), _) => unknown(why),
-        (_, None) => unknown(NOBODY),
-        (_, Some(status)) => html! {
-            (summary(place, topology, seen, status))
-            (partitions(status))
-            (members(status))
-        },
+pub(crate) fn group(view: &View, topology: Option<&Topology>, seen: &Seen, name: &str) -> Html<String> {
+    let page = Page::new(view, Section::Groups, name).live();
+    let status = match (&seen.now.groups, seen.status(name)) {
+        (Err(why), _) => return page.render(ui::unavailable("Consumer groups", why)),
+        (_, None) => {
+            return page.render(ui::empty("Consumer group not found.", "It may have been deleted, or have expired."));
+        }
+        (_, Some(status)) => status,
     };
-    page(place, "/groups", name, Renewal::Live, &content)
-}
-
-fn summary(place: &Place, topology: Option<&Topology>, seen: &Seen, status: &GroupStatus) -> Markup {
-    let history = seen.history(&status.group);
-    let owner = owner(topology, &status.group);
-    html! {
-        dl {
-            @if owner != status.group { dt { "Service" } dd { (owner) } }
-            dt { "Status" }
-            dd { (services::verdict(seen, &status.group)) @if let Some(problem) = &status.problem { ": " (problem) } }
-            dt { "Group state" } dd { (status.state) (action_link(place, "Reset offsets", owner, &[])) }
-            @if let Some(lag) = status.lag { dt { "Lag" } dd { (lag) } }
-            @if let Some(age) = history.age() {
-                dt { "Time lag" } dd { @if age.is_at_least { "over " } (span(age.milliseconds)) }
+    let service = groups::owner(topology, name).map(|service| service.name.as_str());
+    let subjects = [name, service.unwrap_or(name)];
+    let chart = |title, unit, metric| Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&subjects);
+    page.badge(groups::status(seen, name))
+        .description(
+            html! { @if let Some(service) = service { "The group of the service " (ui::service_link(service)) "." } },
+        )
+        .actions(groups::reset_link(view, topology, name))
+        .with_charts()
+        .render(html! {
+            @if let Some(why) = &status.problem { (ui::unavailable("Lag", why)) }
+            (ui::tiles([
+                Tile::optional("Lag", status.lag.map(units::count)),
+                Tile::new("Time lag", groups::time_lag(seen, name)),
+                Tile::new("Members", units::count(status.members)),
+                Tile::new("Partitions", units::count(status.partitions.len())),
+                Tile::new("State", &status.state),
+            ]))
+            div .columns {
+                (chart("Lag, records", Unit::Count, Metric::Lag).render(view, seen))
+                (chart("Time lag", Unit::Seconds, Metric::TimeLag).render(view, seen))
             }
-            dt { "Last 10 minutes" } dd { (chart::recent(history)) }
-            dt { "Last 24 hours" } dd { (chart::day(history)) }
-        }
-    }
+            (chart::event_list(view, seen, Some(&subjects)))
+            (ui::card("Offsets", offsets(view, status)))
+            (ui::card("Members", members(view, status)))
+        })
 }
 
-fn partitions(status: &GroupStatus) -> Markup {
-    let mut partitions: Vec<_> = status.partitions.iter().collect();
-    partitions.sort_by_key(|partition| std::cmp::Reverse(partition.lag));
-    html! {
-        h2 { "Partitions" }
-        @if partitions.len() > MOST { p { "Of " (partitions.len()) ", showing the " (MOST) " with the highest lag." } }
-        div .wide tabindex="0" role="region" aria-label="Partitions" {
-            table {
-                thead { tr { th { "Topic" } th { "Partition" } th { "Committed offset" } th { "End offset" } th { "Lag" } } }
-                tbody {
-                    @for partition in partitions.into_iter().take(MOST) {
-                        tr {
-                            th scope="row" { (topic_link(&partition.topic)) }
-                            td .number { (partition.partition) }
-                            td .number { @match partition.committed { Some(offset) => (offset), None => "none" } }
-                            td .number { @match partition.end { Some(end) => (end), None => span .bad { "unknown" } } }
-                            td .number { @if let Some(lag) = partition.lag { (lag) } }
-                        }
-                    }
-                }
-            }
-        }
-    }
+/// The partitions, with the highest lag first.
+fn offsets(view: &View, status: &GroupStatus) -> Markup {
+    let mut rows: Vec<&PartitionLag> = status.partitions.iter().collect();
+    rows.sort_by_key(|partition| Reverse(partition.lag));
+    Table::<&PartitionLag>::new("Offsets", "partition")
+        .text("Topic", |row| ui::topic_link(&row.topic))
+        .sorted_by(|row| (row.topic.as_str(), row.partition))
+        .value("Partition", |row| Some(row.partition), |partition| partition.to_string())
+        .value("Committed offset", |row| row.committed, units::count)
+        .value("End offset", |row| row.end, units::count)
+        .value("Lag", |row| row.lag, units::count)
+        .render(view, rows)
 }
 
-fn members(status: &GroupStatus) -> Markup {
-    html! {
-        h2 { "Members" }
-        @if status.consumers.is_empty() { p { "None." } } @else {
-            ul { @for member in &status.consumers { li { (member.client_id) " from " (member.host) } } }
-        }
-    }
+fn members(view: &View, status: &GroupStatus) -> Markup {
+    Table::<&GroupMember>::new("Members", "member")
+        .prefix("member-")
+        .text("Client id", |member| html! { (member.client_id) })
+        .text("Host", |member| html! { (member.host) })
+        .render(view, &status.consumers)
 }

@@ -1,81 +1,99 @@
-//! How far consumer groups are, and were.
+//! The list of consumer groups, and the status and time lag that other pages show for a group.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
+use axum::response::Html;
 use maud::{Markup, html};
 use provision::GroupStatus;
 use topology::Topology;
+use topology::ir::Service;
 use topology::name::GroupId;
 
-use super::part::Part;
-use super::{Place, Renewal, action_link, chart, group_link, page, services, span, topic_link, unknown};
+use super::sparkline;
+use crate::history::Verdict;
+use crate::ui::{self, Page, Section, Table, Tone, View, units};
 use crate::watch::Seen;
 
-pub(crate) fn groups(place: &Place, topology: Option<&Topology>, seen: &Seen, part: &Part) -> Markup {
+/// The most topics that a row names.
+const MAX_TOPICS: usize = 3;
+
+pub(crate) fn groups(view: &View, topology: Option<&Topology>, seen: &Seen) -> Html<String> {
     let content = match &seen.now.groups {
-        Err(why) => unknown(why),
-        Ok(groups) if groups.is_empty() => html! { p { "There are no consumer groups." } },
-        Ok(groups) => html! {
-            @let found = found(groups, seen, part);
-            (part.form())
-            (part.ways(found.len(), "group"))
-            div .wide tabindex="0" role="region" aria-label="Consumer groups" {
-                table {
-                    thead {
-                        tr {
-                            th { "Group" } th { "Members" } th { "Lag" } th { "Time lag" } th { "Status" }
-                            th { "Last 10 minutes" } th { "Last 24 hours" } th { "Lag by topic" }
-                        }
-                    }
-                    tbody { @for status in &found[part.rows(found.len())] { (row(place, topology, seen, status)) } }
-                }
-            }
-            p {
-                "“Lag” counts the offsets that are not committed yet; “Time lag” is how long the oldest of them has \
-                 waited. "
-                "A group is stalled when a partition has lag and its committed offset does not advance for 30 \
-                 seconds."
-            }
-        },
+        Err(why) => ui::unavailable("Consumer groups", why),
+        Ok(groups) if groups.is_empty() => {
+            ui::empty("There are no consumer groups.", "A group appears when a consumer joins it or commits an offset.")
+        }
+        Ok(groups) => html! { div .card { (table(view, topology, seen, groups)) } },
     };
-    page(place, "/groups", "Consumer groups", Renewal::Live, &content)
+    Page::new(view, Section::Groups, "Consumer groups").live().render(content)
 }
 
-/// Those that somebody searches for, first the ones that somebody should look at.
-fn found<'a>(groups: &'a [GroupStatus], seen: &Seen, part: &Part) -> Vec<&'a GroupStatus> {
-    let mut found: Vec<&GroupStatus> = groups.iter().filter(|status| part.has(&status.group)).collect();
-    found.sort_by_key(|status| !seen.verdict(&status.group).needs_attention());
-    found
-}
-
-fn row(place: &Place, topology: Option<&Topology>, seen: &Seen, status: &GroupStatus) -> Markup {
-    let history = seen.history(&status.group);
-    let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
-    for partition in &status.partitions {
-        *topics.entry(&partition.topic).or_default() += partition.lag.unwrap_or_default();
+/// The groups, with those that need attention first.
+fn table(view: &View, topology: Option<&Topology>, seen: &Seen, groups: &[GroupStatus]) -> Markup {
+    let mut rows: Vec<&GroupStatus> = groups.iter().collect();
+    rows.sort_by_cached_key(|group| !seen.verdict(&group.group).needs_attention());
+    let mut table = Table::<&GroupStatus>::new("Consumer groups", "group")
+        .searchable(|group| group.group.as_str())
+        .text("Group", |group| ui::group_link(&group.group))
+        .sorted_by(|group| group.group.as_str())
+        .text("Status", |group| html! { (status(seen, &group.group)) @if let Some(why) = &group.problem { " " (why) } })
+        .sorted_by(|group| seen.verdict(&group.group).as_str())
+        .text("State", |group| html! { (group.state) })
+        .value("Members", |group| Some(group.members), units::count)
+        .value("Lag", |group| group.lag, units::count)
+        .number("Time lag", |group| html! { (time_lag(seen, &group.group)) })
+        .sorted_by(|group| seen.history(&group.group).age())
+        .text("Last 10 minutes", |group| sparkline::recent(seen.history(&group.group)))
+        .text("Topics", |group| topics(group));
+    if view.site.allows_writes {
+        table = table.text("Actions", |group| reset_link(view, topology, &group.group));
     }
+    table.render(view, rows)
+}
+
+fn topics(group: &GroupStatus) -> Markup {
+    let topics: BTreeSet<&str> = group.partitions.iter().map(|partition| partition.topic.as_str()).collect();
     html! {
-        tr {
-            th scope="row" { (group_link(&status.group)) " " small { (status.state) } (action_link(place, "Reset offsets", owner(topology, &status.group), &[])) }
-            td .number { (status.members) }
-            td .number { @if let Some(lag) = status.lag { (lag) } }
-            td .number {
-                @if let Some(age) = history.age() { @if age.is_at_least { "over " } (span(age.milliseconds)) }
-            }
-            td {
-                (services::verdict(seen, &status.group))
-                @if let Some(problem) = &status.problem { ": " (problem) }
-            }
-            td { (chart::recent(history)) }
-            td { (chart::day(history)) }
-            td { @for (topic, lag) in topics { div { (topic_link(topic)) " " (lag) } } }
+        (ui::topic_links(topics.iter().copied().take(MAX_TOPICS)))
+        @if topics.len() > MAX_TOPICS { span .muted { " and " (topics.len() - MAX_TOPICS) " more" } }
+    }
+}
+
+/// The badge that says whether a group keeps up.
+pub(super) fn status(seen: &Seen, group: &str) -> Markup {
+    match seen.verdict(group) {
+        Verdict::KeepsUp => ui::badge(Tone::Good, "Healthy"),
+        Verdict::FallsBehind => ui::badge(Tone::Warning, "Falling behind"),
+        Verdict::Rewound => ui::badge(Tone::Warning, "Rewound"),
+        Verdict::Stalled => ui::badge(Tone::Bad, "Stalled"),
+        Verdict::Stopped => ui::badge(Tone::Bad, "Stopped"),
+        Verdict::Unknown => ui::badge(Tone::Neutral, "Unknown"),
+    }
+}
+
+/// The age of a group's oldest unconsumed record.
+pub(super) fn time_lag(seen: &Seen, group: &str) -> String {
+    match seen.history(group).age() {
+        _ if seen.verdict(group) == Verdict::Unknown => units::UNKNOWN.to_owned(),
+        None => units::duration(0),
+        Some(age) => {
+            let whole_seconds = units::duration(age.milliseconds / 1000 * 1000);
+            if age.is_at_least { format!("over {whole_seconds}") } else { whole_seconds }
         }
     }
 }
 
-/// The service that a group belongs to, or else the group: commands know more of services.
-pub(super) fn owner<'a>(topology: Option<&'a Topology>, group: &'a str) -> &'a str {
-    let mut services = topology.into_iter().flat_map(|topology| &topology.services);
-    let owner = services.find(|service| service.group().map(GroupId::as_str) == Some(group));
-    owner.map_or(group, |service| service.name.as_str())
+/// The service that a group belongs to.
+pub(super) fn owner<'a>(topology: Option<&'a Topology>, group: &str) -> Option<&'a Service> {
+    topology?.services.iter().find(|service| service.group().map(GroupId::as_str) == Some(group))
+}
+
+/// The button that resets a group's offsets. It names the service if there is one, which can then be restarted.
+pub(super) fn reset_link(view: &View, topology: Option<&Topology>, group: &str) -> Markup {
+    ui::action_link(
+        view,
+        "Reset offsets",
+        "move",
+        owner(topology, group).map_or(group, |service| service.name.as_str()),
+    )
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 use topology::Topology;
 
-use super::topic::{part, text};
+use super::messages::{part, text};
 use super::{Place, Renewal, action_link, page, topic_link, unknown};
 use crate::system::Letters;
 

@@ -1,5 +1,6 @@
-//! Whether all is well, and what is there.
+//! The first page: what needs attention, the headline figures, the data flow, throughput and lag.
 
+use axum::response::Html;
 use launch::state::Phase;
 use launch::supervisor::Kind;
 use maud::{Markup, PreEscaped, html};
@@ -7,85 +8,179 @@ use provision::observed::Controllers;
 use provision::render::ids;
 use topology::Topology;
 
-use super::{Place, Renewal, page, services};
-use crate::attention::reasons;
+use super::topics::Origin;
+use super::{groups, services};
+use crate::attention::{Reason, reasons};
+use crate::series::{Key, Metric};
 use crate::system::Comparison;
-use crate::watch::Seen;
+use crate::ui::chart::{self, Chart, MAX_SERIES, Unit};
+use crate::ui::{self, Page, Section, Tile, Tone, View, units};
+use crate::watch::{Seen, now};
 
-/// The picture and the services of a larger system have pages of their own only, so that this one is small and quick.
-const MOST: usize = 60;
+/// A system with more topics and services has its diagram and its services only on their own pages.
+const MAX_NODES: usize = 60;
 
-/// So many reasons of a kind are shown; the page that they lead to has all.
-const MOST_REASONS: usize = 10;
+/// The most problems of one kind that are listed. The page that they link to has all.
+const MAX_REASONS: usize = 10;
 
-/// The name under which `topology up` tells where its registry is, which has a line of its own.
+/// The endpoint of `topology up` that the registry's own line replaces.
 const REGISTRY: &str = "schema_registry";
 
-/// Whether the picture of a system is on this page.
+/// Whether the overview includes the diagram of a system.
 pub(crate) fn has_room_for(topology: &Topology) -> bool {
-    topology.topics.len() + topology.services.len() <= MOST
+    topology.topics.len() + topology.services.len() <= MAX_NODES
 }
 
-pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen, picture: Option<&str>) -> Markup {
+pub(crate) fn overview(view: &View, topology: Option<&Topology>, seen: &Seen, diagram: Option<&str>) -> Html<String> {
     let reasons = reasons(seen);
-    let verdict = match reasons.len() {
-        0 => "No problems".to_owned(),
-        1 => "1 problem needs attention".to_owned(),
-        count => format!("{count} problems need attention"),
+    let badge = match reasons.len() {
+        0 => ui::badge(Tone::Good, "No problems"),
+        1 => ui::badge(Tone::Bad, "1 problem needs attention"),
+        count => ui::badge(Tone::Bad, format!("{} problems need attention", units::count(count))),
     };
-    let content = html! {
-        @if !reasons.is_empty() {
-            ul .reasons {
-                @for alike in reasons.chunk_by(|one, other| one.page == other.page) {
-                    @for reason in alike.iter().take(MOST_REASONS) { li { a href=(reason.page) { (reason.what) } } }
-                    @if alike.len() > MOST_REASONS {
-                        li { a href=(alike[0].page) { "and " (alike.len() - MOST_REASONS) " more of this kind" } }
-                    }
-                }
-            }
+    let rates = rates(topology, seen);
+    Page::new(view, Section::Overview, "Overview").badge(badge).with_charts().live().render(html! {
+        @if !reasons.is_empty() { (ui::notice(Tone::Bad, problems(topology, &reasons))) }
+        (tiles(topology, seen, &rates))
+        @if let Some(diagram) = diagram {
+            (ui::card_with("Data flow", html! { a href="/graph" { "Open full size" } }, PreEscaped(diagram)))
         }
-        dl {
-            @if let Ok(comparison) = &seen.comparison {
-                dt { "Brokers" } dd { (comparison.observed.brokers) }
-                (controllers(comparison.controllers.as_ref()))
-                (coordination(seen))
-                (registry(comparison))
-                dt { "Topics" } dd { (comparison.observed.topics.len()) }
-            }
-            @if let Ok(groups) = &seen.now.groups { dt { "Consumer groups" } dd { (groups.len()) } }
-            @if let Some(status) = &seen.now.processes {
-                @for (name, endpoint) in status.endpoints.iter().filter(|(name, _)| *name != REGISTRY) {
-                    dt { (name.replace('_', " ")) } dd { (endpoint) }
-                }
-            }
+        div .columns { (throughput(&rates).render(view, seen)) (lag(seen).render(view, seen)) }
+        @if let Some(topology) = topology.filter(|topology| has_room_for(topology)) {
+            (ui::card("Services", services::declared(topology, seen)))
         }
-        @if let Some(topology) = topology {
-            h2 { a href="/graph" { "Producers and consumers" } }
-            @if let Some(picture) = picture {
-                div .wide tabindex="0" role="region" aria-label="Diagram" { (PreEscaped(picture)) }
-                (services::declared(topology, seen))
-            } @else {
-                p { (topology.services.len()) " " a href="/services" { "services" } }
-            }
-        }
-    };
-    page(place, "/", &verdict, Renewal::Live, &content)
+        div .columns { (ui::card("Cluster", cluster(seen))) (chart::event_list(view, seen, None)) }
+    })
 }
 
-fn controllers(controllers: Option<&Controllers>) -> Markup {
+/// Each problem links to the page that explains it: that of a service, if a group belongs to one.
+fn problems(topology: Option<&Topology>, reasons: &[Reason]) -> Markup {
+    let href = |reason: &Reason| match (&reason.subject, reason.page) {
+        (Some(group), "/groups") => match groups::owner(topology, group) {
+            Some(service) => ui::path("/services", service.name.as_str()),
+            None => ui::path("/groups", group),
+        },
+        (Some(name), page) => ui::path(page, name),
+        (None, "/topics") => "/drift".to_owned(),
+        (None, page) => page.to_owned(),
+    };
     html! {
-        dt { "Controller" }
-        dd {
-            @match controllers {
-                None => "not reported by the cluster",
-                Some(Controllers { leader, voters }) if voters.is_empty() => { "broker " (leader) },
-                Some(Controllers { leader, voters }) => { "node " (leader) ", in a quorum of " (ids(voters)) },
+        ul .reasons {
+            @for alike in reasons.chunk_by(|one, other| one.page == other.page) {
+                @for reason in alike.iter().take(MAX_REASONS) { li { a href=(href(reason)) { (reason.what) } } }
+                @if alike.len() > MAX_REASONS {
+                    li { a href=(alike[0].page) { "and " (alike.len() - MAX_REASONS) " more of this kind" } }
+                }
             }
         }
     }
 }
 
-/// The registry, where the manifest has schemas for it.
+/// The produce rates, highest first, without the internal topics of Kafka and of services.
+fn rates<'a>(topology: Option<&Topology>, seen: &'a Seen) -> Vec<(&'a str, f64)> {
+    let Ok(comparison) = &seen.comparison else { return Vec::new() };
+    let declared: std::collections::BTreeSet<&str> =
+        topology.iter().flat_map(|topology| &topology.topics).map(|topic| topic.name.as_str()).collect();
+    let is_listed = |name: &str| Origin::of(comparison, name, |name| declared.contains(name)) < Origin::Service;
+    let (names, now_ms) = (comparison.observed.topics.keys().map(String::as_str), now());
+    let rates = names.filter_map(|name| Some((name, seen.throughput.rate(name, now_ms)?)));
+    let mut rates: Vec<(&str, f64)> = rates.filter(|(name, _)| is_listed(name)).collect();
+    rates.sort_by(|one, other| other.1.total_cmp(&one.1));
+    rates
+}
+
+fn tiles(topology: Option<&Topology>, seen: &Seen, rates: &[(&str, f64)]) -> Markup {
+    let comparison = seen.comparison.as_deref().ok();
+    let alarm = |tile: Tile, tone, is_raised: bool| if is_raised { tile.tone(tone) } else { tile };
+    let (known, up) =
+        (seen.pulse.brokers.len(), seen.pulse.brokers.iter().filter(|broker| broker.problem.is_none()).count());
+    let brokers = if known > 0 {
+        Some(format!("{up} / {known}"))
+    } else {
+        comparison.map(|found| units::count(found.observed.brokers))
+    };
+    let under_replicated = comparison.map(|found| found.observed.under_replicated);
+    let rate = (!rates.is_empty()).then(|| units::rate(rates.iter().map(|(_, rate)| rate).sum()));
+    let mut tiles = vec![
+        alarm(Tile::optional("Brokers", brokers), Tone::Bad, up < known).link("/brokers"),
+        alarm(
+            Tile::optional("Under-replicated", under_replicated.map(units::count)),
+            Tone::Warning,
+            under_replicated > Some(0),
+        )
+        .link("/brokers"),
+        Tile::optional("Records in", rate).link("/topics?sort=-records-in"),
+        total_lag(seen).link("/groups?sort=-lag"),
+    ];
+    if topology.is_some() {
+        let changes = comparison.map(|found| found.plan.steps.len());
+        let drift = changes.map(|count| if count == 0 { "None".to_owned() } else { units::plural(count, "change") });
+        let dead_letters = Tile::optional("Dead letters", seen.dead_letters.map(units::count));
+        tiles.push(alarm(dead_letters, Tone::Bad, seen.dead_letters > Some(0)).link("/dead-letters"));
+        let drift = alarm(Tile::optional("Drift", drift), Tone::Warning, changes > Some(0)).link("/drift");
+        let is_partial = comparison.is_some_and(|found| found.registry_problem.is_some());
+        tiles.push(if is_partial { drift.detail("without schemas") } else { drift });
+    }
+    ui::tiles(tiles)
+}
+
+fn total_lag(seen: &Seen) -> Tile {
+    let Ok(groups) = &seen.now.groups else { return Tile::optional("Total lag", None) };
+    let tile = Tile::new("Total lag", units::count(groups.iter().filter_map(|group| group.lag).sum::<u64>()));
+    let is_partial =
+        groups.iter().any(|group| group.problem.is_some() || group.partitions.iter().any(|found| found.end.is_none()));
+    if is_partial { tile.detail("or more: some is unknown") } else { tile }
+}
+
+/// The busiest topics, by name so that each keeps its colour.
+fn throughput(rates: &[(&str, f64)]) -> Chart<'static> {
+    let mut names: Vec<&str> = rates.iter().take(MAX_SERIES).map(|(name, _)| *name).collect();
+    names.sort_unstable();
+    let title = if rates.len() > MAX_SERIES { "Throughput of the busiest topics" } else { "Throughput" };
+    let chart =
+        Chart::new(title, Unit::PerSecond).when_empty("The console has seen no new records in this time range.");
+    names.into_iter().fold(chart, |chart, name| chart.series(name, Key::new(Metric::RecordsIn, name)))
+}
+
+/// The groups with the highest lag, by name.
+fn lag(seen: &Seen) -> Chart<'static> {
+    let mut groups: Vec<_> = seen.now.groups.iter().flatten().collect();
+    let title = if groups.len() > MAX_SERIES { "Consumer lag of the groups furthest behind" } else { "Consumer lag" };
+    groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
+    groups.truncate(MAX_SERIES);
+    groups.sort_by_key(|group| &group.group);
+    let names = groups.into_iter().map(|group| group.group.as_str());
+    names.fold(Chart::new(title, Unit::Count), |chart, name| chart.series(name, Key::new(Metric::Lag, name)))
+}
+
+fn cluster(seen: &Seen) -> Markup {
+    let endpoints = seen.now.processes.iter().flat_map(|status| &status.endpoints);
+    html! {
+        dl .facts {
+            @if let Ok(comparison) = &seen.comparison {
+                dt { "Controller" } dd { (controller(comparison.controllers.as_ref())) }
+                (zookeeper(seen))
+                (registry(comparison))
+                dt { "Topics" } dd { (units::count(comparison.observed.topics.len())) }
+            }
+            dt { "Consumer groups" }
+            dd { @match &seen.now.groups { Ok(groups) => (units::count(groups.len())), Err(_) => (units::UNKNOWN) } }
+            @for (name, endpoint) in endpoints.filter(|(name, _)| *name != REGISTRY) {
+                dt .capitalized { (name.replace('_', " ")) } dd { (endpoint) }
+            }
+        }
+    }
+}
+
+fn controller(controllers: Option<&Controllers>) -> String {
+    match controllers {
+        None => "not reported by the cluster".to_owned(),
+        Some(Controllers { leader, voters }) if voters.is_empty() => format!("broker {leader}"),
+        Some(Controllers { leader, voters }) => format!("node {leader}, in a quorum of {}", ids(voters)),
+    }
+}
+
+/// The registry, if the manifest has schemas.
 fn registry(comparison: &Comparison) -> Markup {
     html! {
         @if let Some(registry) = &comparison.observed.registry {
@@ -96,8 +191,8 @@ fn registry(comparison: &Comparison) -> Markup {
     }
 }
 
-/// The nodes of ZooKeeper, where `topology up` runs any.
-fn coordination(seen: &Seen) -> Markup {
+/// The ZooKeeper nodes, if `topology up` runs any.
+fn zookeeper(seen: &Seen) -> Markup {
     let all = seen.now.processes.iter().flat_map(|status| &status.processes);
     let nodes: Vec<_> = all.filter(|process| process.record.kind == Kind::Coordination).collect();
     let ready = nodes.iter().filter(|process| process.record.phase == Phase::Ready).count();

@@ -1,50 +1,38 @@
-//! The partitions of one topic: who has them, and what is in them.
+//! The partitions of one topic: their replicas, offsets and sizes.
 
 use maud::{Markup, html};
 use provision::Layout;
-use provision::render::{ids, size};
+use provision::observed::Partition;
+use provision::render::ids;
 
-use super::unknown;
+use crate::ui::{self, Table, Tone, View, units};
 
-/// More are not shown.
-const MOST: usize = 200;
-
-/// Nothing of a topic that the cluster does not have.
-pub(super) fn partitions(layout: &Result<Layout, String>, topic: &str) -> Markup {
-    let partitions = match layout {
-        Err(why) => return unknown(why),
-        Ok(layout) => layout.topics.get(topic),
+pub(crate) fn partitions(view: &View, layout: &Result<Layout, String>, topic: &str) -> Markup {
+    let partitions = match layout.as_ref().map(|layout| layout.topics.get(topic)) {
+        Err(why) => return ui::unavailable("Partitions", why),
+        Ok(None) => return ui::empty("The cluster has no such topic.", "It may be hidden from this principal."),
+        Ok(Some(partitions)) => partitions,
     };
-    html! {
-        @if let Some(partitions) = partitions {
-            h2 { "Partitions" }
-            p {
-                (partitions.len()) ", " (size(partitions.iter().map(|partition| partition.bytes).sum())) " including replicas"
-                @if partitions.len() > MOST { "; showing the first " (MOST) }
-            }
-            div .wide tabindex="0" role="region" aria-label="Partitions" {
-                table {
-                    thead {
-                        tr {
-                            th { "Partition" } th { "Leader" } th { "Replicas" } th { "ISR" } th { "Log start offset" }
-                            th { "End offset" } th { "Size" }
-                        }
-                    }
-                    tbody {
-                        @for partition in partitions.iter().take(MOST) {
-                            tr {
-                                th scope="row" { (partition.number) }
-                                td { @match partition.leader { Some(leader) => (leader), None => span .bad { "none" } } }
-                                td { (ids(&partition.replicas)) }
-                                td { span .bad[partition.in_sync.len() < partition.replicas.len()] { (ids(&partition.in_sync)) } }
-                                td .number { @if let Some(first) = partition.first { (first) } }
-                                td .number { @if let Some(end) = partition.end { (end) } }
-                                td .number { (size(partition.bytes)) }
-                            }
-                        }
-                    }
-                }
-            }
-        }
+    let table = Table::<&Partition>::new("Partitions", "partition")
+        .text("Partition", |partition| html! { (partition.number) })
+        .sorted_by(|partition| partition.number)
+        .text("Status", |partition| status(partition))
+        .sorted_by(|partition| (partition.leader.is_some(), partition.in_sync.len()))
+        .value("Leader", |partition| partition.leader, |leader| leader.to_string())
+        .text("Replicas", |partition| html! { (ids(&partition.replicas)) })
+        .text("ISR", |partition| html! { (ids(&partition.in_sync)) })
+        .value("Log start offset", |partition| partition.first, units::count)
+        .value("End offset", |partition| partition.end, units::count)
+        .value("Size", |partition| Some(partition.bytes), units::bytes);
+    let size = units::bytes(partitions.iter().map(|partition| partition.bytes).sum());
+    let summary = html! { span .muted { (size) " with all replicas" } };
+    ui::card_with(units::plural(partitions.len(), "partition"), summary, table.render(view, partitions))
+}
+
+pub(super) fn status(partition: &Partition) -> Markup {
+    match partition.leader {
+        None => ui::badge(Tone::Bad, "Offline"),
+        Some(_) if partition.in_sync.len() < partition.replicas.len() => ui::badge(Tone::Warning, "Under-replicated"),
+        Some(_) => ui::badge(Tone::Good, "In sync"),
     }
 }

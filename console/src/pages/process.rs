@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
-use super::topic::text;
+use super::messages::text;
 use super::{Place, Renewal, page, services, unknown};
 use crate::figures;
 use crate::system::{Question, Told};

@@ -7,7 +7,7 @@ use serde_json::Value;
 use topology::Topology;
 use topology::ir::Side;
 
-use super::topic::text;
+use super::messages::text;
 use super::{Place, Renewal, address, page, topic_links, topics, unknown};
 use crate::system::{Subject, Version, Versions};
 use crate::watch::Seen;

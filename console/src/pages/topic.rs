@@ -1,137 +1,121 @@
-//! One topic: its settings, and records of it.
+//! The frame of a topic's tabs, and its overview tab.
 
 use maud::{Markup, html};
-use provision::Layout;
-use serde_json::Value;
+use provision::{GroupStatus, Layout};
 use topology::Topology;
+use topology::ir::Side;
 
-use super::partitions::partitions;
-use super::settings::settings;
-use super::topics::{standing, users};
-use super::{Place, Renewal, page, unknown};
-use crate::system::{Records, Wanted};
-use crate::watch::Seen;
+use super::topics::{self, Origin};
+use super::{config, groups};
+use crate::series::{Key, Metric};
+use crate::ui::chart::{Chart, Unit};
+use crate::ui::{self, Page, Section, Table, Tile, View, units};
+use crate::watch::{Seen, now};
 
-/// More letters of a key or value are not shown.
-const MOST_LETTERS: usize = 4_000;
-
-/// What the cluster has said of it.
-pub(crate) struct Found<'a> {
-    pub(crate) records: &'a Result<Records, String>,
-    pub(crate) layout: &'a Result<Layout, String>,
-    /// Whether new ones come by themselves.
-    pub(crate) is_live: bool,
+/// A tab of a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tab {
+    Messages,
+    Overview,
+    Partitions,
+    Configuration,
 }
 
-pub(crate) fn topic(
-    place: &Place,
+impl Tab {
+    /// Its title, and its path below that of the topic.
+    fn entry(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Messages => ("Messages", ""),
+            Self::Overview => ("Overview", "/overview"),
+            Self::Partitions => ("Partitions", "/partitions"),
+            Self::Configuration => ("Configuration", "/config"),
+        }
+    }
+}
+
+/// The page of a topic, ready for the content of one tab.
+pub(crate) fn page<'a>(view: &'a View, topology: Option<&Topology>, seen: &Seen, name: &str, tab: Tab) -> Page<'a> {
+    let declared = topology.and_then(|topology| topology.topics.iter().find(|topic| topic.name.as_str() == name));
+    let tabs = [Tab::Messages, Tab::Overview, Tab::Partitions, Tab::Configuration].map(Tab::entry);
+    let tabs = tabs.map(|(title, below)| (title, ui::path("/topics", name) + below));
+    let access = ("Access", format!("/acls?topic={}", ui::encode(name)));
+    let page = Page::new(view, Section::Topics, name)
+        .description(declared.and_then(|topic| topic.doc.as_deref()).unwrap_or_default())
+        .tabs(tabs.into_iter().chain([access]), tab.entry().0);
+    match seen.comparison.as_ref().ok().filter(|_| topology.is_some()) {
+        Some(comparison) => page.badge(Origin::of(comparison, name, |_| declared.is_some()).badge()),
+        None => page,
+    }
+}
+
+pub(crate) fn overview(
+    view: &View,
     topology: Option<&Topology>,
     seen: &Seen,
+    layout: Option<&Layout>,
     name: &str,
-    wanted: &Wanted,
-    found: &Found<'_>,
 ) -> Markup {
-    let renewal = if found.is_live { Renewal::Live } else { Renewal::OnRequest };
-    let users = topology.map(users).unwrap_or_default().remove(name).unwrap_or_default();
-    let declared = topology.and_then(|topology| topology.topics.iter().find(|topic| topic.name.as_str() == name));
-    let content = html! {
-        @if let Some(doc) = declared.and_then(|topic| topic.doc.as_ref()) { p { (doc) } }
-        @if let Ok(comparison) = &seen.comparison {
-            dl {
-                dt { "Manifest" } dd { (standing(comparison, name)) }
-                @for (what, services) in [("Producers", users.writers), ("Consumers", users.readers)] {
-                    @if !services.is_empty() { dt { (what) } dd { (services.join(", ")) } }
-                }
-            }
-            (settings(comparison, name))
-        }
-        h2 { "Records" }
-        form {
-            label { "From " input name="from" value=(wanted.from) placeholder="-50" autocomplete="off"; }
-            " " label { "Filter " input name="filter" value=(wanted.filter) size="40" placeholder="value.amount > 10" autocomplete="off"; }
-            " " label { input type="checkbox" name="live" value="yes" checked[renewal == Renewal::Live]; " Follow" }
-            " " button { "Show" }
-        }
-        p {
-            "“From” is " code { "earliest" } ", an offset, " code { "-50" } " for the last 50 of each partition, " code { "10m" }
-            ", or a time such as " code { "2026-03-01T09:30:00Z" } "."
-        }
-        @match found.records {
-            Ok(records) => (list(records)),
-            Err(why) => (unknown(why)),
-        }
-        (partitions(found.layout, name))
+    let topic = seen.comparison.as_ref().ok().and_then(|comparison| comparison.observed.topics.get(name));
+    let users = topology.map(topics::users).unwrap_or_default().remove(name).unwrap_or_default();
+    let chart = |title, unit, metric| {
+        let chart = Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&users.writers);
+        chart.when_empty("The console has seen no new records in this time range.").render(view, seen)
     };
-    page(place, "/topics", name, renewal, &content)
-}
-
-fn list(Records { records, note }: &Records) -> Markup {
     html! {
-        @if let Some(note) = note { p { (note) } }
-        @if records.is_empty() {
-            p { "No matching records." }
-        } @else {
-            div .wide tabindex="0" role="region" aria-label="Records" {
-                table {
-                    thead { tr { th { "Partition" } th { "Offset" } th { "Time" } th { "Key" } th { "Value" } th { "Headers" } } }
-                    tbody { @for record in records { (row(record)) } }
+        @if let Err(why) = &seen.comparison { (ui::unavailable("The topic's configuration", why)) }
+        (ui::tiles([
+            Tile::optional("Records in", seen.throughput.rate(name, now()).map(units::rate)),
+            Tile::optional("Size", layout.and_then(|layout| topics::size(layout, name)).map(units::bytes)).detail("with all replicas"),
+            Tile::optional("Partitions", topic.map(|topic| units::count(topic.partitions))),
+            Tile::optional("Replication factor", topic.map(|topic| units::count(topic.replication_factor))),
+            Tile::optional("Retention", topic.and_then(config::retention)),
+        ]))
+        div .columns {
+            (chart("Throughput, records", Unit::PerSecond, Metric::RecordsIn))
+            (chart("Throughput, bytes (estimated from the log size)", Unit::BytesPerSecond, Metric::BytesIn))
+        }
+        (ui::card("Consumer groups", consumer_groups(view, seen, name)))
+        @let subjects = topology.map(|topology| subjects(topology, name)).unwrap_or_default();
+        @if !(users.writers.is_empty() && users.readers.is_empty() && subjects.is_empty()) {
+            (ui::card("In the manifest", html! {
+                dl .facts {
+                    @for (label, services) in [("Producers", &users.writers), ("Consumers", &users.readers)] {
+                        @if !services.is_empty() { dt { (label) } dd { (ui::service_links(services.iter().copied())) } }
+                    }
+                    @for subject in &subjects { dt { "Schema" } dd { a href=(ui::path("/schemas", subject)) { (subject) } } }
                 }
-            }
+            }))
         }
     }
 }
 
-fn row(record: &Value) -> Markup {
-    let headers = record["headers"].as_object().filter(|headers| !headers.is_empty());
-    html! {
-        tr {
-            td .number { (record["partition"]) }
-            td .number { (record["offset"]) }
-            td { time { (record["timestamp"].as_str().unwrap_or_default()) } }
-            td { (part(record, "key")) }
-            td { (part(record, "value")) }
-            td { @if headers.is_some() { pre { (clipped(&text(&record["headers"]))) } } }
-        }
-    }
+fn subjects(topology: &Topology, name: &str) -> Vec<String> {
+    let Some(topic) = topology.topics.iter().find(|topic| topic.name.as_str() == name) else { return Vec::new() };
+    let of = |side| {
+        topology
+            .named(topic, side)
+            .into_iter()
+            .filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
+    };
+    let mut subjects: Vec<String> = [Side::Key, Side::Value].into_iter().flat_map(of).collect();
+    subjects.dedup();
+    subjects
 }
 
-/// A key or a value; or why it cannot be read, with its bytes.
-pub(super) fn part(record: &Value, name: &str) -> Markup {
-    let unreadable = &record["unreadable"][name];
-    html! {
-        @if let Some(reason) = unreadable["reason"].as_str() {
-            @match unreadable["tried"].as_array() {
-                None => p .bad { "cannot be read: " (reason) },
-                Some(tried) => {
-                    p .bad { "cannot be read" }
-                    @for tried in tried { (attempt(tried)) }
-                },
-            }
-            pre { (clipped(unreadable["bytes"].as_str().unwrap_or_default())) }
-        } @else {
-            pre { @match record[name].as_str() { Some(text) => (clipped(text)), None => (clipped(&text(&record[name]))) } }
-        }
-    }
-}
-
-/// What came of taking bytes for something.
-fn attempt(tried: &Value) -> Markup {
-    html! {
-        p {
-            "as " (text(&tried["as"])) ": "
-            @match tried["value"].as_str() { Some(value) => code { (value) }, None => (text(&tried["why"])) }
-        }
-    }
-}
-
-/// A text as it is, anything else as JSON.
-pub(super) fn text(value: &Value) -> String {
-    value.as_str().map_or_else(|| format!("{value:#}"), str::to_owned)
-}
-
-fn clipped(text: &str) -> String {
-    match text.char_indices().nth(MOST_LETTERS) {
-        None => text.to_owned(),
-        Some((end, _)) => format!("{} … and {} more bytes", &text[..end], text.len() - end),
-    }
+fn consumer_groups(view: &View, seen: &Seen, topic: &str) -> Markup {
+    let all = match &seen.now.groups {
+        Ok(all) => all,
+        Err(why) => return ui::unavailable("Consumer groups", why),
+    };
+    let lag = |group: &&GroupStatus| {
+        let partitions = group.partitions.iter().filter(|partition| partition.topic == topic);
+        partitions.filter_map(|partition| partition.lag).reduce(u64::saturating_add)
+    };
+    Table::<&GroupStatus>::new("Consumer groups", "consumer group")
+        .text("Group", |group| ui::group_link(&group.group))
+        .sorted_by(|group| group.group.as_str())
+        .text("Status", |group| groups::status(seen, &group.group))
+        .value("Members", |group| Some(group.members), units::count)
+        .value("Lag on this topic", lag, units::count)
+        .render(view, all.iter().filter(|group| group.partitions.iter().any(|partition| partition.topic == topic)))
 }

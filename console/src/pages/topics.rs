@@ -1,120 +1,137 @@
-//! Every topic of the cluster and of the manifest.
+//! The list of the topics of the cluster and the manifest. Internal topics come last.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use axum::response::Html;
 use maud::{Markup, html};
 use provision::Layout;
-use provision::render::size;
+use provision::observed::ObservedTopic;
 use topology::Topology;
 use topology::name::TopicName;
 
-use super::part::Part;
-use super::{Place, Renewal, page, topic_link, topics_of, unknown};
+use super::{config, topics_of};
 use crate::system::Comparison;
-use crate::watch::Seen;
+use crate::ui::{self, Page, Section, Table, Tone, View, units};
+use crate::watch::{Seen, now};
 
-/// More lines of what differs are not shown.
-const MOST_LINES: usize = 200;
-
-/// Which services write and read a topic.
+/// The services that write and read a topic.
 #[derive(Debug, Default)]
 pub(super) struct Users<'a> {
     pub(super) writers: Vec<&'a str>,
     pub(super) readers: Vec<&'a str>,
 }
 
-pub(crate) fn topics(
-    place: &Place,
-    topology: Option<&Topology>,
-    seen: &Seen,
-    layout: Option<&Layout>,
-    part: &Part,
-) -> Markup {
+/// How a topic relates to the manifest, in the order of the list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Origin {
+    Missing,
+    Declared,
+    External,
+    /// External, and this principal may not describe it.
+    Hidden,
+    Undeclared,
+    /// A changelog, repartition, retry or dead-letter topic.
+    Service,
+    /// A topic of Kafka, the registry or `topology` itself.
+    Internal,
+}
+
+impl Origin {
+    /// `declared` tells whether the manifest names the topic itself, as opposed to deriving it for a service.
+    pub(super) fn of(comparison: &Comparison, name: &str, declared: impl FnOnce(&str) -> bool) -> Self {
+        let Comparison { desired, observed, .. } = comparison;
+        let is_desired = name.parse().is_ok_and(|name: TopicName| desired.topics.contains_key(&name));
+        let is_external = desired.external.has_topic(name);
+        match observed.topics.get(name) {
+            None if observed.hidden_external_topics.contains(name) => Self::Hidden,
+            None if is_desired || is_external => Self::Missing,
+            Some(_) if is_external => Self::External,
+            Some(_) if is_desired && declared(name) => Self::Declared,
+            Some(_) if is_desired => Self::Service,
+            Some(topic) if topic.internal || provision::plan::is_internal(name) => Self::Internal,
+            _ => Self::Undeclared,
+        }
+    }
+
+    pub(super) fn badge(self) -> Markup {
+        match self {
+            Self::Missing => ui::badge(Tone::Bad, "Missing from the cluster"),
+            Self::Declared => ui::badge(Tone::Good, "Declared"),
+            Self::External => ui::badge(Tone::Info, "External"),
+            Self::Hidden => ui::badge(Tone::Warning, "External, not visible to this principal"),
+            Self::Undeclared => ui::badge(Tone::Neutral, "Not in the manifest"),
+            Self::Service => ui::badge(Tone::Neutral, "Service topic"),
+            Self::Internal => ui::badge(Tone::Neutral, "Internal"),
+        }
+    }
+}
+
+struct Row<'a> {
+    name: &'a str,
+    origin: Origin,
+    topic: Option<&'a ObservedTopic>,
+}
+
+pub(crate) fn topics(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&Layout>) -> Html<String> {
     let content = match &seen.comparison {
-        Err(why) => unknown(why),
+        Err(why) => ui::unavailable("Topics", why),
         Ok(comparison) => html! {
-            @if let Some(why) = &comparison.registry_problem { p .bad { "Schemas are not compared: " (why) } }
-            @if let Some(why) = &comparison.manifest_problem { p .bad { "Showing the previous version of the manifest: " (why) } }
-            @if !comparison.plan.is_empty() {
-                h2 { "Differences from the manifest" }
-                (differences(&comparison.plan.to_text(false)))
+            @if let Some(why) = &comparison.manifest_problem {
+                (ui::notice(Tone::Warning, html! { "Showing the previous version of the manifest: " (why) }))
             }
-            (part.form())
-            (list(topology, comparison, layout, part))
+            @if !comparison.plan.steps.is_empty() {
+                @let changes = units::plural(comparison.plan.steps.len(), "change");
+                (ui::notice(Tone::Warning, html! { "The cluster differs from the manifest by " a href="/drift" { (changes) } "." }))
+            }
+            div .card { (table(view, topology, seen, layout, rows(topology, comparison))) }
         },
     };
-    page(place, "/topics", "Topics", Renewal::Live, &content)
+    Page::new(view, Section::Topics, "Topics").live().render(content)
 }
 
-/// The first lines of a plan.
-fn differences(plan: &str) -> Markup {
-    let end = plan.match_indices('\n').nth(MOST_LINES).map(|(end, _)| end);
-    html! {
-        pre tabindex="0" { (&plan[..end.unwrap_or(plan.len())]) }
-        @if end.is_some() { p { "The list is truncated: " code { "topology plan" } " shows all differences." } }
-    }
-}
-
-fn list(topology: Option<&Topology>, comparison: &Comparison, layout: Option<&Layout>, part: &Part) -> Markup {
+fn rows<'a>(topology: Option<&Topology>, comparison: &'a Comparison) -> Vec<Row<'a>> {
     let Comparison { desired, observed, .. } = comparison;
-    let declared = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::as_str);
-    let names: BTreeSet<&str> = observed.topics.keys().map(String::as_str).chain(declared).collect();
-    let found: Vec<&str> = names.into_iter().filter(|name| part.has(name)).collect();
-    let users = topology.map(users).unwrap_or_default();
-    let nobody = Users::default();
-    html! {
-        (part.ways(found.len(), "topic"))
-        div .wide tabindex="0" role="region" aria-label="Topics" {
-            table {
-                thead {
-                    tr {
-                        th { "Topic" } th { "Partitions" } th { "Replicas" } th { "Size" } th { "Producers" } th { "Consumers" }
-                        th { "Manifest" }
-                    }
-                }
-                tbody {
-                    @for name in found[part.rows(found.len())].iter().copied() {
-                        @let users = users.get(name).unwrap_or(&nobody);
-                        @let topic = observed.topics.get(name);
-                        tr {
-                            th scope="row" { (topic_link(name)) }
-                            td .number { @if let Some(topic) = topic { (topic.partitions) } }
-                            td .number { @if let Some(topic) = topic { (topic.replication_factor) } }
-                            td .number { @if let Some(bytes) = layout.and_then(|layout| bytes(layout, name)) { (size(bytes)) } }
-                            td { (users.writers.join(", ")) }
-                            td { (users.readers.join(", ")) }
-                            td { (standing(comparison, name)) }
-                        }
-                    }
-                }
-            }
-        }
-    }
+    let declared: BTreeSet<&str> =
+        topology.iter().flat_map(|topology| &topology.topics).map(|topic| topic.name.as_str()).collect();
+    let desired = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::as_str);
+    let absent = desired.filter(|name| !observed.topics.contains_key(*name)).map(|name| (name, None));
+    let all = observed.topics.iter().map(|(name, topic)| (name.as_str(), Some(topic))).chain(absent);
+    let row = |(name, topic)| Row { name, topic, origin: Origin::of(comparison, name, |name| declared.contains(name)) };
+    let mut rows: Vec<Row<'_>> = all.map(row).collect();
+    rows.sort_by_key(|row| row.origin);
+    rows
 }
 
-/// The bytes of a topic with all its replicas.
-fn bytes(layout: &Layout, topic: &str) -> Option<u64> {
+fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&Layout>, rows: Vec<Row<'_>>) -> Markup {
+    let (users, now_ms) = (topology.map(users).unwrap_or_default(), now());
+    let services = |row: &Row<'_>, side: for<'u> fn(&'u Users<'u>) -> &'u [&'u str]| {
+        ui::service_links(users.get(row.name).map(side).unwrap_or_default().iter().copied())
+    };
+    let mut table = Table::<Row<'_>>::new("Topics", "topic")
+        .searchable(|row| row.name)
+        .text("Topic", |row| ui::topic_link(row.name))
+        .sorted_by(|row| row.name)
+        .value("Partitions", |row| Some(row.topic?.partitions), units::count)
+        .value("Replicas", |row| Some(row.topic?.replication_factor), units::count)
+        .value("Records in", move |row| seen.throughput.rate(row.name, now_ms), units::rate)
+        .value("Size", |row| size(layout?, row.name), units::bytes)
+        .text(
+            "Retention",
+            |row| html! { (row.topic.and_then(config::retention).as_deref().unwrap_or(units::UNKNOWN)) },
+        );
+    if topology.is_some() {
+        table = table
+            .text("Producers", |row| services(row, |users| &users.writers))
+            .text("Consumers", |row| services(row, |users| &users.readers))
+            .text("Manifest", |row| row.origin.badge())
+            .sorted_by(|row| row.origin);
+    }
+    table.render(view, rows)
+}
+
+/// The size of a topic with all its replicas.
+pub(super) fn size(layout: &Layout, topic: &str) -> Option<u64> {
     Some(layout.topics.get(topic)?.iter().map(|partition| partition.bytes).sum())
-}
-
-/// What the manifest says of a topic.
-pub(super) fn standing(comparison: &Comparison, name: &str) -> Markup {
-    let is_declared = name.parse().is_ok_and(|name: TopicName| comparison.desired.topics.contains_key(&name));
-    let is_external = comparison.desired.external.has_topic(name);
-    match comparison.observed.topics.get(name) {
-        Some(_) if is_external => html! { "external" },
-        None if comparison.observed.hidden_external_topics.contains(name) => {
-            html! { "external; not visible to this principal" }
-        }
-        None if is_external => html! { span .bad { "external, but missing from the cluster" } },
-        Some(_) if is_declared => html! { "declared" },
-        Some(topic) if topic.internal || provision::plan::is_internal(name) => {
-            html! { "internal to Kafka or the registry" }
-        }
-        Some(_) => html! { "not in the manifest" },
-        None if is_declared => html! { span .bad { "declared, but missing from the cluster" } },
-        None => html! { "not in the manifest; not on the cluster at the last comparison" },
-    }
 }
 
 pub(super) fn users(topology: &Topology) -> BTreeMap<&str, Users<'_>> {

@@ -1,10 +1,10 @@
-//! Lag over time as a small picture.
+//! The recent lag of a group as a small line, for a table cell.
 
 use maud::{Markup, html};
 
-use super::span;
 use crate::course::{Course, Point};
-use crate::history::{History, SPARSE_MS, WINDOW_MS};
+use crate::history::{History, WINDOW_MS};
+use crate::ui::units::duration;
 
 const WIDTH: u64 = 160;
 const HEIGHT: u64 = 28;
@@ -14,13 +14,7 @@ pub(super) fn recent(history: &History) -> Markup {
     lag(history.recent(), WINDOW_MS)
 }
 
-/// The last day.
-pub(super) fn day(history: &History) -> Markup {
-    lag(history.day(), 2 * SPARSE_MS)
-}
-
-/// A line from the oldest point to the newest, as high as the most that ever waited. It has a gap where nobody looked for
-/// more than `gap_ms`.
+/// A line from the oldest point to the newest, scaled to the highest lag. Points more than `gap_ms` apart are not joined.
 fn lag(course: &Course, gap_ms: u64) -> Markup {
     let Some((first, last)) = course.first().zip(course.last()) else { return html! {} };
     let most = course.points().map(Point::lag).max().unwrap_or_default();
@@ -31,9 +25,9 @@ fn lag(course: &Course, gap_ms: u64) -> Markup {
         ((point.at - first.at) * WIDTH / time, HEIGHT - lag * (HEIGHT - 2) / height - 1)
     };
     let points: Vec<Point> = course.points().collect();
-    let words = format!("lag {}, maximum {most} in the last {}", last.lag(), span(last.at - first.at));
+    let words = format!("lag {}, maximum {most} in the last {}", last.lag(), duration(last.at - first.at));
     html! {
-        svg role="img" aria-label=(words) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
+        svg .sparkline role="img" aria-label=(words) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
             title { (words) }
             @for known in points.chunk_by(|one, next| next.at <= one.at + gap_ms) {
                 polyline points=(line(known.iter().map(place))) {}
@@ -42,12 +36,12 @@ fn lag(course: &Course, gap_ms: u64) -> Markup {
     }
 }
 
-/// Places as the points of a line; a single one is a dot.
+/// The `points` attribute of a polyline; a single point is a dot.
 fn line(places: impl Iterator<Item = (u64, u64)>) -> String {
     let mut line: Vec<(u64, u64)> = Vec::new();
     for (x, y) in places {
         match &mut line[..] {
-            // Of what falls on the same place, the most that waited is seen.
+            // Of the points in one pixel column, the highest lag is drawn.
             [.., last] if last.0 == x => last.1 = last.1.min(y),
             // A level line has two ends, and nothing between them.
             [.., before, last] if before.1 == y && last.1 == y => last.0 = x,
@@ -65,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_drawn_of_a_time_when_nobody_looked() {
+    fn a_time_without_samples_is_a_gap() {
         let mut course = Course::default();
         for at in [0, 10, 150, 160] {
             course.add(Point { at, committed: 0, end: 0 });

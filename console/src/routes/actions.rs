@@ -1,0 +1,74 @@
+//! Actions: a preview for GET, and the action itself for the POST that confirms it.
+
+use std::sync::Arc;
+
+use axum::Form;
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::{any, get};
+
+use super::{Console, Routes, Shared, not_found};
+use crate::access::{Access, is_same};
+use crate::action::{Action, Actor, Asked};
+use crate::pages;
+use crate::pages::action::Proposal;
+use crate::ui::{Site, View};
+use crate::watch::apart;
+
+/// The response to an action in a read-only console.
+const READ_ONLY: &str = "This console is read-only. Start `topology console` or `topology up` with `--allow-writes` to reset offsets, \
+     reassign partitions, restart services and replay dead letters.\n";
+
+pub(super) fn router(site: &Site) -> Routes {
+    let handler =
+        if site.allows_writes { get(proposed).post(done) } else { any(async || (StatusCode::FORBIDDEN, READ_ONLY)) };
+    Routes::new().route("/actions/{what}", handler)
+}
+
+/// What an action would do.
+async fn proposed(
+    State(console): Shared,
+    view: View,
+    Path(what): Path<String>,
+    Query(mut asked): Query<Asked>,
+) -> Response {
+    let Some(action) = asked.action(&what) else { return not_found(&view) };
+    asked.token.clone_from(&console.token);
+    let is_whole = !matches!(&action, Action::Move { to, .. } if to.is_empty());
+    let proposal = if is_whole {
+        let action = action.clone();
+        Some(console.act(move |actor| Proposal { command: actor.command(&action), plan: actor.plan(&action) }).await)
+    } else {
+        None
+    };
+    Html(pages::action::proposed(&view, &action, &asked, proposal.as_ref()).into_string()).into_response()
+}
+
+/// Does what somebody has confirmed.
+async fn done(
+    State(console): Shared,
+    view: View,
+    Path(what): Path<String>,
+    headers: HeaderMap,
+    Form(asked): Form<Asked>,
+) -> Response {
+    if !Access::is_from_own_page(&headers) || !is_same(&asked.token, &console.token) {
+        let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
+             the console restarted. Reload the page and confirm again.\n";
+        return (StatusCode::FORBIDDEN, why).into_response();
+    }
+    let Some(action) = asked.action(&what) else { return not_found(&view) };
+    let asked = action.clone();
+    let done = console.act(move |actor| actor.act(&asked)).await;
+    let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
+    (status, Html(pages::action::done(&view, &action, &done).into_string())).into_response()
+}
+
+impl Console {
+    /// Has the actor do something, which may take long.
+    pub(crate) async fn act<T: Send + 'static>(&self, work: impl FnOnce(&dyn Actor) -> T + Send + 'static) -> T {
+        let watch = Arc::clone(&self.watch);
+        apart(move || work(watch.system.actor().expect("there is one where actions are routed"))).await
+    }
+}

@@ -1,0 +1,39 @@
+//! Consumer groups.
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::{Html, Response};
+use axum::routing::get;
+
+use super::{Routes, Shared, answer, json};
+use crate::ui::View;
+use crate::{document, pages};
+
+pub(super) fn router() -> Routes {
+    Routes::new()
+        .route("/groups", get(groups))
+        .route("/groups/{name}", get(group))
+        .route("/api/groups", get(groups_document))
+        .route("/api/groups/{name}", get(group_document))
+}
+
+async fn groups(State(console): Shared, view: View) -> Html<String> {
+    pages::groups::groups(&view, console.watch.system.topology().as_deref(), &console.watch.seen())
+}
+
+async fn group(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
+    pages::group::group(&view, console.watch.system.topology().as_deref(), &console.watch.seen(), &name)
+}
+
+async fn groups_document(State(console): Shared) -> Response {
+    answer("groups", document::groups(&console.watch.seen()))
+}
+
+async fn group_document(State(console): Shared, Path(name): Path<String>) -> Response {
+    let seen = console.watch.seen();
+    match (&seen.now.groups, seen.status(&name)) {
+        (Err(why), _) => json(StatusCode::BAD_GATEWAY, &document::error(why)),
+        (_, None) => json(StatusCode::NOT_FOUND, &document::error(pages::group::NOT_FOUND)),
+        (_, Some(status)) => answer("group", Ok(document::group_with_history(&seen, status))),
+    }
+}

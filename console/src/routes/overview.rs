@@ -1,0 +1,29 @@
+//! The overview and the global search.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{Html, Response};
+use axum::routing::get;
+
+use super::{Routes, Shared, json};
+use crate::ui::View;
+use crate::{document, pages};
+
+pub(super) fn router() -> Routes {
+    Routes::new().route("/", get(overview)).route("/search", get(search)).route("/api/system", get(system_document))
+}
+
+async fn overview(State(console): Shared, view: View) -> Html<String> {
+    let topology = console.watch.system.topology();
+    let is_small = topology.as_deref().is_some_and(pages::overview::has_room_for);
+    let diagram = is_small.then(|| console.overview_diagram()).flatten();
+    pages::overview::overview(&view, topology.as_deref(), &console.watch.seen(), diagram.as_deref())
+}
+
+async fn search(State(console): Shared, view: View) -> Html<String> {
+    pages::search::search(&view, console.watch.system.topology().as_deref(), &console.watch.seen())
+}
+
+async fn system_document(State(console): Shared) -> Response {
+    json(StatusCode::OK, &document::system(&console.site.name, &console.watch.seen()))
+}

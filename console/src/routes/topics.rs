@@ -1,0 +1,43 @@
+//! The topic list, and the tabs of a topic other than its messages.
+
+use axum::extract::{Path, State};
+use axum::response::Html;
+use axum::routing::get;
+
+use super::{Routes, Shared};
+use crate::pages;
+use crate::pages::topic::{self, Tab};
+use crate::ui::View;
+
+pub(super) fn router() -> Routes {
+    Routes::new()
+        .route("/topics", get(topics))
+        .route("/topics/{name}/overview", get(overview))
+        .route("/topics/{name}/partitions", get(partitions))
+        .route("/topics/{name}/config", get(config))
+}
+
+async fn topics(State(console): Shared, view: View) -> Html<String> {
+    let (topology, layout) = (console.watch.system.topology(), console.layouts.at_hand().await);
+    let layout = layout.as_deref().and_then(|layout| layout.as_ref().ok());
+    pages::topics::topics(&view, topology.as_deref(), &console.watch.seen(), layout)
+}
+
+async fn overview(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
+    let (topology, layout) = (console.watch.system.topology(), console.layouts.at_hand().await);
+    let (layout, seen) = (layout.as_deref().and_then(|layout| layout.as_ref().ok()), console.watch.seen());
+    let page = topic::page(&view, topology.as_deref(), &seen, &name, Tab::Overview);
+    page.with_charts().live().render(topic::overview(&view, topology.as_deref(), &seen, layout, &name))
+}
+
+async fn partitions(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
+    let (topology, layout) = (console.watch.system.topology(), console.layouts.fresh().await);
+    let page = topic::page(&view, topology.as_deref(), &console.watch.seen(), &name, Tab::Partitions);
+    page.render(pages::partitions::partitions(&view, &layout, &name))
+}
+
+async fn config(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
+    let (topology, seen) = (console.watch.system.topology(), console.watch.seen());
+    let page = topic::page(&view, topology.as_deref(), &seen, &name, Tab::Configuration);
+    page.live().render(pages::config::config(&view, &seen.comparison, &name))
+}

@@ -1,0 +1,107 @@
+//! Cards, tiles, badges, notices and empty states.
+//!
+//! The style sheet also has layout classes: `columns` (cards side by side), `toolbar` (a form in one row), `facts` (a
+//! `dl`), `scroll` (a wide region), `muted`, `mono`, `button`, `primary` and `small`.
+
+use maud::{Markup, Render, html};
+
+/// How good a status is. The text always says it too, so that colour is never the only signal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Tone {
+    #[default]
+    Neutral,
+    Info,
+    Good,
+    Warning,
+    Bad,
+}
+
+impl Tone {
+    pub(crate) fn class(self) -> &'static str {
+        match self {
+            Self::Neutral => "neutral",
+            Self::Info => "info",
+            Self::Good => "good",
+            Self::Warning => "warning",
+            Self::Bad => "bad",
+        }
+    }
+}
+
+/// A short status.
+pub(crate) fn badge(tone: Tone, text: impl Render) -> Markup {
+    html! { span class={ "badge " (tone.class()) } { (text) } }
+}
+
+/// A message across the page.
+pub(crate) fn notice(tone: Tone, content: impl Render) -> Markup {
+    html! { div class={ "notice " (tone.class()) } { (content) } }
+}
+
+/// The notice for data that could not be read. `what` is a noun phrase, such as `Consumer lag`.
+pub(crate) fn unavailable(what: &str, why: &str) -> Markup {
+    notice(Tone::Bad, html! { strong { (what) " unavailable: " } (why) })
+}
+
+/// What a page shows instead of an empty list: what is absent, and how to get it.
+pub(crate) fn empty(title: &str, hint: impl Render) -> Markup {
+    html! { div .empty { p { strong { (title) } } p { (hint) } } }
+}
+
+/// A titled section.
+pub(crate) fn card(title: impl Render, body: impl Render) -> Markup {
+    card_with(title, html! {}, body)
+}
+
+/// A titled section with links or buttons beside its title.
+pub(crate) fn card_with(title: impl Render, aside: impl Render, body: impl Render) -> Markup {
+    html! { section .card { div .card-head { h2 { (title) } div .card-aside { (aside) } } (body) } }
+}
+
+/// One headline figure.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Tile {
+    label: String,
+    value: String,
+    detail: String,
+    tone: Tone,
+    href: Option<String>,
+}
+
+impl Tile {
+    pub(crate) fn new(label: impl Into<String>, value: impl Into<String>) -> Self {
+        Self { label: label.into(), value: value.into(), ..Self::default() }
+    }
+
+    /// A tile that shows a dash if the value is unknown.
+    pub(crate) fn optional(label: impl Into<String>, value: Option<String>) -> Self {
+        Self::new(label, value.unwrap_or_else(|| super::units::UNKNOWN.to_owned()))
+    }
+
+    /// Adds a line below the value.
+    pub(crate) fn detail(self, detail: impl Into<String>) -> Self {
+        Self { detail: detail.into(), ..self }
+    }
+
+    pub(crate) fn tone(self, tone: Tone) -> Self {
+        Self { tone, ..self }
+    }
+
+    pub(crate) fn link(self, href: impl Into<String>) -> Self {
+        Self { href: Some(href.into()), ..self }
+    }
+}
+
+/// A row of tiles.
+pub(crate) fn tiles(tiles: impl IntoIterator<Item = Tile>) -> Markup {
+    html! {
+        dl .tiles {
+            @for Tile { label, value, detail, tone, href } in tiles {
+                div class={ "tile " (tone.class()) } {
+                    dt { @if let Some(href) = href { a href=(href) { (label) } } @else { (label) } }
+                    dd { (value) @if !detail.is_empty() { small { (detail) } } }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Links to the pages of topics, groups, services and actions.
+
+use maud::{Markup, html};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::View;
+
+/// Everything except the unreserved characters of a URL.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+
+/// Percent-encodes a path segment or a query value.
+pub(crate) fn encode(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+/// The path of a named resource, such as `/topics/orders`.
+pub(crate) fn path(list: &str, name: &str) -> String {
+    format!("{list}/{}", encode(name))
+}
+
+pub(crate) fn topic_link(name: &str) -> Markup {
+    html! { a href=(path("/topics", name)) { (name) } }
+}
+
+pub(crate) fn group_link(name: &str) -> Markup {
+    html! { a href=(path("/groups", name)) { (name) } }
+}
+
+pub(crate) fn service_link(name: &str) -> Markup {
+    html! { a href=(path("/services", name)) { (name) } }
+}
+
+pub(crate) fn topic_links<'a>(names: impl IntoIterator<Item = &'a str>) -> Markup {
+    comma_separated(names.into_iter().map(topic_link))
+}
+
+pub(crate) fn service_links<'a>(names: impl IntoIterator<Item = &'a str>) -> Markup {
+    comma_separated(names.into_iter().map(service_link))
+}
+
+fn comma_separated(links: impl Iterator<Item = Markup>) -> Markup {
+    html! { @for (index, link) in links.enumerate() { @if index > 0 { ", " } (link) } }
+}
+
+/// A button that opens the preview of the action `/actions/{action}` for `name`. Empty in a read-only console.
+pub(crate) fn action_link(view: &View, label: &str, action: &str, name: &str) -> Markup {
+    html! {
+        @if view.site.allows_writes {
+            a .button .small href={ "/actions/" (action) "?name=" (encode(name)) }
+                aria-label=(format!("{label} {name}").trim_end()) { (label) }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The requested URL. Sorting, filters, tabs and the time range are all query parameters, so a link captures a view.
+
+use std::sync::Arc;
+
+use maud::{Markup, html};
+
+use super::encode;
+use crate::series::Range;
+
+/// What all pages of a console have in common.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Site {
+    /// The system and its environment, such as `shop on local`.
+    pub(crate) name: String,
+    /// Whether the console was started with `--allow-writes`.
+    pub(crate) allows_writes: bool,
+}
+
+/// The counts that the sidebar shows.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Alerts {
+    pub(crate) problems: usize,
+    pub(crate) dead_letters: usize,
+}
+
+/// One request for a page. Handlers receive it as an extractor.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct View {
+    pub(crate) site: Arc<Site>,
+    pub(crate) alerts: Alerts,
+    /// The path, still percent-encoded.
+    pub(crate) path: String,
+    /// The decoded query parameters, in order.
+    pub(crate) query: Vec<(String, String)>,
+}
+
+impl View {
+    /// The value of a query parameter; empty if it is absent.
+    pub(crate) fn get(&self, name: &str) -> &str {
+        self.query.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value)
+    }
+
+    /// The time range of the charts.
+    pub(crate) fn range(&self) -> Range {
+        Range::ALL.into_iter().find(|range| range.name() == self.get("range")).unwrap_or_default()
+    }
+
+    /// This URL with some parameters replaced. An empty value removes its parameter.
+    pub(crate) fn with(&self, changes: &[(&str, &str)]) -> String {
+        let names: Vec<&str> = changes.iter().map(|(name, _)| *name).collect();
+        let pairs =
+            self.parameters_except(&names).chain(changes.iter().copied().filter(|(_, value)| !value.is_empty()));
+        let query: Vec<String> = pairs.map(|(name, value)| format!("{}={}", encode(name), encode(value))).collect();
+        if query.is_empty() { self.path.clone() } else { format!("{}?{}", self.path, query.join("&")) }
+    }
+
+    /// Hidden inputs that carry the current parameters through a form, except those that the form sets or resets.
+    pub(crate) fn hidden_inputs(&self, except: &[&str]) -> Markup {
+        html! { @for (name, value) in self.parameters_except(except) { input type="hidden" name=(name) value=(value); } }
+    }
+
+    fn parameters_except<'a>(&'a self, names: &'a [&str]) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let pairs = self.query.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        pairs.filter(|(name, value)| !value.is_empty() && !names.contains(name))
+    }
+}
