@@ -8,6 +8,7 @@
 //! * [`system()`]: the deployment of an environment.
 //! * `trace`: lineage and impact analysis.
 //! * [`flow()`]: the stages of one processor.
+//! * [`Overlay`]: links, health and measurements of a running system.
 //! * `mermaid`, `dot`, `json`, `svg`, `page`: the output formats.
 //! * `layers`, `letters`: layout and text measurement for `svg`.
 
@@ -16,6 +17,7 @@ mod grants;
 mod system;
 mod trace;
 mod flow;
+mod overlay;
 mod mermaid;
 mod dot;
 mod json;
@@ -36,6 +38,7 @@ use crate::source::Spanned;
 use environment::{cluster, control, registry};
 
 pub use flow::flow;
+pub use overlay::{EdgeOverlay, Health, NodeOverlay, Overlay};
 pub use page::{SCRIPT, STYLE};
 pub use system::system;
 pub use trace::{Entry, impact, lineage};
@@ -163,9 +166,14 @@ pub fn data_flow(topology: &Topology) -> Graph {
 }
 
 impl Graph {
+    /// The nodes of all groups.
+    pub fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.groups.iter().flat_map(|group| &group.nodes)
+    }
+
     /// Renders the diagram as SVG.
     pub fn svg(&self) -> String {
-        svg::write(self, svg::Place::File)
+        svg::write(self, &Overlay::default(), svg::Place::File)
     }
 
     /// Renders the diagram as a self-contained HTML page, with search, lineage highlighting and a table view.
@@ -176,6 +184,12 @@ impl Graph {
     /// Renders the content of that page, for embedding in a page that includes [`STYLE`] and [`SCRIPT`].
     pub fn fragment(&self) -> String {
         page::fragment(self)
+    }
+
+    /// Renders the diagram with an overlay, a legend and zoom controls, as HTML for a page that includes [`STYLE`] and
+    /// [`SCRIPT`]. The CSS variable `--diagram-height` limits its height.
+    pub fn diagram(&self, overlay: &Overlay) -> String {
+        page::diagram(self, overlay)
     }
 
     /// Renders the diagram as JSON.

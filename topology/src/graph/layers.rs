@@ -26,7 +26,7 @@ pub(super) struct Slot {
     pub(super) layer: usize,
     /// Its middle.
     pub(super) y: i64,
-    height: i64,
+    pub(super) height: i64,
     is_passage: bool,
     /// What it is connected with in the layer before, and in the one behind.
     pub(super) neighbours: [Vec<usize>; 2],

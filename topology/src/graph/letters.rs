@@ -1,7 +1,7 @@
 //! Estimates the width of labels.
 //!
-//! The font of a diagram is unknown, so widths are estimated from common fonts, and `svg` makes the browser fit each
-//! label to its estimated width.
+//! The font of a diagram is unknown, so widths are estimated from common fonts, and cards have enough padding for the
+//! error.
 
 use unicode_width::UnicodeWidthChar;
 

@@ -3,21 +3,30 @@
 //! The page is self-contained, and shows the diagram and the table even without its script. The selection is stored in
 //! the URL fragment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::svg::{self, Escaped, Place};
-use super::{Edge, Graph, Group, Node};
+use super::{Edge, Graph, Group, Node, Overlay};
 
-/// The script for [`Graph::fragment`].
-pub const SCRIPT: &str = include_str!("page/picture.js");
-/// The style sheet for [`Graph::fragment`].
-pub const STYLE: &str = include_str!("page/picture.css");
+/// The script for [`Graph::fragment`] and [`Graph::diagram`].
+pub const SCRIPT: &str = concat!(include_str!("page/viewport.js"), include_str!("page/lineage.js"));
+/// The style sheet for [`Graph::fragment`] and [`Graph::diagram`].
+pub const STYLE: &str = concat!(include_str!("svg/drawing.css"), include_str!("page/diagram.css"));
 
-/// What only a page of its own needs.
+/// The style sheet of the standalone page.
 const ALONE: &str = include_str!("page/alone.css");
 
 /// Nothing is loaded, and only what is in the file runs.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
+
+const CONTROLS: &str = "<span class=\"diagram-zoom\" role=\"group\" aria-label=\"Zoom\">\
+    <button type=\"button\" data-zoom=\"0\" title=\"Fit to view (0)\">Fit</button>\
+    <button type=\"button\" data-zoom=\"-\" aria-label=\"Zoom out\" title=\"Zoom out (-, or Ctrl and scroll)\">−</button>\
+    <button type=\"button\" data-zoom=\"+\" aria-label=\"Zoom in\" title=\"Zoom in (+, or Ctrl and scroll)\">+</button></span>";
+
+/// The kinds in the legend, in order.
+const LEGEND: [&str; 8] =
+    ["producer", "topic", "processor", "consumer", "stage", "stateful-stage", "schema", "infrastructure"];
 
 pub(super) fn write(graph: &Graph) -> String {
     let title = Escaped(&graph.title);
@@ -33,13 +42,29 @@ pub(super) fn write(graph: &Graph) -> String {
 
 pub(super) fn fragment(graph: &Graph) -> String {
     format!(
-        "<form class=\"find\" hidden><label>Find <input type=\"search\" autocomplete=\"off\"></label> \
-         <output role=\"status\"></output></form>\n\
-         <div class=\"wide picture\" tabindex=\"0\" role=\"region\" aria-label=\"Diagram\">\n{}</div>\n\
+        "<form class=\"find\"><input type=\"search\" aria-label=\"Find a node\" placeholder=\"Find a node\" \
+         autocomplete=\"off\"> <output></output></form>\n{}\
          <h2>Table view</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" aria-label=\"Table\">\n{}</div>\n",
-        svg::write(graph, Place::Page),
+        diagram(graph, &Overlay::default()),
         table(graph)
     )
+}
+
+pub(super) fn diagram(graph: &Graph, overlay: &Overlay) -> String {
+    format!(
+        "<div class=\"diagram\">\n<div class=\"picture\" tabindex=\"0\" role=\"region\" aria-label=\"Diagram of {}\">\n{}</div>\n\
+         <div class=\"diagram-bar\"><span class=\"diagram-legend\">{}</span>{CONTROLS}</div>\n</div>\n",
+        Escaped(&graph.title),
+        svg::write(graph, overlay, Place::Page),
+        legend(graph, overlay)
+    )
+}
+
+/// Names the colours that the diagram uses.
+fn legend(graph: &Graph, overlay: &Overlay) -> String {
+    let kinds: BTreeSet<&str> = graph.nodes().map(|node| svg::kind(node, &overlay.of_node(node))).collect();
+    let entry = |kind: &str| format!("<span data-kind=\"{kind}\">{}</span>", kind.replace('-', " "));
+    LEGEND.into_iter().filter(|kind| kinds.contains(kind)).map(entry).collect()
 }
 
 fn table(graph: &Graph) -> String {
@@ -76,9 +101,9 @@ fn row(ends: &Ends<'_>, group: &Group, node: &Node) -> String {
     )
 }
 
-/// Where edges begin and end.
+/// The edges at each node and group.
 struct Ends<'g> {
-    /// What nodes and groups are called.
+    /// The names of nodes and groups, by identifier.
     names: BTreeMap<&'g str, &'g str>,
     arriving: BTreeMap<&'g str, Vec<&'g Edge>>,
     leaving: BTreeMap<&'g str, Vec<&'g Edge>>,

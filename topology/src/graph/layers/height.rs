@@ -3,9 +3,9 @@
 use super::{Rows, Slot};
 
 /// The least distance between two things of a layer.
-pub(super) const GAP: i64 = 14;
+pub(super) const GAP: i64 = 22;
 /// The same between two edges that pass through.
-const NARROW_GAP: i64 = 6;
+const NARROW_GAP: i64 = 8;
 /// How often heights are improved; more changes little.
 const SWEEPS: usize = 12;
 /// How much more a bend within a long edge counts than one at its end.
