@@ -11,6 +11,7 @@
 //! * `layouts`: which broker has what, asked only when a page needs it.
 //! * `span`: spans of time in words; pure.
 //! * `figures`: what a process has counted; pure.
+//! * `acls`: the ACLs of the cluster and the manifest, and what they allow; pure.
 //! * `attention`: what somebody should look at; pure.
 //! * `live`: the data flow with rates, lag, and what differs from the manifest; pure. `picture`: the last one that was drawn.
 //! * `pages`: what was seen as HTML, `document` as JSON, and `metrics` for Prometheus; all pure.
@@ -28,6 +29,7 @@ mod tail;
 mod layouts;
 mod span;
 mod figures;
+mod acls;
 mod attention;
 mod live;
 mod picture;
@@ -44,7 +46,9 @@ mod routes;
 mod server;
 
 pub use access::Access;
+pub use acls::{AclReport, ClusterAcls};
 pub use action::{Action, Actor};
+pub use monitoring::Apply;
 pub use server::serve;
 pub use system::{
     Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Version, Versions, Wanted,

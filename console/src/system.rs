@@ -45,6 +45,31 @@ pub trait System: Send + Sync + 'static {
     /// The cluster beside the manifest; or, for people, why it is not known.
     fn compare(&self) -> Result<Comparison, String>;
 
+    /// The plan of `topology apply`, including ACLs, users and quotas. Default: that of [`System::compare`].
+    fn plan(&self) -> Result<Plan, String> {
+        self.compare().map(|comparison| comparison.plan)
+    }
+
+    /// What has changed on the cluster since the manifest was applied. Default: an error.
+    fn drift(&self) -> Result<provision::Drift, String> {
+        Err("this console does not detect drift".to_owned())
+    }
+
+    /// The runs that the cluster has recorded. Default: none.
+    fn runs(&self) -> Result<provision::runs::Runs, String> {
+        Ok(provision::runs::Runs::default())
+    }
+
+    /// The start times of the recorded runs, oldest first. It is cheap enough to call every minute. Default: none.
+    fn applies(&self) -> Result<Vec<monitoring::Apply>, String> {
+        Ok(Vec::new())
+    }
+
+    /// The ACLs of the cluster and of the manifest. Default: they cannot be read.
+    fn acls(&self) -> crate::AclReport {
+        crate::AclReport::new(crate::ClusterAcls::Unreadable("this console does not list ACLs".to_owned()), None)
+    }
+
     /// Records of a topic; or, for people, why there are none.
     fn records(&self, topic: &str, wanted: &Wanted) -> Result<Records, String>;
 

@@ -3,6 +3,8 @@
 //! It has its own crate so that neither depends on the other: the console does not link librdkafka, and operations do
 //! not link a web server. A `String` error is a message for the user.
 
+mod apply;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +13,8 @@ use launch::status::Status;
 use provision::GroupStatus;
 use serde::Serialize;
 use serde_json::Value;
+
+pub use self::apply::Apply;
 
 /// One sample of the processes, the consumer lag and the topic sizes.
 #[derive(Clone, Debug)]

@@ -1,6 +1,8 @@
 //! `console`: serves a web interface for a running system, with data from `operate`.
 
+mod acls;
 mod actions;
+mod changes;
 mod listener;
 mod manifest;
 mod reassignment;
@@ -68,6 +70,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             allows_writes,
             client_runtime,
             reassignment: Mutex::default(),
+            applies: Mutex::default(),
             actions: Arc::clone(&actions),
         };
         let served = console::serve(listener, access, backend).await;
@@ -116,6 +119,7 @@ struct Backend {
     follower: Arc<Follower>,
     brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,
     reassignment: Mutex<Reassignment>,
+    applies: Mutex<Option<changes::CachedApplies>>,
 }
 
 impl Backend {
@@ -221,6 +225,26 @@ impl System for Backend {
         }
         let (plan, registry_problem) = (provision::plan(&desired, &observed), registry_problem.map(sentence));
         Ok(Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers })
+    }
+
+    fn plan(&self) -> Result<provision::Plan, String> {
+        self.full_plan().map_err(|failure| failure.sentence())
+    }
+
+    fn drift(&self) -> Result<provision::Drift, String> {
+        self.detect_drift().map_err(|failure| failure.sentence())
+    }
+
+    fn runs(&self) -> Result<provision::runs::Runs, String> {
+        self.run_history().map_err(|failure| failure.sentence())
+    }
+
+    fn applies(&self) -> Result<Vec<console::Apply>, String> {
+        self.recorded_applies().map_err(|failure| failure.sentence())
+    }
+
+    fn acls(&self) -> console::AclReport {
+        self.acl_report()
     }
 
     fn records(&self, topic: &str, wanted: &Wanted) -> Result<Records, String> {

@@ -1,0 +1,101 @@
+//! Combines the ACLs of a cluster with those that the manifest derives.
+//!
+//! An [`AclReport`] holds both sources, and `decision` evaluates them for one resource. This module is pure.
+
+pub(crate) mod decision;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use topology::access::Acl;
+
+/// The ACLs of the cluster and of the manifest.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct AclReport {
+    /// What the cluster returned.
+    pub cluster: ClusterAcls,
+    /// The ACLs that the manifest derives, each with its reasons; `None` without a manifest.
+    pub declared: Option<BTreeMap<Acl, Vec<String>>>,
+}
+
+/// The result of listing the ACLs of a cluster.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum ClusterAcls {
+    /// The cluster has an authorizer, and returned its ACLs.
+    Listed {
+        /// The ACLs of all principals.
+        acls: BTreeSet<Acl>,
+        /// Whether `allow.everyone.if.no.acl.found=true` could not be ruled out.
+        may_allow_everyone: bool,
+    },
+    /// The cluster has no authorizer, so every client has full access.
+    NoAuthorizer,
+    /// The ACLs could not be read, for this reason.
+    Unreadable(String),
+}
+
+/// One ACL, and where it occurs.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(crate) struct AclEntry<'a> {
+    #[serde(flatten)]
+    pub(crate) acl: &'a Acl,
+    pub(crate) status: AclStatus,
+    /// Why the manifest derives it.
+    pub(crate) reasons: &'a [String],
+}
+
+/// How an ACL compares between the manifest and the cluster. Differences sort first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum AclStatus {
+    /// In the manifest, but not on the cluster.
+    Missing,
+    /// On the cluster, but not in the manifest.
+    Undeclared,
+    /// In both.
+    Applied,
+    /// On the cluster; there is no manifest to compare with.
+    Present,
+    /// In the manifest; there are no ACLs of the cluster to compare with.
+    Declared,
+}
+
+impl AclReport {
+    /// Combines the two sources.
+    pub fn new(cluster: ClusterAcls, declared: Option<BTreeMap<Acl, Vec<String>>>) -> Self {
+        Self { cluster, declared }
+    }
+
+    /// Whether the cluster's ACLs are known.
+    pub(crate) fn is_listed(&self) -> bool {
+        matches!(self.cluster, ClusterAcls::Listed { .. })
+    }
+
+    /// Every ACL of either source once, ordered by principal and resource.
+    pub(crate) fn entries(&self) -> Vec<AclEntry<'_>> {
+        let listed = if let ClusterAcls::Listed { acls, .. } = &self.cluster { Some(acls) } else { None };
+        let declared = self.declared.iter().flatten().map(|(acl, reasons)| {
+            let status = match listed {
+                Some(listed) if listed.contains(acl) => AclStatus::Applied,
+                Some(_) => AclStatus::Missing,
+                None => AclStatus::Declared,
+            };
+            AclEntry { acl, status, reasons }
+        });
+        let status = if self.declared.is_some() { AclStatus::Undeclared } else { AclStatus::Present };
+        let is_undeclared = |acl: &&Acl| self.declared.as_ref().is_none_or(|declared| !declared.contains_key(acl));
+        let others = listed.into_iter().flatten().filter(is_undeclared);
+        let mut entries: Vec<_> = declared.chain(others.map(|acl| AclEntry { acl, status, reasons: &[] })).collect();
+        entries.sort_by_key(|entry| entry.acl);
+        entries
+    }
+}
+
+impl AclEntry<'_> {
+    /// Whether decisions depend on it. They follow the cluster's ACLs, or the manifest's if the former are not known.
+    pub(crate) fn is_evaluated(&self) -> bool {
+        self.status != AclStatus::Missing
+    }
+}
