@@ -3,7 +3,11 @@
 //! The console decides nothing about it: it shows what its caller says would happen, and asks for it once somebody has
 //! confirmed.
 
+use monitoring::messages::{ProducePreview, ProduceRequest};
 use serde::Deserialize;
+use serde_json::Value;
+
+const CANNOT_PRODUCE: &str = "this console cannot produce records";
 
 /// Can act on a system. Its functions may block: each is called on a thread that can wait.
 pub trait Actor {
@@ -15,6 +19,21 @@ pub trait Actor {
 
     /// Does it and says what was done; or, for people, why it was not.
     fn act(&self, action: &Action) -> Result<String, String>;
+
+    /// A generated `key` and `value` that match the schemas of a topic. Default: an error.
+    fn sample_record(&self, _topic: &str) -> Result<Value, String> {
+        Err(CANNOT_PRODUCE.to_owned())
+    }
+
+    /// Validates a record without producing it. Default: an error.
+    fn preview_record(&self, _request: &ProduceRequest) -> Result<ProducePreview, String> {
+        Err(CANNOT_PRODUCE.to_owned())
+    }
+
+    /// Produces a record, and returns its partition and offset. Default: an error.
+    fn produce(&self, _request: &ProduceRequest) -> Result<(i32, i64), String> {
+        Err(CANNOT_PRODUCE.to_owned())
+    }
 }
 
 /// Something that can be done.
@@ -36,7 +55,7 @@ pub enum Action {
     Replay {
         /// The service.
         service: String,
-        /// The only one that is meant, such as `orders:3:1234`. Default: all that were not replayed.
+        /// The original records, such as `orders:3:1234`, separated by spaces. Default: all that were not replayed.
         letter: Option<String>,
     },
     /// Preferred leaders lead their partitions again.

@@ -11,10 +11,18 @@ use axum::http::header;
 use axum::routing::get;
 use maud::{Markup, html};
 
-const STYLE: &str = concat!(include_str!("assets/console.css"), include_str!("assets/components.css"),);
+const STYLE: &str = concat!(
+    include_str!("assets/console.css"),
+    include_str!("assets/components.css"),
+    include_str!("assets/messages.css"),
+);
 
-const SCRIPT: &str =
-    concat!(include_str!("assets/refresh.js"), include_str!("assets/search.js"), include_str!("assets/chart.js"),);
+const SCRIPT: &str = concat!(
+    include_str!("assets/refresh.js"),
+    include_str!("assets/search.js"),
+    include_str!("assets/chart.js"),
+    include_str!("assets/messages.js"),
+);
 
 /// The path, the media type and the content of each asset.
 const ASSETS: [(&str, &str, &str); 6] = [

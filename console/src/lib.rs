@@ -7,7 +7,7 @@
 //! * `backlog`: since when the records of a partition have waited; pure.
 //! * `history`: how far groups were, and whether they keep up; pure.
 //! * `watch`: asks again and again, for as long as the console is served.
-//! * `tail`: records as they come, for as long as somebody looks on.
+//! * `tail`: live tails; `scans`: searches in the background; `lineage`: the topics that a key reaches; `csv`: downloads.
 //! * `layouts`: which broker has what, asked only when a page needs it.
 //! * `span`: spans of time in words; pure.
 //! * `figures`: what a process has counted; pure.
@@ -26,6 +26,9 @@ mod backlog;
 mod history;
 mod watch;
 mod tail;
+mod scans;
+mod lineage;
+mod csv;
 mod layouts;
 mod span;
 mod figures;
@@ -49,6 +52,7 @@ pub use access::Access;
 pub use acls::{AclReport, ClusterAcls};
 pub use action::{Action, Actor};
 pub use monitoring::Apply;
+pub use monitoring::messages;
 pub use server::serve;
 pub use system::{
     Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Version, Versions, Wanted,

@@ -3,10 +3,10 @@
 pub(crate) mod action;
 pub(crate) mod brokers;
 pub(crate) mod config;
+pub(crate) mod dead_letters;
 pub(crate) mod graph;
 pub(crate) mod group;
 pub(crate) mod groups;
-pub(crate) mod letters;
 pub(crate) mod messages;
 pub(crate) mod overview;
 pub(crate) mod partitions;
@@ -24,7 +24,7 @@ use topology::Topology;
 use topology::ir::Service;
 
 use crate::span::span;
-use crate::ui::{self, Page, Section, View as Place, encode, path as address, topic_link, topic_links};
+use crate::ui::{self, Page, Section, View as Place, encode, path as address, topic_links};
 
 /// Whether a page refreshes itself. Only for pages that do not use [`Page`] yet, like the three functions below.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

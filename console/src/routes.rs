@@ -8,6 +8,7 @@ mod groups;
 mod messages;
 mod metrics;
 mod overview;
+mod produce;
 mod schemas;
 mod services;
 mod topics;
@@ -26,6 +27,7 @@ use topology::graph::Graph;
 
 use crate::layouts::Layouts;
 use crate::picture::Picture;
+use crate::scans::Scans;
 use crate::system::System;
 use crate::tail::Tails;
 use crate::ui::{self, Alerts, Site, View};
@@ -43,6 +45,7 @@ struct Console {
     token: String,
     readers: Semaphore,
     tails: Tails,
+    scans: Scans,
     layouts: Arc<Layouts>,
     small_picture: Picture,
     whole_picture: Picture,
@@ -63,6 +66,7 @@ pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
         .merge(messages::router())
         .merge(metrics::router())
         .merge(overview::router())
+        .merge(produce::router(&site))
         .merge(schemas::router())
         .merge(services::router())
         .merge(topics::router())
@@ -74,6 +78,7 @@ pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
         watch,
         readers: Semaphore::new(READERS),
         tails: Tails::default(),
+        scans: Scans::default(),
         small_picture: Picture::new(Graph::svg),
         whole_picture: Picture::new(Graph::fragment),
     }))

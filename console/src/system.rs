@@ -3,12 +3,13 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
 use provision::observed::Controllers;
 use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
 use topology::Topology;
 
-use crate::action::Actor;
+use crate::action::{Action, Actor};
 
 pub use monitoring::{
     DlqSummary as Letters, ProcessDetails as Told, RecordQuery as Wanted, Sample as Now, SearchResult as Records,
@@ -84,6 +85,22 @@ pub trait System: Send + Sync + 'static {
 
     /// The dead letters of every service that keeps any; or, for people, why they are not known.
     fn dead_letters(&self) -> Result<Vec<Letters>, String>;
+
+    /// The dead letters of one service or of all, grouped by error. Default: an error.
+    fn dead_letters_by_error(&self, _query: &DlqQuery) -> Result<Vec<DlqErrors>, String> {
+        Err("this system cannot group dead letters".to_owned())
+    }
+
+    /// Scans topics. Calls `each` with the progress several times a second, and with the result, unless it breaks
+    /// first. Default: an error.
+    fn scan(&self, _request: &ScanRequest, _each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>) -> Result<(), String> {
+        Err("this system cannot scan topics".to_owned())
+    }
+
+    /// The command that performs an action, even if the console is read-only. Default: that of the actor.
+    fn command_line(&self, action: &Action) -> Option<String> {
+        self.actor().map(|actor| actor.command(action))
+    }
 
     /// The subjects of the schema registry; or, for people, why they are not known.
     fn subjects(&self) -> Result<Vec<Subject>, String>;

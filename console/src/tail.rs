@@ -1,139 +1,150 @@
-//! Records as they come, for pages that show themselves anew every second.
+//! Buffers the newest records of a live tail, for pages that are fetched every second.
 //!
-//! Each topic is read once, however many look on, and for as long as somebody does. So a page is made of what is here, and
-//! works without JavaScript too.
+//! Pages with the same request share one consumer, which runs for as long as any of them is open. A page is rendered
+//! from the buffer, so it works without JavaScript too.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use monitoring::messages::{ScanRequest, is_key};
+use monitoring::{RecordQuery, SearchResult, TailEvent};
 use serde_json::Value;
 
-use crate::system::{Coming, Records, Wanted};
+use crate::ui::units;
 use crate::watch::Watch;
 
-/// So many records are shown.
-const MOST: usize = 100;
+/// The maximum size of a buffer, unless it has a single record.
+const MAX_BYTES: usize = 16_000_000;
 
-/// They have at most so many bytes, or are a single one.
-const ROOM: usize = 16_000_000;
+/// A tail stops if no page has asked for it for this long.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// For so long after a question, somebody looks on.
-const ATTENTION: Duration = Duration::from_secs(15);
+/// How many tails run at once.
+const MAX_TAILS: usize = 16;
 
-/// So many topics are followed at once.
-const TAILS: usize = 16;
+/// How long the first request waits for the records that already exist.
+const STARTUP_TIMEOUT: Duration = Duration::from_millis(2_500);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The first answer waits for so long, so that it has the records that are there already.
-const BEGINNING: Duration = Duration::from_millis(2_500);
-const PAUSE: Duration = Duration::from_millis(50);
-
-/// A topic, and the place and the condition that somebody has typed.
-type Followed = (String, Wanted);
-
-/// The topics that somebody follows.
+/// The running tails.
 #[derive(Debug, Default)]
-pub(crate) struct Tails(Mutex<BTreeMap<Followed, Arc<Mutex<Tail>>>>);
+pub(crate) struct Tails(Mutex<Vec<Arc<Mutex<Tail>>>>);
 
-/// What has come of a topic.
+/// The buffer of one tail.
 #[derive(Debug)]
 struct Tail {
-    /// The last ones with their bytes, the newest first.
+    request: ScanRequest,
+    /// The records with their sizes, newest first.
     records: VecDeque<(usize, Arc<Value>)>,
     count: u64,
-    /// Whether the records are here that were there at the beginning.
-    is_settled: bool,
-    /// Whether nothing came for a while.
-    is_quiet: bool,
+    /// Whether the records that existed at the start have arrived.
+    is_started: bool,
+    /// Whether the consumer has run for one interval.
+    has_ticked: bool,
     has_gaps: bool,
-    /// How following has ended.
-    ended: Option<Result<(), String>>,
-    /// When somebody asked last.
-    asked: Instant,
+    /// How the tail has ended.
+    result: Option<Result<(), String>>,
+    requested: Instant,
 }
 
 impl Tails {
-    /// What has come of a topic. Who asks first has it followed.
-    pub(crate) async fn records(&self, watch: &Arc<Watch>, topic: &str, wanted: &Wanted) -> Result<Records, String> {
-        let tail = self.of(watch, topic, wanted)?;
-        let begun = Instant::now();
-        while !lock(&tail).is_settled && begun.elapsed() < BEGINNING {
-            tokio::time::sleep(PAUSE).await;
+    /// The newest records of the request's topic. The first call starts the tail.
+    pub(crate) async fn records(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<SearchResult, String> {
+        let tail = self.find_or_start(watch, request)?;
+        let start = Instant::now();
+        while !lock(&tail).is_started && start.elapsed() < STARTUP_TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         let mut tail = lock(&tail);
-        tail.asked = Instant::now();
-        tail.shown()
+        tail.requested = Instant::now();
+        tail.snapshot()
     }
 
-    fn of(&self, watch: &Arc<Watch>, topic: &str, wanted: &Wanted) -> Result<Arc<Mutex<Tail>>, String> {
+    fn find_or_start(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<Arc<Mutex<Tail>>, String> {
         let mut tails = lock(&self.0);
-        tails.retain(|_, tail| !lock(tail).is_over());
-        let id = (topic.to_owned(), wanted.clone());
-        if let Some(tail) = tails.get(&id) {
-            return Ok(tail.clone());
+        tails.retain(|tail| !lock(tail).is_expired());
+        if let Some(tail) = tails.iter().find(|tail| lock(tail).request == request) {
+            return Ok(Arc::clone(tail));
         }
-        if tails.len() >= TAILS {
-            return Err(format!("{TAILS} other topics are already being followed; close one of those pages"));
+        if tails.len() >= MAX_TAILS {
+            return Err(format!("{MAX_TAILS} other live tails are running; close one of those pages"));
         }
-        let tail = Arc::new(Mutex::new(Tail::new()));
-        tails.insert(id.clone(), tail.clone());
-        let (watch, followed) = (watch.clone(), tail.clone());
+        let topic = request.topics.first().cloned().unwrap_or_default();
+        let query = RecordQuery { from: request.from.clone(), filter: request.filter.clone() };
+        let tail = Arc::new(Mutex::new(Tail::new(request)));
+        tails.push(Arc::clone(&tail));
+        let (watch, running) = (Arc::clone(watch), Arc::clone(&tail));
         thread::spawn(move || {
-            let (topic, wanted) = id;
-            let ended = watch.system.follow(&topic, &wanted, &mut |coming| lock(&followed).take(coming));
-            let mut tail = lock(&followed);
-            (tail.ended, tail.is_settled) = (Some(ended), true);
+            let result = watch.system.follow(&topic, &query, &mut |event| lock(&running).handle(event));
+            let mut tail = lock(&running);
+            (tail.result, tail.is_started) = (Some(result), true);
         });
         Ok(tail)
     }
 }
 
 impl Tail {
-    fn new() -> Self {
-        let records = VecDeque::new();
-        let (is_settled, is_quiet, has_gaps) = (false, false, false);
-        Self { records, count: 0, is_settled, is_quiet, has_gaps, ended: None, asked: Instant::now() }
+    fn new(request: ScanRequest) -> Self {
+        let (records, requested) = (VecDeque::new(), Instant::now());
+        let (is_started, has_ticked, has_gaps) = (false, false, false);
+        Self { request, records, count: 0, is_started, has_ticked, has_gaps, result: None, requested }
     }
 
-    /// Whether nobody looks on; or whether somebody was told how it has ended, and begins anew.
-    fn is_over(&self) -> bool {
-        self.asked.elapsed() >= ATTENTION || (self.ended.is_some() && self.asked.elapsed() >= PAUSE)
+    /// Whether no page is open, or the tail has ended and the next request should start a new one.
+    fn is_expired(&self) -> bool {
+        let idle = self.requested.elapsed();
+        idle >= IDLE_TIMEOUT || (self.result.is_some() && idle >= POLL_INTERVAL)
     }
 
-    fn take(&mut self, coming: Coming) -> ControlFlow<()> {
-        match coming {
-            Coming::Record { record, bytes } => {
-                // Partitions are read one after the other at the beginning.
-                let is_newer =
-                    |(_, known): &(usize, Arc<Value>)| known["timestamp"].as_str() > record["timestamp"].as_str();
-                let at = self.records.partition_point(is_newer);
-                self.records.insert(at, (bytes, Arc::new(record)));
-                self.count += 1;
-                while self.records.len() > MOST || (self.bytes() > ROOM && self.records.len() > 1) {
-                    self.records.pop_back();
-                }
-            }
-            // The first records of a busy cluster take their time.
-            Coming::Nothing => (self.is_settled, self.is_quiet) = (self.is_quiet || self.count > 0, true),
-            Coming::Skipped => self.has_gaps = true,
+    fn handle(&mut self, event: TailEvent) -> ControlFlow<()> {
+        match event {
+            TailEvent::Record { record, bytes } if self.is_selected(&record) => self.insert(record, bytes),
+            TailEvent::Record { .. } => {}
+            // On a busy cluster the first records can take more than one interval.
+            TailEvent::Nothing => (self.is_started, self.has_ticked) = (self.has_ticked || self.count > 0, true),
+            TailEvent::Skipped => self.has_gaps = true,
         }
-        if self.asked.elapsed() < ATTENTION { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        if self.requested.elapsed() < IDLE_TIMEOUT { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    }
+
+    /// A key that cannot be decoded might be the selected one, so its record is shown.
+    fn is_selected(&self, record: &Value) -> bool {
+        let ScanRequest { key, partitions, .. } = &self.request;
+        (key.is_empty() || is_key(&record["key"], key) || record["unreadable"].get("key").is_some())
+            && (partitions.is_empty() || partitions.iter().any(|partition| record["partition"] == *partition))
+    }
+
+    fn insert(&mut self, record: Value, bytes: usize) {
+        // At the start, partitions arrive one after another rather than by time.
+        let is_newer = |(_, other): &(usize, Arc<Value>)| other["timestamp"].as_str() > record["timestamp"].as_str();
+        let index = if self.is_started { 0 } else { self.records.partition_point(is_newer) };
+        self.records.insert(index, (bytes, Arc::new(record)));
+        self.count += 1;
+        while self.records.len() > self.request.limit || (self.bytes() > MAX_BYTES && self.records.len() > 1) {
+            self.records.pop_back();
+        }
     }
 
     fn bytes(&self) -> usize {
         self.records.iter().map(|(bytes, _)| bytes).sum()
     }
 
-    fn shown(&self) -> Result<Records, String> {
-        if let Some(Err(why)) = &self.ended {
+    fn snapshot(&self) -> Result<SearchResult, String> {
+        if let Some(Err(why)) = &self.result {
             return Err(why.clone());
         }
         let gaps =
             if self.has_gaps { " Some records were skipped, because they arrive too fast to display." } else { "" };
-        let note = format!("{} so far, newest first.{gaps}", self.count);
-        Ok(Records { records: self.records.iter().map(|(_, record)| Arc::clone(record)).collect(), note: Some(note) })
+        let note = format!(
+            "{} so far. Showing the last {}, newest first.{gaps}",
+            units::count(self.count),
+            self.records.len()
+        );
+        let records = self.records.iter().map(|(_, record)| Arc::clone(record)).collect();
+        Ok(SearchResult { records, note: Some(note) })
     }
 }
 

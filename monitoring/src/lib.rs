@@ -4,6 +4,7 @@
 //! not link a web server. A `String` error is a message for the user.
 
 mod apply;
+pub mod messages;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -2,9 +2,13 @@
 
 mod replay;
 
+use std::collections::BTreeMap;
+
 use records::decode::{Decoder, Schemas};
 use records::letters::Letter;
 use records::mailbox::{Mailbox, delete_before};
+use records::partitions::PartitionId;
+use records::read::Range;
 use records::{Place, Reader, Record, moment};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -125,6 +129,11 @@ impl<'c> DeadLetterQueue<'c> {
         Ok(())
     }
 
+    /// The offsets of the queue at the time it was opened.
+    pub(crate) fn ranges(&self) -> BTreeMap<PartitionId, Range> {
+        self.mailbox.ranges()
+    }
+
     pub(crate) fn is_replayed(&self, Record { place, .. }: &Record) -> bool {
         self.mailbox.is_replayed(&(place.topic.clone(), place.partition), place.offset)
     }
@@ -144,7 +153,7 @@ impl<'c> DeadLetterQueue<'c> {
         Ok(DeadLetter { content: content.collect(), ..self.summary(record, letter) })
     }
 
-    fn summary(&self, record: &Record, letter: Letter) -> DeadLetter {
+    pub(crate) fn summary(&self, record: &Record, letter: Letter) -> DeadLetter {
         DeadLetter {
             service: self.owner.service.clone(),
             group: self.owner.group.to_string(),

@@ -4,17 +4,24 @@
 
 mod lag;
 mod history;
+mod scan;
 mod search;
 mod tail;
 mod dead_letters;
+mod error_groups;
+mod produce;
 mod decoding;
+mod schema_versions;
 mod subjects;
 mod process;
 
 pub use self::dead_letters::dead_letters;
+pub use self::error_groups::dead_letters_by_error;
 pub use self::history::LagHistory;
 pub use self::lag::observe_lag;
 pub use self::process::{process_details, query_state};
+pub use self::produce::{preview_record, produce_record, sample_record};
+pub use self::scan::scan;
 pub use self::search::search;
 pub use self::subjects::{subjects, versions};
 pub use self::tail::tail;

@@ -1,5 +1,6 @@
 //! `console`: what its pages and documents say, and whom it answers.
 
+mod messages;
 mod trouble;
 
 use std::io::{BufRead as _, BufReader};

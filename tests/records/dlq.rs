@@ -93,11 +93,7 @@ fn dead_letters_are_listed_and_shown_with_their_reasons() {
     assert_eq!((&letters["count"], &letters["waiting"]), (&3.into(), &3.into()), "{letters:#}");
     assert_eq!(letters["last"][1], shown[0], "the newest comes first");
     let page = console.get("/dead-letters", None).1;
-    for told in [
-        "the customer is unknown",
-        "topology dlq replay billing orders:1:0",
-        "cannot be read</p><p>as a record with a schema: ",
-    ] {
+    for told in ["the customer is unknown", "name=\"letter\" value=\"orders:1:0\"", "<p>As a record with a schema: "] {
         assert!(page.contains(told), "{told}: {page}");
     }
     insta::assert_snapshot!(

@@ -10,6 +10,7 @@ mod reassignment;
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
+use console::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
 use console::{Actor, Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Versions, Wanted};
 use launch::state::State;
 use launch::status::Status;
@@ -30,7 +31,7 @@ use crate::interrupt;
 use crate::session::Session;
 
 const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign partitions, restart services, \
-                             replay dead letters and elect leaders";
+                             produce records, replay dead letters and elect leaders";
 
 pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     release_memory_eagerly();
@@ -262,6 +263,18 @@ impl System for Backend {
 
     fn dead_letters(&self) -> Result<Vec<Letters>, String> {
         monitor::dead_letters(&self.loaded().session.context).map_err(|failure| failure.sentence())
+    }
+
+    fn dead_letters_by_error(&self, query: &DlqQuery) -> Result<Vec<DlqErrors>, String> {
+        monitor::dead_letters_by_error(&self.loaded().session.context, query).map_err(|failure| failure.sentence())
+    }
+
+    fn scan(&self, request: &ScanRequest, each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>) -> Result<(), String> {
+        monitor::scan(&self.loaded().session.context, request, each)
+    }
+
+    fn command_line(&self, action: &console::Action) -> Option<String> {
+        Some(self.command(action))
     }
 
     fn subjects(&self) -> Result<Vec<Subject>, String> {

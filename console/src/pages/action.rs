@@ -26,7 +26,7 @@ pub(crate) fn proposed(place: &Place, action: &Action, asked: &Asked, proposal: 
                     h2 { "Preview" }
                     pre .log tabindex="0" { (plan) }
                     p { "Equivalent command: " code { (command) } }
-                    form method="post" {
+                    form method="post" action=[matches!(action, Action::Replay { .. }).then_some("/actions/replay")] {
                         @for (name, value) in [
                             ("name", &asked.name), ("to", &asked.to), ("letter", &asked.letter), ("brokers", &asked.brokers),
                             ("throttle", &asked.throttle), ("token", &asked.token),
@@ -58,6 +58,9 @@ fn title(action: &Action) -> String {
         Action::Move { group, .. } => format!("Reset the offsets of {group}"),
         Action::Restart { process } => format!("Restart {process}"),
         Action::Replay { service, letter: None } => format!("Replay the dead letters of {service}"),
+        Action::Replay { service, letter: Some(letters) } if letters.contains(' ') => {
+            format!("Replay {} dead letters of {service}", letters.split(' ').count())
+        }
         Action::Replay { service, letter: Some(letter) } => format!("Replay {letter} of {service}"),
         Action::Elect { topic } => format!("Elect preferred leaders for {}", topic.as_deref().unwrap_or("every topic")),
         Action::Reassign { topic, .. } => format!("Reassign {}", topic.as_deref().unwrap_or("every topic")),

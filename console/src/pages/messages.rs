@@ -1,100 +1,186 @@
-//! The records of a topic.
+//! The message browser of a topic: a search form, and the result of a scan or a live tail.
+//!
+//! * `record`: one record; `progress`: the state of a scan; `follow`: a key across topics; `produce`: writing a record.
+
+pub(crate) mod record;
+mod progress;
+pub(crate) mod follow;
+pub(crate) mod produce;
 
 use maud::{Markup, html};
-use serde_json::Value;
+use monitoring::messages::TopicReport;
 
-use super::unknown;
-use crate::system::{Records, Wanted};
+use self::progress::scan_error;
+use self::record::Fold;
+use crate::scans::{ScanStatus, Snapshot};
+use crate::system::Records;
+use crate::ui::{self, Tone, View, badge, empty, notice, units};
 
-/// The most characters of a key or value that are shown.
-const MOST_LETTERS: usize = 4_000;
+/// The page sizes. The first is the default.
+pub(crate) const LIMITS: [usize; 3] = [50, 200, 500];
 
-pub(crate) fn messages(wanted: &Wanted, records: &Result<Records, String>, is_live: bool) -> Markup {
+/// Servers reject longer URLs.
+const MAX_CURSOR_BYTES: usize = 60_000;
+
+/// The tab with the result of a scan.
+pub(crate) fn scanned(view: &View, topic: &str, scan: &Result<Snapshot, String>) -> Markup {
+    let results = match scan {
+        Err(why) => scan_error(why),
+        Ok(scan) => {
+            let report = scan.report.topics.first();
+            progress::region(view, scan, &html! { @if let Some(report) = report { (results(view, scan, report)) } })
+        }
+    };
+    html! { (form(view, topic)) (results) }
+}
+
+/// The tab with the newest records of a live tail.
+pub(crate) fn live(view: &View, topic: &str, records: &Result<Records, String>) -> Markup {
     html! {
-        form {
-            label { "From " input name="from" value=(wanted.from) placeholder="-50" autocomplete="off"; }
-            " " label { "Filter " input name="filter" value=(wanted.filter) size="40" placeholder="value.amount > 10" autocomplete="off"; }
-            " " label { input type="checkbox" name="live" value="yes" checked[is_live]; " Follow" }
-            " " button { "Show" }
-        }
-        p {
-            "“From” is " code { "earliest" } ", an offset, " code { "-50" } " for the last 50 of each partition, " code { "10m" }
-            ", or a time such as " code { "2026-03-01T09:30:00Z" } "."
-        }
-        @match records {
-            Ok(records) => (list(records)),
-            Err(why) => (unknown(why)),
+        (form(view, topic))
+        div #scan {
+            @match records {
+                Err(why) => (scan_error(why)),
+                Ok(Records { records, note }) => section #scan-results .card .records-card aria-label="Live tail" {
+                    div #scan-summary .records-bar {
+                        p {
+                            span .tail-live { (badge(Tone::Good, "Live")) } span .tail-paused { (badge(Tone::Warning, "Paused")) }
+                            " " (note.as_deref().unwrap_or_default())
+                        }
+                        button #tail-pause .small .with-script type="button" { "Pause" }
+                        noscript { a .button .small href=(view.with(&[])) { "Update" } }
+                        a .button .small href=(view.with(&[("live", "")])) { "Stop" }
+                    }
+                    (record::list(records.iter().map(AsRef::as_ref), Fold::Collapsed))
+                    @if records.is_empty() { (empty("Waiting for records", "Matching records appear here as they are produced.")) }
+                },
+            }
         }
     }
 }
 
-fn list(Records { records, note }: &Records) -> Markup {
+fn form(view: &View, topic: &str) -> Markup {
+    let field = |title: &str, name: &str, placeholder: &str| {
+        html! {
+            label class={ "field-" (name) } {
+                span { (title) }
+                input name=(name) value=(view.get(name)) placeholder=(placeholder) autocomplete="off" spellcheck="false"
+                    list=[(name == "from").then_some("start-positions")];
+            }
+        }
+    };
     html! {
-        @if let Some(note) = note { p { (note) } }
-        @if records.is_empty() {
-            p { "No matching records." }
-        } @else {
-            div .wide tabindex="0" role="region" aria-label="Records" {
-                table {
-                    thead { tr { th { "Partition" } th { "Offset" } th { "Time" } th { "Key" } th { "Value" } th { "Headers" } } }
-                    tbody { @for record in records { (row(record)) } }
+        form .message-form action=(view.path) aria-label="Search records" {
+            (field("From", "from", "newest"))
+            (field("Partition", "partition", "all"))
+            (field("Key", "key", "any"))
+            (field("Filter", "filter", "value.amount > 10"))
+            label .field-limit {
+                span { "Limit" }
+                select name="limit" { @for limit in LIMITS { option selected[view.get("limit") == limit.to_string()] { (limit) } } }
+            }
+            div .message-buttons {
+                button .primary { "Search" }
+                button name="live" value="yes" { "Live tail" }
+                @if view.site.allows_writes { a .button href={ (ui::path("/topics", topic)) "/produce" } { "Produce" } }
+            }
+            datalist #start-positions { @for position in ["earliest", "10m", "1h", "1d"] { option value=(position) {} } }
+        }
+        details .message-help {
+            summary { "Search syntax" }
+            dl .record-facts {
+                dt { "From" }
+                dd {
+                    "Empty for the newest records first. Oldest first from " code { "earliest" } ", an offset, a duration such as "
+                    code { "10m" } ", or a time such as " code { "2026-03-01T09:30:00Z" } "."
+                }
+                dt { "Partition" } dd { "One or several, such as " code { "0,3" } "." }
+                dt { "Key" } dd { "The exact key; as JSON if keys have a schema. It is looked for in every partition." }
+                dt { "Filter" }
+                dd {
+                    "A condition on " code { "key" } ", " code { "value" } " and " code { "headers" } ", such as "
+                    code { "value.amount > 10 && value.note contains \"tea\"" } "."
                 }
             }
         }
     }
 }
 
-fn row(record: &Value) -> Markup {
-    let headers = record["headers"].as_object().filter(|headers| !headers.is_empty());
-    html! {
-        tr {
-            td .number { (record["partition"]) }
-            td .number { (record["offset"]) }
-            td { time { (record["timestamp"].as_str().unwrap_or_default()) } }
-            td { (part(record, "key")) }
-            td { (part(record, "value")) }
-            td { @if headers.is_some() { pre { (clipped(&text(&record["headers"]))) } } }
-        }
+fn results(view: &View, scan: &Snapshot, report: &TopicReport) -> Markup {
+    if let (Some(why), []) = (&report.error, report.records.as_slice()) {
+        return scan_error(why);
     }
-}
-
-/// A key or a value; or why it cannot be read, with its bytes.
-pub(super) fn part(record: &Value, name: &str) -> Markup {
-    let unreadable = &record["unreadable"][name];
+    let fold = if view.get("offset").is_empty() { Fold::Collapsed } else { Fold::Expanded };
+    let order = if scan.report.is_backward { "newest first" } else { "oldest first" };
     html! {
-        @if let Some(reason) = unreadable["reason"].as_str() {
-            @match unreadable["tried"].as_array() {
-                None => p .bad { "cannot be read: " (reason) },
-                Some(tried) => {
-                    p .bad { "cannot be read" }
-                    @for tried in tried { (attempt(tried)) }
-                },
+        (gaps(report))
+        section #scan-results .card .records-card aria-label="Search result" {
+            div #scan-summary .records-bar {
+                p { strong { (units::plural(report.records.len(), "record")) } ", " (order) ". " span .muted { (extent(view, report)) } }
+                (progress::downloads(view, &format!("{}/download", view.path), scan))
             }
-            pre { (clipped(unreadable["bytes"].as_str().unwrap_or_default())) }
-        } @else {
-            pre { @match record[name].as_str() { Some(text) => (clipped(text)), None => (clipped(&text(&record[name]))) } }
+            @if !report.records.is_empty() { (record::list(scan.records(), fold)) }
+            @else if scan.status == ScanStatus::Finished { (no_records(view, report)) }
+            @if let Some(cursor) = &report.next { p .records-more { (next_page(view, scan, cursor)) } }
         }
     }
 }
 
-/// What came of taking bytes for something.
-fn attempt(tried: &Value) -> Markup {
+/// How much of the topic a finished scan has covered.
+fn extent(view: &View, report: &TopicReport) -> String {
+    let (records, partitions) = (units::count(report.records_scanned), units::plural(report.partitions, "partition"));
+    let is_whole_log = ["from", "cursor", "offset"].iter().all(|name| matches!(view.get(name), "" | "earliest"));
+    match (&report.next, report.is_finished) {
+        (_, false) => String::new(),
+        (Some(_), _) => format!("Stopped at the limit after reading {records} in {partitions}; there may be more."),
+        (None, _) if is_whole_log => format!("Read all {records} in {partitions}."),
+        (None, _) => format!("Read all {records} of the selected range in {partitions}."),
+    }
+}
+
+/// The reasons why a matching record might be absent.
+fn gaps(report: &TopicReport) -> Markup {
     html! {
-        p {
-            "as " (text(&tried["as"])) ": "
-            @match tried["value"].as_str() { Some(value) => code { (value) }, None => (text(&tried["why"])) }
+        @if let Some(why) = &report.error {
+            (notice(Tone::Bad, html! { strong { "The scan failed, so the result is incomplete: " } (why) }))
+        }
+        @if report.undecodable > 0 {
+            (notice(Tone::Warning, html! {
+                (units::count(report.undecodable)) " of the scanned records cannot be decoded, and may match too."
+            }))
+        }
+        @if report.is_finished && report.records_scanned > 0 && !report.missing_fields.is_empty() {
+            (notice(Tone::Warning, html! {
+                "No scanned record has " code { (report.missing_fields.join(", ")) } ". Check the spelling in the filter."
+            }))
         }
     }
 }
 
-/// A text as it is, anything else as JSON.
-pub(super) fn text(value: &Value) -> String {
-    value.as_str().map_or_else(|| format!("{value:#}"), str::to_owned)
+fn no_records(view: &View, report: &TopicReport) -> Markup {
+    let deleted = if report.has_deleted_records { " Older records have been deleted from the log." } else { "" };
+    if !view.get("offset").is_empty() {
+        empty("No record at this offset", "It has been deleted or compacted, or the offset has never held a record.")
+    } else if report.records_scanned == 0 {
+        empty("No records", format!("The selected partitions have no records in this range.{deleted}"))
+    } else {
+        empty("No matching records", format!("Change the key or the filter, or start earlier.{deleted}"))
+    }
 }
 
-fn clipped(text: &str) -> String {
-    match text.char_indices().nth(MOST_LETTERS) {
-        None => text.to_owned(),
-        Some((end, _)) => format!("{} … and {} more bytes", &text[..end], text.len() - end),
+fn next_page(view: &View, scan: &Snapshot, cursor: &str) -> Markup {
+    html! {
+        @if cursor.len() > MAX_CURSOR_BYTES {
+            "To page through a topic with this many partitions, select some of them."
+        } @else {
+            a .button rel="next" href=(view.with(&[("cursor", cursor), ("scan", ""), ("cancel", "")])) {
+                @if scan.report.is_backward { "Older records" } @else { "Newer records" }
+            }
+        }
     }
+}
+
+/// A string as it is, and anything else as indented JSON.
+pub(super) fn text(value: &serde_json::Value) -> String {
+    value.as_str().map_or_else(|| format!("{value:#}"), str::to_owned)
 }

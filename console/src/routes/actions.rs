@@ -17,8 +17,8 @@ use crate::ui::{Site, View};
 use crate::watch::apart;
 
 /// The response to an action in a read-only console.
-const READ_ONLY: &str = "This console is read-only. Start `topology console` or `topology up` with `--allow-writes` to reset offsets, \
-     reassign partitions, restart services and replay dead letters.\n";
+pub(super) const READ_ONLY: &str = "This console is read-only. Start `topology console` or `topology up` with `--allow-writes` to reset offsets, \
+     reassign partitions, restart services, produce records and replay dead letters.\n";
 
 pub(super) fn router(site: &Site) -> Routes {
     let handler =
@@ -31,9 +31,14 @@ async fn proposed(
     State(console): Shared,
     view: View,
     Path(what): Path<String>,
-    Query(mut asked): Query<Asked>,
+    Query(asked): Query<Asked>,
 ) -> Response {
-    let Some(action) = asked.action(&what) else { return not_found(&view) };
+    preview(&console, &view, &what, asked).await
+}
+
+/// The preview of the action `/actions/{what}`, with the form that confirms it.
+pub(super) async fn preview(console: &Console, view: &View, what: &str, mut asked: Asked) -> Response {
+    let Some(action) = asked.action(what) else { return not_found(view) };
     asked.token.clone_from(&console.token);
     let is_whole = !matches!(&action, Action::Move { to, .. } if to.is_empty());
     let proposal = if is_whole {
@@ -42,7 +47,7 @@ async fn proposed(
     } else {
         None
     };
-    Html(pages::action::proposed(&view, &action, &asked, proposal.as_ref()).into_string()).into_response()
+    Html(pages::action::proposed(view, &action, &asked, proposal.as_ref()).into_string()).into_response()
 }
 
 /// Does what somebody has confirmed.
@@ -53,16 +58,22 @@ async fn done(
     headers: HeaderMap,
     Form(asked): Form<Asked>,
 ) -> Response {
-    if !Access::is_from_own_page(&headers) || !is_same(&asked.token, &console.token) {
-        let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
-             the console restarted. Reload the page and confirm again.\n";
-        return (StatusCode::FORBIDDEN, why).into_response();
+    if let Some(refusal) = refusal(&console, &headers, &asked.token) {
+        return refusal;
     }
     let Some(action) = asked.action(&what) else { return not_found(&view) };
     let asked = action.clone();
     let done = console.act(move |actor| actor.act(&asked)).await;
     let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
     (status, Html(pages::action::done(&view, &action, &done).into_string())).into_response()
+}
+
+/// The response to a POST that does not come from a form of this console.
+pub(super) fn refusal(console: &Console, headers: &HeaderMap, token: &str) -> Option<Response> {
+    let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
+               the console restarted. Reload the page and confirm again.\n";
+    let is_own = Access::is_from_own_page(headers) && is_same(token, &console.token);
+    (!is_own).then(|| (StatusCode::FORBIDDEN, why).into_response())
 }
 
 impl Console {

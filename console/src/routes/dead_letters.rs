@@ -1,23 +1,85 @@
-//! The dead letters of services.
+//! The dead letters of services, and the preview of replaying a selection of them.
 
 use axum::extract::State;
-use axum::response::{Html, Response};
+use axum::http::StatusCode;
+use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
+use monitoring::messages::{DlqErrors, DlqQuery};
 
-use super::{Routes, Shared, answer};
-use crate::pages;
+use super::{Console, Routes, Shared, actions, answer};
+use crate::action::{Action, Asked};
+use crate::pages::dead_letters;
 use crate::system::System;
 use crate::ui::View;
 
 pub(super) fn router() -> Routes {
-    Routes::new().route("/dead-letters", get(letters)).route("/api/dead-letters", get(letters_document))
+    Routes::new()
+        .route("/dead-letters", get(page))
+        .route("/dead-letters/replay", get(replay))
+        .route("/api/dead-letters", get(summary_document))
+        .route("/api/dead-letters/errors", get(errors_document))
 }
 
-async fn letters(State(console): Shared, view: View) -> Html<String> {
-    let letters = console.ask(System::dead_letters).await;
-    Html(pages::letters::letters(&view, console.watch.system.topology().as_deref(), &letters).into_string())
+async fn page(State(console): Shared, view: View) -> Html<String> {
+    let queues = console.dead_letters(&view).await;
+    dead_letters::page(&view, console.watch.system.topology().as_deref(), &queues)
 }
 
-async fn letters_document(State(console): Shared) -> Response {
+/// The preview of a replay, or its command if the console is read-only.
+async fn replay(State(console): Shared, view: View) -> Response {
+    let service = view.get("service").to_owned();
+    let letter = match selection(&console, &view).await {
+        Ok(letter) => letter,
+        Err(why) => return (StatusCode::BAD_REQUEST, dead_letters::no_selection(&view, &why)).into_response(),
+    };
+    if view.site.allows_writes {
+        let asked = Asked { name: service, letter: letter.unwrap_or_default(), ..Asked::default() };
+        return actions::preview(&console, &view, "replay", asked).await;
+    }
+    let command = console.watch.system.command_line(&Action::Replay { service: service.clone(), letter });
+    dead_letters::command(&view, &service, &command.unwrap_or_default()).into_response()
+}
+
+/// The original locations of the selected dead letters, separated by spaces; `None` for the whole queue. A group is
+/// resolved here, so that the confirmation does not include dead letters that arrive after the preview.
+async fn selection(console: &Console, view: &View) -> Result<Option<String>, String> {
+    if view.get("service").is_empty() {
+        return Err("No service is selected.".to_owned());
+    }
+    if !view.get("all").is_empty() {
+        return Ok(None);
+    }
+    let places: Vec<String> = if view.get("error").is_empty() {
+        view.query.iter().filter(|(name, _)| name == "letter").map(|(_, place)| place.clone()).collect()
+    } else {
+        let queues = console.dead_letters(view).await?;
+        if queues.iter().any(|queue| !queue.is_complete) {
+            return Err(
+                "The queue is too large to find the whole group. Select dead letters, or replay all.".to_owned()
+            );
+        }
+        let groups = queues.into_iter().flat_map(|queue| queue.groups);
+        groups.filter(|group| group.id == view.get("error")).flat_map(|group| group.replayable).collect()
+    };
+    let places = places.join(" ");
+    if places.trim().is_empty() {
+        return Err("The selection has no dead letter that is waiting for a replay.".to_owned());
+    }
+    Ok(Some(places))
+}
+
+async fn summary_document(State(console): Shared) -> Response {
     answer("services", console.ask(System::dead_letters).await)
+}
+
+async fn errors_document(State(console): Shared, view: View) -> Response {
+    answer("services", console.dead_letters(&view).await)
+}
+
+impl Console {
+    async fn dead_letters(&self, view: &View) -> Result<Vec<DlqErrors>, String> {
+        self.require_brokers()?;
+        let query = DlqQuery { service: view.get("service").to_owned(), error: view.get("error").to_owned() };
+        self.ask(move |system| system.dead_letters_by_error(&query)).await
+    }
 }

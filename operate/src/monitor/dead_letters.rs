@@ -4,11 +4,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use monitoring::DlqSummary;
-use records::decode::Decoder;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::decoding::{self, LenientSchemas};
+use super::decoding::{self, RecordDecoder};
 use crate::context::ClusterContext;
 use crate::dlq::{DeadLetterQueue, DlqFilter};
 use crate::failure::Failure;
@@ -22,13 +21,13 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The number of dead letters of each service, and the latest ones.
 pub fn dead_letters(context: &ClusterContext) -> Result<Vec<DlqSummary>, Failure> {
-    let mut decoder = decoding::decoder(context)?;
+    let mut decoder = RecordDecoder::new(context)?;
     DeadLetterQueue::existing(context)?.iter().map(|queue| summary(context, &mut decoder, queue)).collect()
 }
 
 fn summary(
     context: &ClusterContext,
-    decoder: &mut Decoder<LenientSchemas>,
+    decoder: &mut RecordDecoder<'_>,
     queue: &DeadLetterQueue<'_>,
 ) -> Result<DlqSummary, Failure> {
     let (mut last, mut count, mut waiting) = (VecDeque::new(), 0, 0);
@@ -42,7 +41,7 @@ fn summary(
     let read = interrupt::runtime()?.block_on(async { timeout(COUNT_TIMEOUT, reading).await });
     let is_whole = read.ok().transpose()?.is_some();
     let last = last.into_iter().map(|(record, letter)| {
-        let mut document = json!(queue.decode(decoder, &record, letter)?);
+        let mut document = json!(queue.decode(&mut decoder.decoder, &record, letter)?);
         decoding::add_attempts(context, &record, &mut document);
         Ok(document)
     });

@@ -1,54 +1,109 @@
 //! Decodes records for the console, and explains the attempts to decode unreadable ones.
+//!
+//! A registry that does not respond makes records unreadable, but is not an error: the page shows what it can.
 
+use std::sync::{Arc, OnceLock};
+
+use monitoring::messages::DETAILS;
 use provision::status::LAG_TIMEOUTS;
-use records::decode::{Decoder, Schemas};
+use records::decode::{Decoder, Part, Schemas};
 use records::frame::Frame;
+use records::letters::Letter;
 use records::{Payload, Record};
 use schema::Document;
 use serde::Serialize;
 use serde_json::{Value, json};
+use topology::ir::Side;
 
+use super::schema_versions::SchemaVersions;
 use crate::context::{ClusterContext, Decoded, RegistrySchemas};
 use crate::failure::Failure;
+
+/// Decodes records, and caches their schemas.
+pub(super) struct RecordDecoder<'a> {
+    context: &'a ClusterContext,
+    pub(super) decoder: Decoder<LenientSchemas>,
+    versions: SchemaVersions,
+    registry_problem: Arc<OnceLock<String>>,
+}
 
 #[derive(Debug)]
 pub(super) struct LenientSchemas {
     registry: RegistrySchemas,
     /// The first registry error. No further requests are sent, because each would wait for its timeout.
-    problem: Option<String>,
+    problem: Arc<OnceLock<String>>,
 }
 
-/// A decoder that reports a record as unreadable if the registry does not respond.
-pub(super) fn decoder(context: &ClusterContext) -> Result<Decoder<LenientSchemas>, Failure> {
-    let registry = RegistrySchemas::of(&context.connection.clone().with_timeouts(LAG_TIMEOUTS))?;
-    Ok(Decoder::new(LenientSchemas { registry, problem: None }))
+impl<'a> RecordDecoder<'a> {
+    pub(super) fn new(context: &'a ClusterContext) -> Result<Self, Failure> {
+        let connection = context.connection.clone().with_timeouts(LAG_TIMEOUTS);
+        let registry_problem = Arc::default();
+        let schemas =
+            LenientSchemas { registry: RegistrySchemas::of(&connection)?, problem: Arc::clone(&registry_problem) };
+        Ok(Self {
+            context,
+            decoder: Decoder::new(schemas),
+            versions: SchemaVersions::new(&connection),
+            registry_problem,
+        })
+    }
+
+    /// Why the registry did not return a schema.
+    pub(super) fn registry_problem(&self) -> Option<String> {
+        self.registry_problem.get().cloned()
+    }
+
+    /// Whether the manifest declares a type for the key of a record.
+    pub(super) fn knows_key_type(&self, record: &Record) -> bool {
+        !matches!(self.context.payloads(record).0, Payload::Unknown | Payload::Nothing)
+    }
+
+    pub(super) fn key(&mut self, record: &Record) -> Result<Part, Failure> {
+        self.decoder.read(self.context.payloads(record).0, record.key.as_deref())
+    }
+
+    /// The record in the format of `topology topic tail --format json`.
+    pub(super) fn document(&mut self, record: &Record) -> Result<Value, Failure> {
+        Ok(Decoded::of(self.context, &mut self.decoder, record)?.document(record))
+    }
+
+    /// The same with [`DETAILS`], and with the attempts to decode what is unreadable.
+    pub(super) fn detailed(&mut self, record: &Record) -> Result<Value, Failure> {
+        let mut document = self.document(record)?;
+        add_attempts(self.context, record, &mut document);
+        let mut details = json!({ "bytes": size(record) });
+        let value = record.value.as_deref().filter(|_| document.get("value_schema").is_some());
+        if let Some(name) = value.and_then(|bytes| self.decoder.type_name(bytes)) {
+            details["type"] = name.into();
+        }
+        let topic = Letter::of(record).map_or_else(|| record.place.topic.clone(), |letter| letter.origin.topic);
+        for (field, side) in [("key_schema", Side::Key), ("value_schema", Side::Value)] {
+            let id = document[field].as_u64();
+            if let Some(version) = id.and_then(|id| self.versions.find(self.context, &topic, side, id)) {
+                details[field] = version;
+            }
+        }
+        document[DETAILS] = details;
+        Ok(document)
+    }
 }
 
 impl Schemas for LenientSchemas {
     type Error = Failure;
 
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Failure> {
-        if let Some(problem) = &self.problem {
+        if let Some(problem) = self.problem.get() {
             return Ok(Err(problem.clone()));
         }
-        Ok(self.registry.schema(id).unwrap_or_else(|failure| {
-            let why = failure.sentence();
-            self.problem = Some(why.clone());
-            Err(why)
-        }))
+        let found = self.registry.schema(id);
+        Ok(found.unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone())))
     }
 }
 
-/// The size of a record in bytes, and its JSON document.
-pub(super) fn decode(
-    context: &ClusterContext,
-    decoder: &mut Decoder<LenientSchemas>,
-    record: &Record,
-) -> Result<(usize, Value), Failure> {
-    let bytes = [&record.key, &record.value].into_iter().flatten().map(Vec::len).sum();
-    let mut document = Decoded::of(context, decoder, record)?.document(record);
-    add_attempts(context, record, &mut document);
-    Ok((bytes, document))
+/// The size of the key, the value and the headers of a record, in bytes.
+pub(super) fn size(record: &Record) -> usize {
+    let headers = record.headers.iter().flat_map(|header| [Some(&header.name), header.value.as_ref()]);
+    [record.key.as_ref(), record.value.as_ref()].into_iter().chain(headers).flatten().map(Vec::len).sum()
 }
 
 /// How much of an unreadable key or value is shown as text.

@@ -7,17 +7,17 @@ use monitoring::{RecordQuery, TailEvent};
 use records::Point;
 use tokio::time::timeout;
 
-use super::decoding;
-use super::search::{filter, point};
+use super::decoding::{RecordDecoder, size};
+use super::scan::{parse_filter, parse_start};
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::topic::TopicScan;
 
-/// Where to resume after skipping records, relative to the end of each partition.
-const RESUME_AT: i64 = -10;
+/// The default start.
+const DEFAULT_START: Point = Point::Relative(-50);
 
-/// The rate limit. Beyond it, records are skipped and the viewer is told so.
+/// The rate limit. Beyond it, records are skipped and the viewer is notified.
 const MAX_RECORDS_PER_SECOND: usize = 2_000;
 
 /// The window of the rate limit, and the interval at which the viewer is polled.
@@ -33,8 +33,8 @@ pub fn tail(
     query: &RecordQuery,
     each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    let (from, filter) = (point(query)?, filter(query)?);
-    let mut from = Some(from);
+    let filter = parse_filter(&query.filter)?;
+    let mut from = Some(parse_start(&query.from)?.unwrap_or(DEFAULT_START));
     while let Some(point) = from {
         let mut each = |event: TailEvent| match &event {
             TailEvent::Record { record, .. } if filter.as_ref().is_some_and(|filter| !filter.admits(record)) => {
@@ -57,7 +57,7 @@ fn read(
     let scan = TopicScan::new(context, topic, &[], from)?.follow();
     interrupt::runtime()?.block_on(async {
         let mut reader = scan.open()?;
-        let (mut decoder, mut created) = (decoding::decoder(context)?, Instant::now());
+        let (mut decoder, mut created) = (RecordDecoder::new(context)?, Instant::now());
         let (mut count, mut since) = (0, Instant::now());
         loop {
             let next = timeout(INTERVAL.saturating_sub(since.elapsed()), reader.next()).await;
@@ -70,16 +70,16 @@ fn read(
             let Ok(next) = next else { continue };
             let Some(record) = next? else { return Ok(None) };
             if created.elapsed() >= SCHEMA_CACHE_TTL {
-                (decoder, created) = (decoding::decoder(context)?, Instant::now());
+                (decoder, created) = (RecordDecoder::new(context)?, Instant::now());
             }
             count += 1;
-            let (bytes, record) = decoding::decode(context, &mut decoder, &record)?;
+            let (bytes, record) = (size(&record), decoder.detailed(&record)?);
             if each(TailEvent::Record { record, bytes }).is_break() {
                 return Ok(None);
             }
             if count == MAX_RECORDS_PER_SECOND {
                 tokio::time::sleep(INTERVAL.saturating_sub(since.elapsed())).await;
-                return Ok(each(TailEvent::Skipped).is_continue().then_some(Point::Relative(RESUME_AT)));
+                return Ok(each(TailEvent::Skipped).is_continue().then_some(Point::Latest));
             }
         }
     })

@@ -38,7 +38,7 @@ fn the_console_says_what_is_wrong() {
     console.says("/", "the previous version of the manifest: it has errors now");
     let metrics = console.says("/metrics", "\ntopology_registry_up 0\n");
     assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
-    console.says("/topics/orders", "cannot be read");
+    console.says("/topics/orders", "cannot be decoded");
 
     let system = console.billing_is("stalled");
     let mut reasons = system["attention"].as_array().into_iter().flatten();
@@ -100,7 +100,7 @@ fn produce(site: &Site, topic: &str, value: &[u8]) {
 
 fn shows_a_record_of_a_schema_that_nobody_has(site: &Site, console: &Console) {
     produce(site, "refunds", &[0, 0, 0, 3, 231, 0, 1]);
-    let page = console.says("/topics/refunds", "cannot be read");
+    let page = console.says("/topics/refunds", "cannot be decoded");
     assert!(page.contains("999"), "{page}");
 }
 

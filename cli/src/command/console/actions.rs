@@ -6,14 +6,17 @@ use std::sync::{Mutex, mpsc};
 use std::thread;
 use std::time::Duration;
 
+use console::messages::{ProducePreview, ProduceRequest};
 use console::{Action, Actor};
 use launch::supervisor;
 use operate::dlq::{DeadLetterQueue, DlqFilter, DlqReplayOptions};
 use operate::event::{Event, Observer};
+use operate::monitor;
 use operate::offsets::{self, Selection};
 use operate::pause::ChangeOptions;
 use operate::replicas::{self, ReplicaOperation};
 use records::Place;
+use serde_json::Value;
 
 use super::reassignment::Reassignment;
 use super::{Backend, UP_EXITED, lock};
@@ -50,7 +53,7 @@ impl Observer for Transcript {
 
 impl Actor for Backend {
     fn command(&self, action: &Action) -> String {
-        format!("topology {}", self.arguments(action).iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
+        command_line(&self.arguments(action))
     }
 
     fn plan(&self, action: &Action) -> Result<String, String> {
@@ -60,13 +63,34 @@ impl Actor for Backend {
     fn act(&self, action: &Action) -> Result<String, String> {
         self.transcribe(action, Mode::Execute)
     }
+
+    fn sample_record(&self, topic: &str) -> Result<Value, String> {
+        monitor::sample_record(&self.loaded().session.context, topic).map_err(|failure| failure.sentence())
+    }
+
+    fn preview_record(&self, request: &ProduceRequest) -> Result<ProducePreview, String> {
+        self.reload_for_action()?;
+        let preview = monitor::preview_record(&self.loaded().session.context, request);
+        let (record, warnings) = preview.map_err(|failure| failure.sentence())?;
+        Ok(ProducePreview { record, warnings, command: command_line(&self.produce_arguments(request)) })
+    }
+
+    fn produce(&self, request: &ProduceRequest) -> Result<(i32, i64), String> {
+        self.reload_for_action()?;
+        let _running = self.actions.read();
+        monitor::produce_record(&self.loaded().session.context, request).map_err(|failure| failure.sentence())
+    }
 }
 
 impl Backend {
+    /// The guards of an action must not rely on an outdated manifest.
+    fn reload_for_action(&self) -> Result<(), String> {
+        self.reload().map_err(|failure| format!("cannot use the manifest: {}", failure.sentence()))
+    }
+
     /// Runs an action, and returns its events followed by its report or its failure.
     fn transcribe(&self, action: &Action, mode: Mode) -> Result<String, String> {
-        // The guards of an action must not rely on an outdated manifest.
-        self.reload().map_err(|failure| format!("cannot use the manifest: {}", failure.sentence()))?;
+        self.reload_for_action()?;
         let _running = (mode == Mode::Execute).then(|| self.actions.read());
         let transcript = Transcript::default();
         let result = self.run(action, mode, &transcript);
@@ -84,8 +108,10 @@ impl Backend {
                 return Ok(reports::offset_change(&change));
             }
             Action::Replay { service, letter } => {
-                let record: Option<Place> = letter.as_ref().map(|letter| parse("record", letter)).transpose()?;
-                let filter = DlqFilter { records: record.as_slice(), kinds: &[] };
+                // A blank selection fails to parse; an empty list would select every dead letter.
+                let places = letter.iter().flat_map(|places| places.split(' '));
+                let records: Vec<Place> = places.map(|place| parse("record", place)).collect::<Result<_, _>>()?;
+                let filter = DlqFilter { records: &records, kinds: &[] };
                 let options = DlqReplayOptions { filter, again: false, dry_run };
                 return Ok(reports::dlq_replay(&DeadLetterQueue::open(context, service)?.replay(options, transcript)?));
             }
@@ -159,7 +185,7 @@ impl Backend {
         })
     }
 
-    /// The arguments of the equivalent command. Names come last, so that none is parsed as an option.
+    /// The arguments of the equivalent command.
     fn arguments(&self, action: &Action) -> Vec<String> {
         let (command, given, names): (&[&str], Vec<String>, Vec<&str>) = match action {
             Action::Move { group, to } => (&["offsets", "reset", "--restart"], vec![format!("--to={to}")], vec![group]),
@@ -167,7 +193,7 @@ impl Backend {
             Action::Replay { service, letter } => (
                 &["dlq", "replay"],
                 Vec::new(),
-                [Some(service), letter.as_ref()].into_iter().flatten().map(String::as_str).collect(),
+                [service.as_str()].into_iter().chain(letter.iter().flat_map(|places| places.split(' '))).collect(),
             ),
             Action::Elect { topic } => {
                 (&["topic", "elect", "--yes"], Vec::new(), topic.iter().map(String::as_str).collect())
@@ -182,6 +208,20 @@ impl Backend {
                 (command, Vec::new(), topic.iter().map(String::as_str).collect())
             }
         };
+        self.words(command, given, names)
+    }
+
+    fn produce_arguments(&self, request: &ProduceRequest) -> Vec<String> {
+        let ProduceRequest { topic, key, value, headers, partition } = request;
+        let mut options: Vec<String> = key.iter().map(|key| format!("--key={key}")).collect();
+        options.extend(headers.iter().map(|(name, value)| format!("--header={name}={value}")));
+        options.extend(partition.map(|partition| format!("--partition={partition}")));
+        options.extend(value.is_none().then(|| "--tombstone".to_owned()));
+        self.words(&["topic", "produce"], options, [topic].into_iter().chain(value).map(String::as_str).collect())
+    }
+
+    /// A command with its options and its target. Names come last, so that none is parsed as an option.
+    fn words(&self, command: &[&str], given: Vec<String>, names: Vec<&str>) -> Vec<String> {
         let mut words: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
         words.extend(given);
         words.extend(self.loaded().environment.iter().map(|environment| format!("--env={}", environment.name)));
@@ -190,6 +230,10 @@ impl Backend {
         words.extend(names.into_iter().map(str::to_owned));
         words
     }
+}
+
+fn command_line(arguments: &[String]) -> String {
+    format!("topology {}", arguments.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
 }
 
 fn parse<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, Failure> {

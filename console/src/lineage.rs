@@ -1,0 +1,140 @@
+//! Finds the topics that the records of a key can reach, and the services that change the key on the way.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use topology::Topology;
+use topology::ir::{FailureRole, Join, Operation, Service, TopicId};
+
+/// A topic to search for a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct LineageTopic {
+    pub(crate) topic: String,
+    pub(crate) role: TopicRole,
+    /// Whether compaction removes earlier records of a key.
+    pub(crate) is_compacted: bool,
+    /// Where records can get another key before they reach this topic.
+    pub(crate) key_changes: BTreeSet<KeyChange>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum TopicRole {
+    Topic,
+    Retry,
+    DeadLetters,
+}
+
+/// A place where the key of a record can change.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) struct KeyChange {
+    pub(crate) service: String,
+    /// `None` for a consumer that produces records, whose code can choose any key.
+    pub(crate) stage: Option<String>,
+}
+
+/// The reachable topics, each with the key changes on the paths to it.
+type Reached = BTreeMap<TopicId, BTreeSet<KeyChange>>;
+
+/// The topic `start` and all topics downstream of it, or all declared topics if it is empty. Upstream topics come first.
+pub(crate) fn lineage(topology: Option<&Topology>, start: &str) -> Vec<LineageTopic> {
+    let only_start = || {
+        let (topic, role, key_changes) = (start.to_owned(), TopicRole::Topic, BTreeSet::new());
+        Vec::from_iter((!start.is_empty()).then_some(LineageTopic { topic, role, is_compacted: false, key_changes }))
+    };
+    let Some(topology) = topology else { return only_start() };
+    let starts = topology.topics().filter(|(_, topic)| start.is_empty() || topic.name.as_str() == start);
+    let mut reached: Reached = starts.map(|(id, _)| (id, BTreeSet::new())).collect();
+    if reached.is_empty() {
+        return only_start();
+    }
+    // A lineage can have cycles, so this repeats until nothing is added.
+    loop {
+        let before = reached.clone();
+        for (topic, changes) in topology.services.iter().flat_map(|service| outputs(service, &before)) {
+            reached.entry(topic).or_default().extend(changes);
+        }
+        if reached == before {
+            break;
+        }
+    }
+    let declared = upstream_first(topology, &reached, start).into_iter().map(|id| LineageTopic {
+        topic: topology[id].name.to_string(),
+        role: TopicRole::Topic,
+        is_compacted: topology[id].tombstones,
+        key_changes: reached[&id].clone(),
+    });
+    declared.chain(topology.services.iter().flat_map(|service| failure_topics(topology, service, &reached))).collect()
+}
+
+/// The topics to which a service writes records that derive from the reached topics.
+fn outputs(service: &Service, reached: &Reached) -> Vec<(TopicId, BTreeSet<KeyChange>)> {
+    let change = |stage: Option<String>| KeyChange { service: service.name.to_string(), stage };
+    let Some(processor) = service.processor() else {
+        let Some(mut changes) = union(service.reads().map(|topic| reached.get(&topic.value))) else {
+            return Vec::new();
+        };
+        changes.insert(change(None));
+        return service.writes().map(|topic| (topic.value, changes.clone())).collect();
+    };
+    let (mut stages, mut outputs) = (Vec::<Option<BTreeSet<KeyChange>>>::new(), Vec::new());
+    for stage in &processor.flow {
+        let source = stage.operation.source().map(|topic| reached.get(&topic.value));
+        let mut changes = union(stage.inputs.iter().map(|input| stages[input.value.0].as_ref()).chain(source));
+        let changes_key = match &stage.operation {
+            Operation::KeyBy { .. } => true,
+            // The result of a foreign-key join has the key of the first input.
+            Operation::Join(Join { on: Some(_), .. }) => {
+                stage.inputs.get(1).is_some_and(|other| stages[other.value.0].is_some())
+            }
+            _ => false,
+        };
+        if let Some(changes) = &mut changes {
+            changes.extend(changes_key.then(|| change(Some(stage.name.to_string()))));
+            outputs.extend(stage.operation.sinks().iter().map(|topic| (topic.value, changes.clone())));
+        }
+        stages.push(changes);
+    }
+    outputs
+}
+
+/// The key changes of the inputs that are reached; `None` if none is.
+fn union<'a>(inputs: impl Iterator<Item = Option<&'a BTreeSet<KeyChange>>>) -> Option<BTreeSet<KeyChange>> {
+    inputs.flatten().cloned().reduce(|one, other| &one | &other)
+}
+
+/// The retry and dead-letter topics of a service that reads a reached topic.
+fn failure_topics(topology: &Topology, service: &Service, reached: &Reached) -> Vec<LineageTopic> {
+    let Some(mut key_changes) = union(service.reads().map(|topic| reached.get(&topic.value))) else {
+        return Vec::new();
+    };
+    // A record that fails after a repartition has its new key.
+    key_changes.extend(
+        outputs(service, reached).into_iter().flat_map(|(_, changes)| changes).filter(|change| change.stage.is_some()),
+    );
+    let topics = topology.failure_topics(service).into_iter().map(|topic| LineageTopic {
+        topic: topic.name.to_string(),
+        role: if topic.role == FailureRole::DeadLetters { TopicRole::DeadLetters } else { TopicRole::Retry },
+        is_compacted: false,
+        key_changes: key_changes.clone(),
+    });
+    topics.collect()
+}
+
+/// Sorts the reached topics topologically, from `start`. In a cycle, the order of the manifest decides.
+fn upstream_first(topology: &Topology, reached: &Reached, start: &str) -> Vec<TopicId> {
+    let mut inputs: BTreeMap<TopicId, BTreeSet<TopicId>> = reached.keys().map(|id| (*id, BTreeSet::new())).collect();
+    for service in &topology.services {
+        for written in service.writes().filter(|written| topology[written.value].name.as_str() != start) {
+            inputs.entry(written.value).and_modify(|inputs| inputs.extend(service.reads().map(|read| read.value)));
+        }
+    }
+    let mut order = Vec::new();
+    while let Some(first) = inputs.keys().next().copied() {
+        let ready = inputs.iter().find(|(_, upstream)| upstream.iter().all(|id| !inputs.contains_key(id)));
+        let next = ready.map_or(first, |(id, _)| *id);
+        inputs.remove(&next);
+        order.push(next);
+    }
+    order
+}

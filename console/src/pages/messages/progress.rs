@@ -1,0 +1,74 @@
+//! The state of a scan: how far it is, how to cancel it, and what its result lacks.
+
+use maud::{Markup, html};
+
+use crate::scans::{ScanStatus, Snapshot};
+use crate::ui::{Tone, View, notice, unavailable, units};
+
+/// A finished scan that is older than this many seconds shows its age.
+const STALE_SECONDS: u64 = 30;
+
+/// The state of a scan above its `content`. While it runs, `data-poll` is the URL of its progress.
+pub(crate) fn region(view: &View, scan: &Snapshot, content: &Markup) -> Markup {
+    let poll = (scan.status == ScanStatus::Running).then(|| view.with(&[("scan", &scan.id)]));
+    html! {
+        div #scan data-poll=[poll] {
+            (status(view, scan))
+            @if let Some(why) = &scan.report.registry_problem {
+                (notice(Tone::Warning, html! {
+                    strong { "The schema registry is unavailable, so records with a schema cannot be decoded. " } (why)
+                }))
+            }
+            (content)
+        }
+    }
+}
+
+/// The links that download the records of a scan from `path`.
+pub(crate) fn downloads(view: &View, path: &str, scan: &Snapshot) -> Markup {
+    let view = View { path: path.to_owned(), ..view.clone() };
+    html! {
+        @if scan.status != ScanStatus::Running && scan.records().next().is_some() {
+            @for (label, format) in [("Download JSON", "json"), ("Download CSV", "csv")] {
+                a .button .small href=(view.with(&[("scan", &scan.id), ("cancel", ""), ("format", format)])) { (label) }
+            }
+        }
+    }
+}
+
+fn status(view: &View, scan: &Snapshot) -> Markup {
+    let topics = &scan.report.topics;
+    let scanned: u64 = topics.iter().map(|topic| topic.offsets_scanned).sum();
+    let total: u64 = topics.iter().map(|topic| topic.offsets).sum();
+    let extent = format!("{} of {} offsets", units::count(scanned), units::count(total));
+    let again = html! { a href=(view.with(&[("scan", ""), ("cancel", "")])) { "Scan again" } };
+    let age = scan.started.elapsed().as_secs();
+    match scan.status {
+        ScanStatus::Running => html! {
+            div #scan-progress .notice .info {
+                progress max=(total.max(1)) value=[(total > 0).then_some(scanned)] aria-label="Scan progress" {}
+                span #scan-extent {
+                    strong { "Scanning: " } @if topics.is_empty() { "looking up offsets" } @else { (extent) }
+                    ". The result is incomplete."
+                }
+                noscript { a .button .small href=(view.with(&[("scan", &scan.id)])) { "Update" } }
+                a #scan-cancel .button .small href=(view.with(&[("scan", &scan.id), ("cancel", "yes")])) { "Cancel" }
+            }
+        },
+        ScanStatus::Cancelled => notice(
+            Tone::Warning,
+            html! { strong { "The scan was cancelled after " (extent) ". " } "The result is incomplete. " (again) },
+        ),
+        ScanStatus::Failed => scan_error(scan.error.as_deref().unwrap_or_default()),
+        ScanStatus::Finished if age >= STALE_SECONDS => html! {
+            p .muted { "Records from the last " (units::duration(age * 1000)) " are not included. " (again) }
+        },
+        ScanStatus::Finished => html! {},
+    }
+}
+
+/// Why there are no records. A syntax error in a filter has further lines that point at it.
+pub(crate) fn scan_error(why: &str) -> Markup {
+    let (first, rest) = why.split_once('\n').unwrap_or((why, ""));
+    html! { (unavailable("Records", first)) @if !rest.is_empty() { pre .record-error { (rest) } } }
+}

@@ -1,0 +1,186 @@
+//! Runs topic scans in the background, so that a page can show their progress and cancel them.
+//!
+//! The URL of a page describes its scan completely. The id only lets later requests find the scan that is already
+//! running; an unknown id starts a new one. A scan that no page asks about any more stops by itself.
+
+use std::ops::ControlFlow;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use launch::proc::identity::RunId;
+use monitoring::messages::{DETAILS, ScanReport, ScanRequest};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::watch::Watch;
+
+/// How many scans run at once. Each has its own consumers.
+const MAX_RUNNING: usize = 8;
+
+/// The limits on ended scans, whose results are retained for downloads.
+const MAX_RETAINED: usize = 32;
+const MAX_RETAINED_BYTES: u64 = 24_000_000;
+const RETENTION: Duration = Duration::from_mins(10);
+
+/// A scan stops if no page has asked about it for this long. Browsers run the timers of hidden tabs once a minute.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// If all slots are taken, a new scan replaces one that no page has asked about for this long.
+const PREEMPTION_TIMEOUT: Duration = Duration::from_secs(5);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The running and the recently ended scans, oldest first.
+#[derive(Debug, Default)]
+pub(crate) struct Scans(Mutex<Vec<Arc<Scan>>>);
+
+/// One scan.
+#[derive(Debug)]
+pub(crate) struct Scan {
+    request: ScanRequest,
+    state: Mutex<ScanState>,
+}
+
+#[derive(Debug)]
+struct ScanState {
+    snapshot: Snapshot,
+    requested: Instant,
+}
+
+/// A scan at one moment.
+#[derive(Clone, Debug)]
+pub(crate) struct Snapshot {
+    pub(crate) id: String,
+    pub(crate) started: Instant,
+    pub(crate) status: ScanStatus,
+    pub(crate) report: ScanReport,
+    /// Why the scan failed as a whole.
+    pub(crate) error: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ScanStatus {
+    Running,
+    Finished,
+    /// Stopped by the user, or because no page asked about it.
+    Cancelled,
+    Failed,
+}
+
+impl Scans {
+    /// The scan with this id, if it is retained and belongs to this request.
+    pub(crate) fn find(&self, id: &str, request: &ScanRequest) -> Option<Arc<Scan>> {
+        lock(&self.0).iter().find(|scan| scan.request == *request && lock(&scan.state).snapshot.id == id).cloned()
+    }
+
+    pub(crate) fn start(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<Arc<Scan>, String> {
+        let mut scans = lock(&self.0);
+        make_room(&mut scans)?;
+        let id = RunId::new().map_err(|error| error.to_string())?.as_str().to_owned();
+        let (started, report) = (Instant::now(), ScanReport::default());
+        let snapshot = Snapshot { id, started, status: ScanStatus::Running, report, error: None };
+        let scan = Arc::new(Scan { request, state: Mutex::new(ScanState { snapshot, requested: started }) });
+        scans.push(Arc::clone(&scan));
+        let (watch, running) = (Arc::clone(watch), Arc::clone(&scan));
+        let worker = thread::spawn(move || watch.system.scan(&running.request, &mut |report| running.update(report)));
+        let ending = Arc::clone(&scan);
+        // A panic must not leave the page waiting forever.
+        thread::spawn(move || ending.end(worker.join().unwrap_or_else(|_| Err("the scan crashed".to_owned()))));
+        Ok(scan)
+    }
+}
+
+/// Drops old results, and ensures that another scan may run.
+fn make_room(scans: &mut Vec<Arc<Scan>>) -> Result<(), String> {
+    let (mut count, mut bytes) = (0, 0);
+    scans.reverse();
+    scans.retain(|scan| {
+        let ScanState { snapshot, requested } = &*lock(&scan.state);
+        count += 1;
+        bytes += snapshot.records().filter_map(|record| record[DETAILS]["bytes"].as_u64()).sum::<u64>();
+        let fits = count < MAX_RETAINED && bytes <= MAX_RETAINED_BYTES && requested.elapsed() < RETENTION;
+        // Its page may not have fetched the result yet.
+        fits || snapshot.status == ScanStatus::Running || requested.elapsed() < PREEMPTION_TIMEOUT
+    });
+    scans.reverse();
+    let running: Vec<_> = scans.iter().filter(|scan| scan.is_running()).collect();
+    if running.len() >= MAX_RUNNING {
+        let idle = running.iter().find(|scan| lock(&scan.state).requested.elapsed() >= PREEMPTION_TIMEOUT);
+        idle.ok_or_else(|| format!("{MAX_RUNNING} other scans are running; cancel one or try again later"))?.cancel();
+    }
+    Ok(())
+}
+
+impl Scan {
+    /// Waits until the scan has ended, or at most for `timeout`.
+    pub(crate) async fn wait(&self, timeout: Duration) -> Snapshot {
+        let start = Instant::now();
+        loop {
+            lock(&self.state).requested = Instant::now();
+            if !self.is_running() || start.elapsed() >= timeout {
+                return lock(&self.state).snapshot.clone();
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    pub(crate) fn cancel(&self) {
+        let status = &mut lock(&self.state).snapshot.status;
+        if *status == ScanStatus::Running {
+            *status = ScanStatus::Cancelled;
+        }
+    }
+
+    fn is_running(&self) -> bool {
+        lock(&self.state).snapshot.status == ScanStatus::Running
+    }
+
+    fn update(&self, report: ScanReport) -> ControlFlow<()> {
+        let ScanState { snapshot, requested } = &mut *lock(&self.state);
+        if snapshot.status != ScanStatus::Running {
+            return ControlFlow::Break(());
+        }
+        snapshot.report = report;
+        if requested.elapsed() >= IDLE_TIMEOUT {
+            snapshot.status = ScanStatus::Cancelled;
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn end(&self, result: Result<(), String>) {
+        let snapshot = &mut lock(&self.state).snapshot;
+        if snapshot.status == ScanStatus::Running {
+            snapshot.status = if result.is_ok() { ScanStatus::Finished } else { ScanStatus::Failed };
+            snapshot.error = result.err();
+        }
+    }
+}
+
+impl Snapshot {
+    /// The matching records, topic by topic.
+    pub(crate) fn records(&self) -> impl Iterator<Item = &Value> {
+        self.report.topics.iter().flat_map(|topic| &topic.records).map(AsRef::as_ref)
+    }
+
+    /// The matching records of all topics, oldest first. Records with equal timestamps are in the order of the topics.
+    pub(crate) fn timeline(&self) -> Vec<&Value> {
+        let topics = self.report.topics.iter();
+        let mut records: Vec<&Value> = topics.flat_map(|topic| topic.records.iter().rev()).map(AsRef::as_ref).collect();
+        records.sort_by_key(|record| record["timestamp"].as_str());
+        records
+    }
+
+    /// Whether the result is every matching record of the requested range.
+    pub(crate) fn is_complete(&self) -> bool {
+        let mut topics = self.report.topics.iter();
+        self.status == ScanStatus::Finished
+            && topics.all(|topic| topic.is_finished && topic.next.is_none() && topic.undecodable == 0)
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,176 @@
+//! Groups the dead letters of each service by their error.
+//!
+//! Errors often contain an id or an amount, so words with digits are ignored when errors are compared.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use monitoring::messages::{DETAILS, DlqErrors, DlqQuery, ErrorGroup};
+use records::letters::Letter;
+use records::{Reader, Record, moment};
+use serde_json::json;
+use tokio::time::timeout;
+use topology::name::TopicName;
+
+use super::decoding::{RecordDecoder, size};
+use crate::context::ClusterContext;
+use crate::dlq::DeadLetterQueue;
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// How long each queue is read if all are listed, and if only one is.
+const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(3);
+const SERVICE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The number of groups in a queue. Further errors form one more group for each kind.
+const MAX_GROUPS: usize = 50;
+const OTHER_ERRORS: &str = "other errors";
+
+/// How many records of a group are decoded if all groups are listed, and if only one is.
+const OVERVIEW_RECORDS: usize = 5;
+const GROUP_RECORDS: usize = 200;
+
+/// The value of a larger record is omitted.
+const MAX_RECORD_BYTES: usize = 64_000;
+
+/// How many dead letters of a group one action replays.
+const MAX_REPLAYABLE: usize = 5_000;
+
+/// How many characters of an error are compared.
+const MAX_ERROR_CHARACTERS: usize = 300;
+
+/// The dead letters of one service or of all, grouped by error.
+pub fn dead_letters_by_error(context: &ClusterContext, query: &DlqQuery) -> Result<Vec<DlqErrors>, Failure> {
+    let queues = match query.service.as_str() {
+        "" => DeadLetterQueue::existing(context)?,
+        service => vec![DeadLetterQueue::open(context, service)?],
+    };
+    let mut decoder = RecordDecoder::new(context)?;
+    queues.iter().map(|queue| read(context, queue, query, &mut decoder)).collect()
+}
+
+fn read(
+    context: &ClusterContext,
+    queue: &DeadLetterQueue<'_>,
+    query: &DlqQuery,
+    decoder: &mut RecordDecoder<'_>,
+) -> Result<DlqErrors, Failure> {
+    let (mut groups, mut unrecognized) = (BTreeMap::<String, PendingGroup>::new(), 0);
+    let reading = async {
+        let mut reader = Reader::open(&context.cluster, queue.ranges())?;
+        while let Some(record) = reader.next().await? {
+            let Some(letter) = Letter::of(&record) else {
+                unrecognized += 1;
+                continue;
+            };
+            let (mut error, is_replayed) = (first_line(&letter.error), queue.is_replayed(&record));
+            if groups.len() >= MAX_GROUPS && !groups.contains_key(&group_id(&letter.kind, &error)) {
+                OTHER_ERRORS.clone_into(&mut error);
+            }
+            let group = groups.entry(group_id(&letter.kind, &error));
+            let group = group.or_insert_with_key(|id| PendingGroup::new(id, &letter.kind, query));
+            group.count(&letter, error, is_replayed);
+            group.sample(record, letter);
+            // The timeout applies only when the task yields.
+            tokio::task::consume_budget().await;
+        }
+        Ok::<(), Failure>(())
+    };
+    let limit = if query.service.is_empty() { OVERVIEW_TIMEOUT } else { SERVICE_TIMEOUT };
+    let read = interrupt::runtime()?.block_on(async { timeout(limit, reading).await });
+    let is_complete = read.ok().transpose()?.is_some();
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|group| std::cmp::Reverse(group.last));
+    let groups = groups.into_iter().map(|group| group.finish(queue, decoder)).collect::<Result<_, _>>()?;
+    let (service, topic) = (queue.owner.name().to_owned(), queue.owner.dead_letter_topic());
+    Ok(DlqErrors { service, topic, is_complete, unrecognized, groups })
+}
+
+/// A group while its queue is read.
+struct PendingGroup {
+    summary: ErrorGroup,
+    first: Option<i64>,
+    last: Option<i64>,
+    max_records: usize,
+    /// The newest records, each with its original size.
+    records: VecDeque<(Record, Letter, usize)>,
+}
+
+impl PendingGroup {
+    fn new(id: &str, kind: &str, query: &DlqQuery) -> Self {
+        let max_records = match query.error.as_str() {
+            "" => OVERVIEW_RECORDS,
+            selected if selected == id => GROUP_RECORDS,
+            _ => 0,
+        };
+        let summary = ErrorGroup { id: id.to_owned(), kind: kind.to_owned(), ..ErrorGroup::default() };
+        Self { summary, first: None, last: None, max_records, records: VecDeque::new() }
+    }
+
+    fn count(&mut self, letter: &Letter, error: String, is_replayed: bool) {
+        let summary = &mut self.summary;
+        summary.error = if summary.count == 0 || summary.error == error { error } else { pattern(&error) };
+        summary.count += 1;
+        summary.waiting += usize::from(!is_replayed);
+        self.first = self.first.into_iter().chain(letter.failed_at).min();
+        self.last = self.last.max(letter.failed_at);
+        if !is_replayed && is_replayable(letter) && summary.replayable.len() < MAX_REPLAYABLE {
+            summary.replayable.push(letter.origin.to_string());
+        }
+    }
+
+    fn sample(&mut self, mut record: Record, letter: Letter) {
+        let bytes = size(&record);
+        if bytes > MAX_RECORD_BYTES {
+            record.value = None;
+        }
+        self.records.push_front((record, letter, bytes));
+        self.records.truncate(self.max_records);
+    }
+
+    fn finish(self, queue: &DeadLetterQueue<'_>, decoder: &mut RecordDecoder<'_>) -> Result<ErrorGroup, Failure> {
+        let records = self.records.into_iter().map(|(record, letter, bytes)| {
+            let mut document = decoder.detailed(&record)?;
+            document[DETAILS]["bytes"] = bytes.into();
+            document[DETAILS]["is_value_omitted"] = (bytes > MAX_RECORD_BYTES).into();
+            document[DETAILS]["is_replayable"] = (is_replayable(&letter) && !queue.is_replayed(&record)).into();
+            document["dead_letter"] = json!(queue.summary(&record, letter));
+            Ok(document)
+        });
+        Ok(ErrorGroup {
+            first_failed_at: self.first.map(moment::text),
+            last_failed_at: self.last.map(moment::text),
+            records: records.collect::<Result<_, Failure>>()?,
+            ..self.summary
+        })
+    }
+}
+
+/// The origin comes from headers, which any producer can write, and is about to become part of a command.
+fn is_replayable(letter: &Letter) -> bool {
+    let origin = &letter.origin;
+    !letter.lacks_value() && origin.topic.parse::<TopicName>().is_ok() && origin.partition >= 0 && origin.offset >= 0
+}
+
+fn first_line(error: &str) -> String {
+    error.lines().next().unwrap_or_default().chars().take(MAX_ERROR_CHARACTERS).collect()
+}
+
+fn group_id(kind: &str, error: &str) -> String {
+    let mut hasher = DefaultHasher::new();
+    (kind, pattern(error)).hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+/// Replaces each word that contains a digit with `*`.
+fn pattern(error: &str) -> String {
+    let is_separator = |character: char| !character.is_alphanumeric() && !matches!(character, '-' | '_');
+    let mut pattern = String::new();
+    for piece in error.split_inclusive(is_separator) {
+        let word = piece.trim_end_matches(is_separator);
+        pattern.push_str(if word.contains(|character: char| character.is_ascii_digit()) { "*" } else { word });
+        pattern.push_str(&piece[word.len()..]);
+    }
+    pattern
+}

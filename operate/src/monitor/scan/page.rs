@@ -1,0 +1,128 @@
+//! Selects one page of records from the matches of all partitions.
+//!
+//! The page holds the first matches of each partition in the direction of the scan, without gaps. Timestamps decide
+//! only which partition loses its last match, so paging skips no record even if timestamps are out of order.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use records::Record;
+use serde_json::Value;
+
+use crate::failure::Failure;
+use crate::monitor::decoding::{RecordDecoder, size};
+
+/// The order in which a scan visits records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Direction {
+    Forward,
+    Backward,
+}
+
+/// The best matches so far.
+pub(super) struct Page {
+    direction: Direction,
+    max_records: usize,
+    /// A single record may exceed this.
+    max_bytes: usize,
+    /// The matches of each partition, by the rank of their offsets. No partition is empty.
+    partitions: BTreeMap<i32, BTreeMap<i64, Entry>>,
+    /// For each partition, the first offset whose match did not fit.
+    overflow: BTreeMap<i32, i64>,
+    records: usize,
+    bytes: usize,
+}
+
+struct Entry {
+    record: Record,
+    decoded: Option<Arc<Value>>,
+}
+
+impl Direction {
+    /// Maps an offset or a timestamp to a number that grows as the scan proceeds.
+    pub(super) fn rank(self, position: i64) -> i64 {
+        match self {
+            Self::Forward => position,
+            Self::Backward => position.saturating_neg(),
+        }
+    }
+
+    /// The rank of a record's timestamp.
+    pub(super) fn time_rank(self, record: &Record) -> i64 {
+        self.rank(record.timestamp.unwrap_or_default())
+    }
+}
+
+impl Page {
+    pub(super) fn new(direction: Direction, max_records: usize, max_bytes: usize) -> Self {
+        let (partitions, overflow) = (BTreeMap::new(), BTreeMap::new());
+        Self { direction, max_records, max_bytes, partitions, overflow, records: 0, bytes: 0 }
+    }
+
+    /// The first offset of a partition whose match did not fit.
+    pub(super) fn overflow(&self, partition: i32) -> Option<i64> {
+        self.overflow.get(&partition).copied()
+    }
+
+    /// Whether a record comes after a match that did not fit.
+    pub(super) fn is_beyond(&self, Record { place, .. }: &Record) -> bool {
+        self.overflow(place.partition)
+            .is_some_and(|offset| self.direction.rank(place.offset) >= self.direction.rank(offset))
+    }
+
+    /// The time rank that a record must precede to enter the page; `None` while there is room.
+    pub(super) fn threshold(&self) -> Option<i64> {
+        let is_full = self.records >= self.max_records || !self.overflow.is_empty();
+        self.last().filter(|_| is_full).map(|(rank, _)| rank)
+    }
+
+    /// Adds a match that is not [beyond](Self::is_beyond) the page.
+    pub(super) fn insert(&mut self, record: Record) {
+        self.records += 1;
+        self.bytes += size(&record);
+        let entries = self.partitions.entry(record.place.partition).or_default();
+        entries.insert(self.direction.rank(record.place.offset), Entry { record, decoded: None });
+        while self.records > 1 && (self.records > self.max_records || self.bytes > self.max_bytes) {
+            self.evict();
+        }
+    }
+
+    /// The decoded records, in the direction of the scan.
+    pub(super) fn records(&mut self, decoder: &mut RecordDecoder<'_>) -> Result<Vec<Arc<Value>>, Failure> {
+        let mut ranked = Vec::new();
+        for entries in self.partitions.values_mut() {
+            // Within a partition, offsets determine the order.
+            let mut rank = i64::MIN;
+            for Entry { record, decoded } in entries.values_mut() {
+                rank = rank.max(self.direction.time_rank(record));
+                let document = match decoded {
+                    Some(document) => document,
+                    None => decoded.insert(Arc::new(decoder.detailed(record)?)),
+                };
+                ranked.push((rank, Arc::clone(document)));
+            }
+        }
+        ranked.sort_by_key(|(rank, _)| *rank);
+        Ok(ranked.into_iter().map(|(_, document)| document).collect())
+    }
+
+    /// The time rank and the partition of the match that is evicted next.
+    fn last(&self) -> Option<(i64, i32)> {
+        let last = self.partitions.iter().filter_map(|(partition, entries)| {
+            Some((self.direction.time_rank(&entries.last_key_value()?.1.record), *partition))
+        });
+        last.max()
+    }
+
+    fn evict(&mut self) {
+        let (_, partition) = self.last().expect("a page that overflows has a record");
+        let entries = self.partitions.get_mut(&partition).expect("the partition was just found");
+        let (_, Entry { record, .. }) = entries.pop_last().expect("no partition is empty");
+        if entries.is_empty() {
+            self.partitions.remove(&partition);
+        }
+        self.records -= 1;
+        self.bytes -= size(&record);
+        self.overflow.insert(partition, record.place.offset);
+    }
+}

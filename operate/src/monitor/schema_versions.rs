@@ -1,0 +1,52 @@
+//! Finds the subject and the version of a schema id.
+//!
+//! A record carries only the id, and one id can be registered under several subjects. The subjects of the record's own
+//! topic are the ones that matter.
+
+use std::collections::BTreeMap;
+
+use provision::Connection;
+use provision::registry::{Client, Listing};
+use serde_json::{Value, json};
+use topology::ir::Side;
+
+use crate::context::ClusterContext;
+
+/// Caches the versions of subjects.
+pub(super) struct SchemaVersions {
+    /// `None` without a registry, or after an error: each further request would wait for its timeout.
+    client: Option<Client>,
+    /// The version of each schema id, by subject.
+    subjects: BTreeMap<String, BTreeMap<u64, u32>>,
+}
+
+impl SchemaVersions {
+    pub(super) fn new(connection: &Connection) -> Self {
+        let client = connection.registry.as_ref().and_then(|endpoint| Client::of(endpoint, connection).ok());
+        Self { client, subjects: BTreeMap::new() }
+    }
+
+    /// The `subject` and `version` of a schema, if one of the topic's subjects has it.
+    pub(super) fn find(&mut self, context: &ClusterContext, topic: &str, side: Side, id: u64) -> Option<Value> {
+        let declared = context.topology().zip(context.declared(topic)).into_iter().flat_map(|(topology, topic)| {
+            let schemas = topology.named(topic, side).into_iter();
+            schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
+        });
+        declared.chain([format!("{topic}-{}", side.as_str())]).find_map(|subject| {
+            let version = *self.versions(&subject).get(&id)?;
+            Some(json!({ "subject": subject, "version": version }))
+        })
+    }
+
+    fn versions(&mut self, subject: &str) -> &BTreeMap<u64, u32> {
+        self.subjects.entry(subject.to_owned()).or_insert_with(|| {
+            let listing = Listing { prefix: Some(subject), ..Listing::default() };
+            let Some(Ok(versions)) = self.client.as_ref().map(|client| client.schemas(listing)) else {
+                self.client = None;
+                return BTreeMap::new();
+            };
+            let own = versions.into_iter().filter(|version| version.subject == subject);
+            own.map(|version| (version.id.into(), version.version)).collect()
+        })
+    }
+}

@@ -1,0 +1,223 @@
+//! The message browser, producing a record, following a key, and dead letters, compared with the command line.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use topology_tests::poll;
+
+use super::Console;
+use crate::site::Site;
+
+const DEAD_LETTERS: &str = "shop-billing-dead-letters";
+
+/// Requests a scan and follows it to its end.
+fn scan(console: &Console, path: &str) -> Value {
+    let id = console.document(path)["scan"].as_str().map(str::to_owned).unwrap_or_default();
+    poll::until("the scan ends", 60, || {
+        let scan = console.document(&format!("{path}&scan={id}"));
+        if scan["status"] == "running" { Err(scan["topics"].to_string()) } else { Ok(scan) }
+    })
+}
+
+fn places<'a>(records: impl IntoIterator<Item = &'a Value>) -> Vec<String> {
+    let place = |record: &Value| {
+        format!("{}:{}:{}", record["topic"].as_str().unwrap_or_default(), record["partition"], record["offset"])
+    };
+    records.into_iter().map(place).collect()
+}
+
+fn records(scan: &Value) -> &[Value] {
+    scan["records"].as_array().unwrap_or_else(|| panic!("the scan has no records: {scan:#}"))
+}
+
+/// The places of all pages of a scan, sorted.
+fn all_pages(console: &Console, path: &str) -> Vec<String> {
+    let (mut found, mut cursor) = (Vec::new(), String::new());
+    loop {
+        let page = scan(console, &format!("{path}&cursor={cursor}"));
+        found.extend(places(records(&page)));
+        let Some(next) = page["topics"][0]["next"].as_str() else { break };
+        assert_eq!(page["is_complete"], false);
+        next.clone_into(&mut cursor);
+    }
+    found.sort();
+    found
+}
+
+fn produce(site: &Site, topic: &str, options: &[&str], records: impl IntoIterator<Item = Value>) {
+    let lines: String = records.into_iter().map(|record| format!("{record}\n")).collect();
+    site.feed(&[&["topic", "produce", topic, "--records"], options].concat(), &lines).expect_code(0);
+}
+
+fn input<'a>(page: &'a str, name: &str) -> &'a str {
+    let value = page.split(&format!("name=\"{name}\" value=\"")).nth(1).and_then(|rest| rest.split('"').next());
+    value.unwrap_or_else(|| panic!("the page has no input `{name}`: {page}"))
+}
+
+#[test]
+fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
+    let mut site = Site::start();
+    let order = |number: u32| {
+        let timestamp = format!("2100-01-01T00:{:02}:{:02}Z", number * 37 % 60, number % 60);
+        json!({ "key": format!("o{}", number % 7), "value": { "id": "o", "amount": number }, "timestamp": timestamp })
+    };
+    produce(&site, "orders", &[], (0..90).map(order));
+    let console = Console::start(&site, &[]);
+    for (query, filter) in [
+        ("from=", "offset >= 0"),
+        ("from=earliest", "offset >= 0"),
+        ("filter=value.amount%3E40", "value.amount > 40"),
+        ("from=5&partition=1", "partition == 1 && offset >= 5"),
+        ("key=o3", "key == 'o3'"),
+    ] {
+        let mut expected = places(&site.lines(&["topic", "tail", "orders", "--until-end", "--filter", filter]));
+        expected.sort();
+        assert!(!expected.is_empty(), "{filter}");
+        assert_eq!(all_pages(&console, &format!("/api/topics/orders/scan?limit=25&{query}")), expected, "{query}");
+    }
+    let page = console.says("/topics/orders?partition=1&offset=0", "orders-value, version 1");
+    assert!(page.contains("<details open>") && page.contains("&amp;topic=orders"), "{page}");
+    for (query, message) in [
+        ("filter=value.amont%3E1", "No scanned record has <code>value.amont</code>"),
+        ("partition=9", "`orders` has no partition 9"),
+        ("partition=x", "`x` is not a partition number"),
+        ("limit=0", "the limit must be"),
+        ("cursor=1.x", "the page cursor in the URL is malformed"),
+        ("partition=0&offset=9999", "No record at this offset"),
+    ] {
+        console.says(&format!("/topics/orders?{query}"), message);
+    }
+
+    site.stop_registry();
+    let page = console.says("/topics/orders?filter=value.amount%3E40", "90 of the scanned records cannot be decoded");
+    assert!(page.contains("The schema registry is unavailable"), "{page}");
+    assert_eq!(scan(&console, "/api/topics/orders/scan?filter=value.amount%3E40")["is_complete"], false);
+}
+
+#[test]
+fn a_scan_reaches_the_oldest_record_and_downloads_are_exact() {
+    let site = Site::start();
+    let formulas = ["=1+1", "+1", "-1", "@x", "\tx", "\rx"];
+    produce(&site, "notes", &[], formulas.map(|text| json!({ "key": "formula", "value": text })));
+    produce(
+        &site,
+        "notes",
+        &[],
+        (0..5_000).map(|number| json!({ "key": format!("n{number}"), "value": "a \"b\", c" })),
+    );
+    site.run(&["topic", "produce", "refunds", "--key", "9007199254740993", r#"{"order":"o","cents":1}"#])
+        .expect_code(0);
+    let console = Console::start(&site, &[]);
+
+    let found = scan(&console, "/api/topics/notes/scan?key=formula");
+    assert!(found["is_complete"] == true && found["topics"][0]["records_scanned"] == 5_006, "{found:#}");
+    let csv = console.get("/topics/notes/download?key=formula&format=csv", None).1;
+    assert!(formulas.iter().all(|text| csv.contains(&format!(",\"'{text}\","))), "{csv}");
+    let csv = console.get("/topics/notes/download?limit=1&format=csv", None).1;
+    assert!(csv.contains(",\"n4999\",\"a \"\"b\"\", c\","), "{csv}");
+    for path in ["/topics/refunds?", "/topics/refunds/download?format=json&", "/topics/refunds/download?format=csv&"] {
+        console.says(&format!("{path}key=9007199254740993"), "9007199254740993");
+    }
+    assert!(records(&scan(&console, "/api/topics/refunds/scan?key=9007199254740992")).is_empty());
+}
+
+#[test]
+fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
+    let site = Site::start();
+    assert_eq!(Console::start(&site, &[]).get("/topics/orders/produce", None).0, 403);
+    let console = Console::start_with(&site, &["--allow-writes"], &[]);
+    let form = console.get("/topics/orders/produce", None).1;
+    let (token, own, valid) = (input(&form, "token"), console.address.as_str(), r#"{"id":"<b>","amount":2.5}"#);
+    let post = |origin, token, value, confirm| {
+        let fields = [("key", "k"), ("value", value), ("headers", "a=b=c"), ("token", token), ("confirm", confirm)];
+        console.post("/topics/orders/produce", origin, &fields)
+    };
+    assert_eq!(post("http://example.com", token, valid, "yes").0, 403);
+    assert_eq!(post(own, "guessed", valid, "yes").0, 403);
+    let (status, page) = post(own, token, r#"{"id":"o","amount":"much"}"#, "yes");
+    assert!(status == 409 && page.contains("not a valid record"), "{page}");
+    let (status, page) = post(own, token, valid, "");
+    assert!(status == 200 && page.contains("topology topic produce --key=k --header=a=b=c"), "{page}");
+    assert!(!page.contains("<b>"), "{page}");
+    assert!(site.lines(&["topic", "tail", "orders", "--until-end"]).is_empty());
+
+    assert_eq!(post(own, token, valid, "yes").0, 200);
+    let written = site.lines(&["topic", "tail", "orders", "--until-end"]);
+    assert_eq!((written.len(), &written[0]["headers"]), (1, &json!({ "a": "b=c" })));
+    assert_eq!(written[0]["value"], json!({ "id": "<b>", "amount": 2.5, "lines": [] }));
+}
+
+fn dead_letter(offset: u32, error: &str) -> Value {
+    let headers = json!({
+        "topology-topic": "orders", "topology-partition": "0", "topology-offset": offset.to_string(),
+        "topology-timestamp": "1000", "topology-tries": "1", "topology-kind": "failed", "topology-error": error,
+        "topology-service": "billing", "topology-failed-at": (1000 * (offset + 1)).to_string(),
+    });
+    json!({ "key": format!("o{offset}"), "value": "text", "headers": headers })
+}
+
+#[test]
+fn a_key_is_followed_through_every_partition_of_the_lineage() {
+    let site = Site::start();
+    let processor = "processors:\n  split:\n    flow:\n      all: { source: orders }\n      same: { from: all, sink: copies }\n      \
+                     by-id: { from: all, key_by: id }\n      out: { from: by-id, sink: regrouped }\nconsumers:";
+    let topics =
+        "topics:\n  copies: { key: string, value: order }\n  regrouped: { key: string, value: order }\n  orders:";
+    site.redeclare(&[("topics:\n  orders:", topics), ("consumers:", processor)]);
+    let order = |key: &str| json!({ "key": key, "value": { "id": "o", "amount": 1 } });
+    for (topic, partition) in [("orders", "0"), ("orders", "1"), ("copies", "0")] {
+        produce(&site, topic, &["--partition", partition], [order("other"), order("o1")]);
+    }
+    produce(&site, DEAD_LETTERS, &[], [dead_letter(1, "no")]);
+    produce(&site, "notes", &[], [json!({ "key": "o1", "value": "not downstream" })]);
+    let console = Console::start(&site, &[]);
+
+    let followed = scan(&console, "/api/follow?key=o1&topic=orders");
+    let expected = ["orders:0:1", "orders:1:1", "copies:0:1", "shop-billing-dead-letters:0:0"];
+    assert_eq!(places(records(&followed)), expected, "{followed:#}");
+    assert_eq!(followed["is_complete"], true, "{followed:#}");
+    let lineage = followed["lineage"].as_array().into_iter().flatten();
+    let rekeyed: Vec<_> =
+        lineage.filter(|topic| topic["key_changes"] != json!([])).map(|topic| &topic["topic"]).collect();
+    assert_eq!(rekeyed, ["regrouped"]);
+    console.says("/follow?key=o1&topic=orders", "changes the key in stage <code>by-id</code>");
+    assert_eq!(records(&scan(&console, "/api/follow?key=o1")).len(), expected.len() + 1);
+    assert!(!console.says("/follow?key=%3Cb%3E&topic=gone", "The timeline is incomplete").contains("<b>"));
+}
+
+#[test]
+fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
+    let site = Site::start();
+    let errors =
+        ["order o-1 timed out after 30 s", "<b> is unknown", "order o-22 timed out after 31 s", "<b> is unknown"];
+    produce(&site, DEAD_LETTERS, &[], (0..).zip(errors).map(|(offset, error)| dead_letter(offset, error)));
+    let console = Console::start_with(&site, &["--allow-writes"], &[]);
+    let groups = console.document("/api/dead-letters/errors?service=billing")["services"][0]["groups"].take();
+    assert_eq!((&groups[1]["error"], &groups[1]["count"]), (&json!("order * timed out after * s"), &json!(2)));
+    assert_eq!(groups[1]["first_failed_at"], "1970-01-01T00:00:01.000Z");
+    assert_eq!(groups[1]["last_failed_at"], "1970-01-01T00:00:03.000Z");
+    assert!(!console.says("/dead-letters", "&lt;b&gt; is unknown").contains("<b>"));
+
+    let replayed = || {
+        let letters = site.lines(&["dlq", "list", "billing"]);
+        places(letters.iter().filter(|letter| letter["replayed"] == true)).into_iter().collect::<BTreeSet<_>>()
+    };
+    let confirm = |letter: &str, token: &str| {
+        console
+            .post("/actions/replay", &console.address, &[("name", "billing"), ("letter", letter), ("token", token)])
+            .0
+    };
+    let id = groups[1]["id"].as_str().unwrap_or_default();
+    let preview =
+        console.says(&format!("/dead-letters/replay?service=billing&error={id}"), "would replay 2 dead letters");
+    assert!(preview.contains("action=\"/actions/replay\""), "{preview}");
+    assert_eq!(console.get("/dead-letters/replay?service=billing", None).0, 400, "an empty selection is not all");
+    assert_eq!(confirm(" ", input(&preview, "token")), 409);
+    assert!(replayed().is_empty());
+    produce(&site, DEAD_LETTERS, &[], [dead_letter(4, "order o-4 timed out after 30 s")]);
+    assert_eq!(confirm(input(&preview, "letter"), input(&preview, "token")), 200);
+    assert_eq!(replayed(), ["orders:0:0", "orders:0:2"].map(str::to_owned).into());
+
+    let selection = "/dead-letters/replay?service=billing&letter=orders:0:1&letter=orders:0:3";
+    Console::start(&site, &[]).says(selection, "topology dlq replay --env=local billing orders:0:1 orders:0:3");
+}
