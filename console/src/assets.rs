@@ -14,6 +14,7 @@ use maud::{Markup, html};
 const STYLE: &str = concat!(
     include_str!("assets/console.css"),
     include_str!("assets/components.css"),
+    include_str!("assets/manifest.css"),
     include_str!("assets/messages.css"),
 );
 

@@ -11,7 +11,7 @@
 //! * `layouts`: which broker has what, asked only when a page needs it.
 //! * `span`: spans of time in words; pure.
 //! * `figures`: what a process has counted; pure.
-//! * `acls`: the ACLs of the cluster and the manifest, and what they allow; pure.
+//! * `acls`: the ACLs of the cluster and the manifest, and what they allow; `cost`: estimates for other traffic or retention; both pure.
 //! * `attention`: what somebody should look at; pure.
 //! * `live`: the data flow with rates, lag, and what differs from the manifest; pure. `picture`: the last one that was drawn.
 //! * `pages`: what was seen as HTML, `document` as JSON, and `metrics` for Prometheus; all pure.
@@ -33,6 +33,7 @@ mod layouts;
 mod span;
 mod figures;
 mod acls;
+mod cost;
 mod attention;
 mod live;
 mod picture;

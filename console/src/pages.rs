@@ -1,9 +1,12 @@
 //! The pages, as pure functions from polled data to HTML. They are built from the components in `ui`.
 
+pub(crate) mod acls;
 pub(crate) mod action;
 pub(crate) mod brokers;
 pub(crate) mod config;
+pub(crate) mod cost;
 pub(crate) mod dead_letters;
+pub(crate) mod drift;
 pub(crate) mod graph;
 pub(crate) mod group;
 pub(crate) mod groups;

@@ -1,8 +1,11 @@
 //! The routes, with one module for each feature, and the state that their handlers share.
 
+mod acls;
 mod actions;
 mod brokers;
+mod cost;
 mod dead_letters;
+mod drift;
 mod graph;
 mod groups;
 mod messages;
@@ -58,9 +61,12 @@ type Routes = Router<Arc<Console>>;
 pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
     let site = Arc::new(Site { name: watch.system.place(), allows_writes: watch.system.actor().is_some() });
     let routes = Routes::new()
+        .merge(acls::router())
         .merge(actions::router(&site))
         .merge(brokers::router())
+        .merge(cost::router())
         .merge(dead_letters::router())
+        .merge(drift::router())
         .merge(graph::router())
         .merge(groups::router())
         .merge(messages::router())

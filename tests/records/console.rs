@@ -1,5 +1,7 @@
 //! `console`: what its pages and documents say, and whom it answers.
 
+mod acls;
+mod manifest;
 mod messages;
 mod trouble;
 
@@ -26,8 +28,12 @@ impl Console {
     }
 
     fn start_with(site: &Site, words: &[&str], variables: &[(&str, &str)]) -> Self {
+        Self::start_in(site.path(), words, &[&site.variables(), variables].concat())
+    }
+
+    fn start_in(folder: &std::path::Path, words: &[&str], variables: &[(&str, &str)]) -> Self {
         let mut command = binary::command();
-        command.args(["console", "--port", "0"]).args(words).current_dir(site.path()).envs(site.variables());
+        command.args(["console", "--port", "0"]).args(words).current_dir(folder);
         command.envs(variables.iter().copied());
         let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary starts");
         let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();

@@ -113,7 +113,7 @@ fn readable(name: &str, value: &str) -> Markup {
     html! { @match in_units(name, value) { Some(text) => { (text) " " small .mono { (value) } }, None => (value) } }
 }
 
-fn in_units(name: &str, value: &str) -> Option<String> {
+pub(super) fn in_units(name: &str, value: &str) -> Option<String> {
     let format = match name.rsplit('.').next()? {
         "ms" => units::duration,
         "bytes" => units::bytes,

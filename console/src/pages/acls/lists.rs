@@ -1,0 +1,148 @@
+//! The tables of ACLs: by principal, by resource, and one by one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use maud::{Markup, html};
+use topology::access::{Acl, Operation, Resource};
+
+use super::labels::{self, ResourcePattern};
+use crate::acls::decision::{Decision, decide};
+use crate::acls::{AclEntry, AclStatus};
+use crate::ui::{self, Table, Tone, View, units};
+
+/// The most names in a cell.
+const MAX_NAMES: usize = 4;
+
+/// The ACLs that share a principal or a resource pattern.
+struct Bucket<'a, K> {
+    key: K,
+    entries: Vec<AclEntry<'a>>,
+}
+
+fn buckets<'a, K: Ord>(entries: &[AclEntry<'a>], key: impl Fn(&'a Acl) -> K) -> Vec<Bucket<'a, K>> {
+    let mut buckets: BTreeMap<K, Vec<AclEntry<'a>>> = BTreeMap::new();
+    for entry in entries {
+        buckets.entry(key(entry.acl)).or_default().push(*entry);
+    }
+    buckets.into_iter().map(|(key, entries)| Bucket { key, entries }).collect()
+}
+
+impl<'a, K> Bucket<'a, K> {
+    /// The ACLs that take effect.
+    fn acls(&self) -> impl Iterator<Item = &'a Acl> {
+        self.entries.iter().filter(|entry| entry.is_evaluated()).map(|entry| entry.acl)
+    }
+
+    fn allowing(&self, operation: Operation) -> impl Iterator<Item = &'a Acl> {
+        self.acls().filter(move |acl| !acl.is_denial && [operation, Operation::All].contains(&acl.right.operation))
+    }
+
+    fn worst_status(&self) -> Option<AclStatus> {
+        self.entries.iter().map(|entry| entry.status).min()
+    }
+
+    /// Counts the DENY rules and the differences from the manifest.
+    fn status(&self) -> Markup {
+        let count = |status| self.entries.iter().filter(|entry| entry.status == status).count();
+        let (missing, undeclared) = (count(AclStatus::Missing), count(AclStatus::Undeclared));
+        let denials = self.acls().filter(|acl| acl.is_denial).count();
+        let counts =
+            [(missing, "missing", Tone::Bad), (undeclared, "undeclared", Tone::Warning), (denials, "DENY", Tone::Bad)];
+        html! {
+            @if let Some(status) = self.worst_status().filter(|_| missing + undeclared == 0) { (labels::status(status)) " " }
+            @for (count, name, tone) in counts {
+                @if count > 0 { (ui::badge(tone, format!("{} {name}", units::count(count)))) " " }
+            }
+        }
+    }
+}
+
+pub(super) fn principals<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
+    let patterns = |row: &Bucket<'a, &'a str>, resource, operation| {
+        let acls = row.allowing(operation).filter(|acl| acl.right.resource == resource);
+        first_few(&acls.map(labels::pattern_of).collect(), labels::pattern)
+    };
+    Table::<Bucket<'a, &'a str>>::new("ACLs by principal", "principal")
+        .prefix("principal-")
+        .searchable(|row| row.key)
+        .text("Principal", |row| labels::principal(row.key))
+        .sorted_by(|row| row.key)
+        .text("Read on topics", |row| patterns(row, Resource::Topic, Operation::Read))
+        .text("Write on topics", |row| patterns(row, Resource::Topic, Operation::Write))
+        .text("Read on groups", |row| patterns(row, Resource::Group, Operation::Read))
+        .value("ACLs", |row| Some(row.entries.len()), units::count)
+        .text("Status", Bucket::status)
+        .sorted_by(Bucket::worst_status)
+        .render(view, buckets(entries, |acl| acl.principal.as_str()))
+}
+
+pub(super) fn resources<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
+    let principals = |row: &Bucket<'a, ResourcePattern<'a>>, operation| {
+        first_few(&row.allowing(operation).map(|acl| acl.principal.as_str()).collect(), labels::principal)
+    };
+    Table::<Bucket<'a, ResourcePattern<'a>>>::new("ACLs by resource", "resource")
+        .searchable(|row| row.key.1)
+        .controls(html! { small { "Open a resource to include the prefixes and wildcards that match it." } })
+        .text("Resource", |row| labels::pattern(row.key))
+        .sorted_by(|row| row.key.1)
+        .text("Type", |row| html! { (row.key.0) })
+        .sorted_by(|row| row.key.0)
+        .text("Allow Read", |row| principals(row, Operation::Read))
+        .text("Allow Write", |row| principals(row, Operation::Write))
+        .value("ACLs", |row| Some(row.entries.len()), units::count)
+        .text("Status", Bucket::status)
+        .sorted_by(Bucket::worst_status)
+        .render(view, buckets(entries, labels::pattern_of))
+}
+
+/// One row for each ACL. `entries` must have all ACLs that apply to their principals.
+pub(super) fn bindings<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
+    let name = |status| labels::status_style(status).0;
+    let selected = view.get("status");
+    let statuses: BTreeSet<AclStatus> = entries.iter().map(|entry| entry.status).collect();
+    let choices = [("All", "")].into_iter().chain(statuses.iter().map(|status| (name(*status), name(*status))));
+    let controls = html! {
+        @if statuses.len() > 1 || !selected.is_empty() {
+            nav .segments aria-label="Status" {
+                @for (title, value) in choices {
+                    a href=(view.with(&[("status", value), ("part", "")])) aria-current=[(value == selected).then_some("true")] { (title) }
+                }
+            }
+        }
+    };
+    Table::<AclEntry<'a>>::new("ACLs", "ACL")
+        .searchable(|entry| format!("{} {} {}", entry.acl.principal, entry.acl.right.name, entry.acl.host))
+        .controls(controls)
+        .text("Principal", |entry| labels::principal(&entry.acl.principal))
+        .sorted_by(|entry| entry.acl.principal.as_str())
+        .text("Permission", |entry| html! { span .nowrap { (labels::permission(entry.acl)) } })
+        .sorted_by(|entry| (!entry.acl.is_denial, entry.acl.right.operation))
+        .text("Type", |entry| html! { span .nowrap { (entry.acl.right.resource) } })
+        .sorted_by(|entry| entry.acl.right.resource)
+        .text("Resource", |entry| labels::pattern(labels::pattern_of(entry.acl)))
+        .sorted_by(|entry| entry.acl.right.name.as_str())
+        .text("Status", |entry| labels::status(entry.status))
+        .sorted_by(|entry| entry.status)
+        .text("Why", |entry| html! { div .prose { (labels::reasons(entry.reasons)) (effect(entry, entries)) } })
+        .render(view, entries.iter().copied().filter(|entry| selected.is_empty() || name(entry.status) == selected))
+}
+
+/// Says so if other ACLs change what an ALLOW, or its absence, suggests.
+fn effect(entry: &AclEntry<'_>, entries: &[AclEntry<'_>]) -> Markup {
+    if entry.acl.is_denial {
+        return html! {};
+    }
+    match decide(entries, &entry.acl.principal, &entry.acl.right) {
+        Decision::Denied => html! { " " span .bad { "A DENY overrides all or part of it." } },
+        Decision::Allowed if !entry.is_evaluated() => html! { " " span .muted { "A broader ACL allows it." } },
+        _ => html! {},
+    }
+}
+
+fn first_few<T: Copy>(names: &BTreeSet<T>, render: impl Fn(T) -> Markup) -> Markup {
+    html! {
+        @if names.is_empty() { span .muted { (units::UNKNOWN) } }
+        @for (index, name) in names.iter().take(MAX_NAMES).enumerate() { @if index > 0 { ", " } (render(*name)) }
+        @if names.len() > MAX_NAMES { " " small .nowrap { "and " (units::count(names.len() - MAX_NAMES)) " more" } }
+    }
+}

@@ -1,0 +1,46 @@
+//! ACLs. They are read from the cluster for each request.
+
+use axum::extract::State;
+use axum::response::{Html, Response};
+use axum::routing::get;
+use serde::Serialize;
+
+use super::{Routes, Shared, answer};
+use crate::acls::decision::{self, PrincipalAccess};
+use crate::acls::{AclEntry, ClusterAcls};
+use crate::pages;
+use crate::system::System;
+use crate::ui::View;
+
+pub(super) fn router() -> Routes {
+    Routes::new().route("/acls", get(acls)).route("/api/acls", get(acls_document))
+}
+
+#[derive(Serialize)]
+struct AclDocument<'a> {
+    /// `listed`, `no_authorizer` or `unreadable`. Unless it is `listed`, the rest describes the manifest only.
+    cluster: &'static str,
+    cluster_problem: Option<&'a str>,
+    may_allow_everyone: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bindings: Option<&'a [AclEntry<'a>]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    principals: Option<Vec<PrincipalAccess<'a>>>,
+}
+
+async fn acls(State(console): Shared, view: View) -> Html<String> {
+    console.ask(move |system| pages::acls::acls(&view, system.topology().as_deref(), &system.acls())).await
+}
+
+async fn acls_document(State(console): Shared, view: View) -> Response {
+    let report = console.ask(<dyn System>::acls).await;
+    let entries = report.entries();
+    let (cluster, cluster_problem, may_allow_everyone) = match &report.cluster {
+        ClusterAcls::Listed { may_allow_everyone, .. } => ("listed", None, Some(*may_allow_everyone)),
+        ClusterAcls::NoAuthorizer => ("no_authorizer", None, None),
+        ClusterAcls::Unreadable(why) => ("unreadable", Some(why.as_str()), None),
+    };
+    let principals = pages::acls::requested(&view).map(|(resource, name)| decision::access(&entries, resource, name));
+    let bindings = principals.is_none().then_some(entries.as_slice());
+    answer("acls", Ok(AclDocument { cluster, cluster_problem, may_allow_everyone, bindings, principals }))
+}

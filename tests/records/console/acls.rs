@@ -1,0 +1,161 @@
+//! `/acls`: its decisions are those of the cluster's authorizer.
+
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+
+use broker::{Cluster, Listener, Protocol};
+use bytes::Bytes;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{
+    MetadataRequest, RequestHeader, ResponseHeader, SaslAuthenticateRequest, SaslHandshakeRequest, TopicName,
+};
+use kafka_protocol::protocol::{Decodable as _, Encodable as _, HeaderVersion as _, Request, StrBytes};
+use serde_json::{Value, json};
+use topology_tests::owners::Team;
+use topology_tests::permissions::acls;
+
+use super::Console;
+use crate::site::Site;
+
+const USERS: [&str; 4] = ["alice", "bob", "carol", "dave"];
+const TOPICS: [&str; 7] = ["payments", "payments-eu", "pay", "orders", "open", "hr", "closed"];
+
+/// The operations on a topic, with their bits in a Metadata response.
+const OPERATIONS: [(&str, i32); 8] = [
+    ("read", 3),
+    ("write", 4),
+    ("create", 5),
+    ("delete", 6),
+    ("alter", 7),
+    ("describe", 8),
+    ("describe_configs", 10),
+    ("alter_configs", 11),
+];
+
+/// The ACLs of another team. No entry names `dave`.
+const ACLS: [&str; 16] = [
+    "principal: 'User:alice', allow: read, topic: 'pay*'",
+    "principal: 'User:alice', deny: read, topic: payments-eu",
+    "principal: 'User:alice', allow: alter_configs, topic: orders",
+    "principal: 'User:alice', allow: delete, topic: orders",
+    "principal: 'User:bob', allow: all, topic: '*'",
+    "principal: 'User:bob', deny: write, topic: 'payments*', host: 127.0.0.1",
+    "principal: 'User:bob', deny: read, topic: orders, host: 10.0.0.7",
+    "principal: 'User:bob', deny: describe, topic: hr",
+    "principal: 'User:carol', allow: read, topic: payments, host: 10.0.0.7",
+    "principal: 'User:carol', allow: write, topic: payments, host: 127.0.0.1",
+    "principal: 'User:carol', allow: read, group: orders",
+    "principal: 'User:carol', deny: write, topic: open",
+    "principal: 'User:*', allow: [read, write], topic: open",
+    "principal: 'User:*', deny: all, topic: closed",
+    "principal: 'User:*', deny: alter, topic: 'o*'",
+    "principal: 'User:<img src=x>', allow: read, topic: payments",
+];
+
+#[test]
+fn the_acl_page_decides_as_the_authorizer_does() {
+    let builder = Cluster::builder()
+        .brokers(1)
+        .listener(Listener::new(Protocol::Plaintext))
+        .listener(Listener::new(Protocol::SaslPlaintext))
+        .config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+        .config("super.users", "User:ANONYMOUS");
+    let cluster = USERS.iter().fold(builder, |builder, user| builder.user(user, "secret")).start().expect("it starts");
+    let (admin, sasl) = (cluster.bootstrap_servers(), cluster.bootstrap_servers_of("SASL_PLAINTEXT"));
+    let topics = TOPICS.map(|topic| format!("{topic}: {{ value: string }}")).join(", ");
+    let other = Team::new("other", &admin, &format!("topics: {{ {topics} }}\n{}", acls(&ACLS)));
+    other.says(&["apply", "--yes"], 0, &[]);
+    let shop = "topics: { payments: { value: string } }\nconsumers: { billing: { topics: [payments] } }\naccess: {}\n";
+    let shop = Team::new("shop", &admin, shop);
+    let console = Console::start_in(shop.folder(), &[], &[]);
+
+    for topic in TOPICS {
+        let access = console.document(&format!("/api/acls?topic={topic}"));
+        for user in USERS {
+            let authorized = authorized_operations(&sasl, user, topic);
+            // Without Describe, the broker reports nothing else.
+            for (operation, bit) in OPERATIONS.iter().filter(|(name, _)| authorized.is_some() || *name == "describe") {
+                let expected = authorized.is_some_and(|bits| bits >> bit & 1 == 1);
+                assert_eq!(allows(&access, user, operation), expected, "{user} {operation} {topic}: {access:#}");
+            }
+        }
+    }
+    let page = console.get("/acls?topic=payments", None).1;
+    for text in ["only from 10.0.0.7", "except from 127.0.0.1", "User:&lt;img src=x&gt;", "super.users", "Undeclared"] {
+        assert!(page.contains(text) && !page.contains("<img"), "{text}: {page}");
+    }
+    let missing = console.get("/acls?view=all&status=Missing", None).1;
+    assert!(missing.contains("consumes the topic (line 6)") && !missing.contains("User:alice"), "{missing}");
+    let access = console.document("/api/acls?topic=payments");
+    assert!(!allows(&access, "shop-billing", "read"), "a missing ACL allows nothing: {access:#}");
+
+    let login = "security: { protocol: sasl_plaintext, mechanism: plain, username: dave, password: \"${PASSWORD}\" }, brokers: 1";
+    topology_tests::project::edit(&shop.folder().join("topology.yaml"), "brokers: 1", login);
+    let console =
+        Console::start_in(shop.folder(), &[], &[("TOPOLOGY_BOOTSTRAP_SERVERS", &sasl), ("PASSWORD", "secret")]);
+    let page = console.get("/acls?topic=payments", None).1;
+    assert!(page.contains("needs Describe on the cluster") && page.contains("Unknown"), "{page}");
+}
+
+#[test]
+fn without_an_authorizer_anyone_has_access() {
+    let site = Site::start();
+    let console = Console::start(&site, &[]);
+    let page = console.get("/acls?topic=orders", None).1;
+    for text in ["The cluster has no authorizer", "Anyone", "User:shop-billing", "consumes the topic"] {
+        assert!(page.contains(text), "{text}: {page}");
+    }
+    let page = console.get("/acls?search=BILLING", None).1;
+    assert!(page.contains("User:shop-billing") && !page.contains("User:shop-archive"), "{page}");
+
+    let nowhere = tempfile::tempdir().expect("a temporary folder can be made");
+    let console = Console::start_in(nowhere.path(), &["--bootstrap-servers", &site.servers], &[]);
+    for path in ["/acls", "/drift", "/cost"] {
+        let (status, page) = console.get(path, None);
+        assert!(status == 200 && page.contains("--manifest"), "{path}: {page}");
+    }
+}
+
+/// What the console says of a user who connects from this machine.
+fn allows(access: &Value, user: &str, operation: &str) -> bool {
+    let rows = access["acls"]["principals"].as_array().expect("there is a list of principals");
+    let row = |principal: &str| rows.iter().find(|row| row["principal"] == principal);
+    let Some(row) = row(&format!("User:{user}")).or_else(|| row("User:*")) else { return false };
+    let decision = &row["operations"][operation];
+    let names_this_host = decision["hosts"].as_array().is_some_and(|hosts| hosts.contains(&json!("127.0.0.1")));
+    match decision["decision"].as_str().expect("every operation has a decision") {
+        "allowed" => true,
+        "allowed_from" => names_this_host,
+        "allowed_except" => !names_this_host,
+        _ => false,
+    }
+}
+
+/// The operations that the broker authorizes for a user (KIP-430); `None` if it may not describe the topic.
+fn authorized_operations(server: &str, user: &str, topic: &'static str) -> Option<i32> {
+    let mut stream = TcpStream::connect(server).expect("the broker listens");
+    exchange(&mut stream, 1, &SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("PLAIN")));
+    let login = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(format!("\0{user}\0secret")));
+    assert_eq!(exchange(&mut stream, 1, &login).error_code, 0);
+    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(StrBytes::from_static_str(topic))));
+    let request =
+        MetadataRequest::default().with_topics(Some(vec![topic])).with_include_topic_authorized_operations(true);
+    let topic = exchange(&mut stream, 8, &request).topics.remove(0);
+    (topic.error_code == 0).then_some(topic.topic_authorized_operations)
+}
+
+fn exchange<R: Request>(stream: &mut TcpStream, version: i16, request: &R) -> R::Response {
+    let header = RequestHeader::default().with_request_api_key(R::KEY).with_request_api_version(version);
+    let mut frame = Vec::new();
+    header.encode(&mut frame, R::header_version(version)).expect("the header is valid");
+    request.encode(&mut frame, version).expect("the request is valid");
+    let size = u32::try_from(frame.len()).expect("the request is small").to_be_bytes();
+    stream.write_all(&[&size[..], &frame].concat()).expect("the broker reads");
+    let mut size = [0; 4];
+    stream.read_exact(&mut size).expect("the broker responds");
+    let mut frame = vec![0; u32::from_be_bytes(size) as usize];
+    stream.read_exact(&mut frame).expect("the response is complete");
+    let mut frame = Bytes::from(frame);
+    ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("the header is valid");
+    R::Response::decode(&mut frame, version).expect("the response is valid")
+}
