@@ -7,7 +7,10 @@ pub(crate) mod decision;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use topology::access::Acl;
+use topology::access::{Acl, Operation, Resource, Right};
+
+/// The principal of a client that does not authenticate.
+pub(crate) const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// The ACLs of the cluster and of the manifest.
 #[derive(Clone, Debug)]
@@ -29,6 +32,8 @@ pub enum ClusterAcls {
         acls: BTreeSet<Acl>,
         /// Whether `allow.everyone.if.no.acl.found=true` could not be ruled out.
         may_allow_everyone: bool,
+        /// The principal that listed them, if it is known.
+        principal: Option<String>,
     },
     /// The cluster has no authorizer, so every client has full access.
     NoAuthorizer,
@@ -71,6 +76,16 @@ impl AclReport {
     /// Whether the cluster's ACLs are known.
     pub(crate) fn is_listed(&self) -> bool {
         matches!(self.cluster, ClusterAcls::Listed { .. })
+    }
+
+    /// The console's principal, if it has listed the ACLs although neither an ACL nor a broker default allows that.
+    pub(crate) fn super_user(&self) -> Option<&str> {
+        let ClusterAcls::Listed { acls, may_allow_everyone, principal } = &self.cluster else { return None };
+        let listing = Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Describe);
+        let is_open = *may_allow_everyone && acls.iter().all(|acl| acl.right.resource != Resource::Cluster);
+        let is_allowed =
+            |principal| acls.iter().any(|acl| !acl.is_denial && acl.is_about(principal) && acl.right.allows(&listing));
+        principal.as_deref().filter(|principal| !is_open && !is_allowed(principal))
     }
 
     /// Every ACL of either source once, ordered by principal and resource.

@@ -15,7 +15,7 @@ use maud::{Markup, html};
 use topology::Topology;
 use topology::access::Resource;
 
-use crate::acls::{AclEntry, AclReport, AclStatus, ClusterAcls};
+use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};
 
 /// The query parameter that selects a resource of each type.
@@ -124,7 +124,7 @@ fn source_badge(report: &AclReport) -> Markup {
     }
 }
 
-/// Says so if the page does not show the cluster's ACLs.
+/// Says so if the cluster's ACLs are unknown, or do not restrict clients.
 fn source_notice(report: &AclReport) -> Markup {
     let fallback = html! {
         @if report.declared.as_ref().is_some_and(|declared| !declared.is_empty()) {
@@ -132,6 +132,14 @@ fn source_notice(report: &AclReport) -> Markup {
         }
     };
     match &report.cluster {
+        ClusterAcls::Listed { .. } if report.super_user() == Some(ANONYMOUS) => ui::notice(
+            Tone::Warning,
+            html! {
+                strong { "Clients that do not authenticate have full access. " }
+                "The console connects as " code { (ANONYMOUS) } " and may list ACLs although none allows it, so that principal "
+                "is a super user. ACLs restrict only clients that authenticate."
+            },
+        ),
         ClusterAcls::Listed { .. } => html! {},
         ClusterAcls::NoAuthorizer => ui::notice(
             Tone::Warning,
@@ -154,9 +162,9 @@ fn scope(topology: Option<&Topology>, report: &AclReport) -> Markup {
         ul .footnotes {
             @if let ClusterAcls::Listed { may_allow_everyone, .. } = report.cluster {
                 li {
-                    "Not covered: " code { "super.users" } ", who bypass ACLs, role bindings outside Kafka, and "
-                    code { "allow.everyone.if.no.acl.found" } ", which opens resources that have no ACL."
-                    @if may_allow_everyone { " " strong { "That setting may be enabled on this cluster." } }
+                    "Not covered: " code { "super.users" } " (they bypass ACLs), " code { "allow.everyone.if.no.acl.found" }
+                    " (it opens resources that have no ACL) and role bindings outside Kafka."
+                    @if may_allow_everyone { " " strong { "Resources without an ACL may be open on this cluster." } }
                 }
                 @if topology.is_none() { li { "With a manifest, the console also shows why each ACL exists, and which are missing." } }
             }

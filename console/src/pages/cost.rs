@@ -48,7 +48,7 @@ fn controls(view: &View, form: &ScenarioForm, prices: &Prices) -> Markup {
             label {
                 "Region"
                 select name="region" {
-                    option value="" { "Provider's default" }
+                    option value="" { "Default" }
                     @for region in prices.regions() { option selected[region == form.region] { (region) } }
                 }
             }
@@ -71,7 +71,7 @@ fn estimates(view: &View, report: &CostReport) -> Markup {
     };
     html! {
         (ui::tiles([
-            Tile::optional("Lowest complete estimate", cheapest.map(|estimate| money::dollars(estimate.total())))
+            Tile::optional("Lowest full estimate", cheapest.map(|estimate| money::dollars(estimate.total())))
                 .detail(cheapest.map_or("", |estimate| providers::name(estimate.provider))),
             throughput("Written", load.written(), load.written_at_peak()),
             throughput("Read", load.read(), load.read_at_peak()),

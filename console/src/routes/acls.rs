@@ -22,6 +22,8 @@ struct AclDocument<'a> {
     cluster: &'static str,
     cluster_problem: Option<&'a str>,
     may_allow_everyone: Option<bool>,
+    /// The console's principal, if it evidently bypasses ACLs.
+    super_user: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     bindings: Option<&'a [AclEntry<'a>]>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,5 +44,15 @@ async fn acls_document(State(console): Shared, view: View) -> Response {
     };
     let principals = pages::acls::requested(&view).map(|(resource, name)| decision::access(&entries, resource, name));
     let bindings = principals.is_none().then_some(entries.as_slice());
-    answer("acls", Ok(AclDocument { cluster, cluster_problem, may_allow_everyone, bindings, principals }))
+    answer(
+        "acls",
+        Ok(AclDocument {
+            cluster,
+            cluster_problem,
+            may_allow_everyone,
+            super_user: report.super_user(),
+            bindings,
+            principals,
+        }),
+    )
 }

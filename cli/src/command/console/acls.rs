@@ -32,6 +32,7 @@ impl Backend {
                 ObservedAccess::Told(acls) => ClusterAcls::Listed {
                     acls: acls.into_iter().collect(),
                     may_allow_everyone: observed.authorizer.may_allow_everyone,
+                    principal: observed.authorizer.principal,
                 },
                 ObservedAccess::Withheld(why) if why.starts_with(NO_AUTHORIZER) => ClusterAcls::NoAuthorizer,
                 ObservedAccess::Withheld(why) => ClusterAcls::Unreadable(why),

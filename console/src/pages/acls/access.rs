@@ -7,11 +7,11 @@ use topology::access::{Acl, Operation, Pattern, Resource};
 
 use super::{labels, lookup, scope, source_badge, source_notice};
 use crate::acls::decision::{self, Decision, PrincipalAccess};
-use crate::acls::{AclEntry, AclReport, AclStatus, ClusterAcls};
+use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls};
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
 /// The most principals that a summary names.
-const MAX_NAMES: usize = 3;
+const MAX_NAMES: usize = 6;
 
 pub(super) fn page(
     view: &View,
@@ -60,6 +60,14 @@ fn summary(report: &AclReport, rows: &[PrincipalAccess<'_>], operation: Operatio
     match report.cluster {
         ClusterAcls::NoAuthorizer => Tile::new(label, "Anyone").tone(Tone::Warning).detail(needed),
         ClusterAcls::Unreadable(_) => Tile::new(label, "Unknown").detail(needed),
+        _ if report.super_user() == Some(ANONYMOUS) && !names.contains(&Acl::ANY_PRINCIPAL) => {
+            let detail = if names.is_empty() {
+                "No ACL allows another principal".to_owned()
+            } else {
+                format!("and {}", listed(&names))
+            };
+            Tile::new(label, "Any unauthenticated client").tone(Tone::Warning).detail(detail)
+        }
         _ if may_be_open => Tile::new(label, "Possibly anyone").tone(Tone::Warning),
         _ if names.is_empty() => Tile::new(label, "Super users only"),
         _ if names.contains(&Acl::ANY_PRINCIPAL) => {
@@ -85,9 +93,10 @@ fn table<'a>(
     (main, others): (&[Operation], &[Operation]),
 ) -> Markup {
     let allowed = if report.is_listed() { (Tone::Good, "Allowed") } else { (Tone::Info, "Needed") };
-    let everyone = rows.iter().find(|row| row.principal == Acl::ANY_PRINCIPAL);
+    let has_wildcard = rows.iter().any(|row| row.principal == Acl::ANY_PRINCIPAL);
     let mut table = Table::<&'a PrincipalAccess<'a>>::new("Access by principal", "principal")
         .searchable(|row| row.principal)
+        .controls(html! { @if has_wildcard { small { "The ACLs of User:* are included in every row." } } })
         .text("Principal", |row| labels::principal(row.principal))
         .sorted_by(|row| row.principal);
     for &operation in main {
@@ -96,15 +105,18 @@ fn table<'a>(
             .sorted_by(move |row| row.operations[&operation].clone());
     }
     table
-        .text("Other operations", |row| html! {
-            @for (index, operation) in others.iter().filter(|operation| row.may(**operation)).enumerate() {
-                @if index > 0 { ", " } (labels::operation(*operation)) (hosts(&row.operations[operation]))
+        .text("Other operations", |row| {
+            html! {
+                @for (index, operation) in others.iter().filter(|operation| row.may(**operation)).enumerate() {
+                    @if index > 0 { ", " } (labels::operation(*operation)) (hosts(&row.operations[operation]))
+                }
             }
         })
-        .text("Why", |row| html! {
-            ul .plain .prose {
-                @for entry in &row.acls { li { (explanation(entry)) } }
-                @if everyone.is_some_and(|all| all.principal != row.principal) { li .muted { "The ACLs of User:* apply too." } }
+        .text("Why", |row| {
+            html! {
+                ul .plain .prose {
+                    @for entry in &row.acls { li { (explanation(entry)) } }
+                }
             }
         })
         .render(view, rows)
@@ -120,8 +132,8 @@ fn cell(decision: &Decision<'_>, (tone, allowed): (Tone, &str)) -> Markup {
 
 fn hosts(decision: &Decision<'_>) -> Markup {
     match decision {
-        Decision::AllowedFrom(hosts) => html! { " " small { "only from " (hosts.join(", ")) } },
-        Decision::AllowedExcept(hosts) => html! { " " small { "except from " (hosts.join(", ")) } },
+        Decision::AllowedFrom(hosts) => html! { " " small .hosts { "only from " (hosts.join(", ")) } },
+        Decision::AllowedExcept(hosts) => html! { " " small .hosts { "except from " (hosts.join(", ")) } },
         _ => html! {},
     }
 }

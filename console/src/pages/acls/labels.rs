@@ -20,16 +20,16 @@ pub(super) fn pattern((resource, name, pattern): ResourcePattern<'_>) -> Markup 
     let link = |parameter: &str| format!("/acls?{parameter}={}", ui::encode(name));
     html! {
         @match pattern {
-            Pattern::Prefixed => { a href=(link("search")) { (name) "*" } " " small { "prefix" } },
+            Pattern::Prefixed => { a .pattern href=(link("search")) { (name) "*" } " " small { "prefix" } },
             Pattern::Literal if name == "*" => { "* " small { "any" } },
-            Pattern::Literal => { a href=(link(parameter)) { (name) } },
+            Pattern::Literal => { a .pattern href=(link(parameter)) { (name) } },
         }
     }
 }
 
 pub(super) fn principal(name: &str) -> Markup {
     html! {
-        a href={ "/acls?principal=" (ui::encode(name)) } { (name) }
+        a .principal href={ "/acls?principal=" (ui::encode(name)) } { (name) }
         @if name == Acl::ANY_PRINCIPAL { " " small { "everyone" } }
     }
 }

@@ -110,7 +110,7 @@ pub(super) fn resource(text: &str) -> Markup {
     match text.split_once(' ') {
         Some(("topic", name)) => html! { small { "topic" } " " (ui::topic_link(name)) },
         Some(("subject", name)) => html! { small { "subject" } " " a href=(ui::path("/schemas", name)) { (name) } },
-        _ => html! { (text) },
+        _ => html! { div .prose { (text) } },
     }
 }
 
