@@ -15,7 +15,6 @@ use topology_tests::owners::Team;
 use topology_tests::permissions::acls;
 
 use super::Console;
-use crate::site::Site;
 
 const USERS: [&str; 4] = ["alice", "bob", "carol", "dave"];
 const TOPICS: [&str; 7] = ["payments", "payments-eu", "pay", "orders", "open", "hr", "closed"];
@@ -100,8 +99,11 @@ fn the_acl_page_decides_as_the_authorizer_does() {
 
 #[test]
 fn without_an_authorizer_anyone_has_access() {
-    let site = Site::start();
-    let console = Console::start(&site, &[]);
+    let cluster = Cluster::builder().brokers(1).start().expect("it starts");
+    let servers = cluster.bootstrap_servers();
+    let services = "consumers: { billing: { topics: [orders] }, archive: { topics: [orders] } }";
+    let shop = Team::new("shop", &servers, &format!("topics: {{ orders: {{ value: string }} }}\n{services}\n"));
+    let console = Console::start_in(shop.folder(), &[], &[]);
     let page = console.get("/acls?topic=orders", None).1;
     for text in ["The cluster has no authorizer", "Anyone", "User:shop-billing", "consumes the topic"] {
         assert!(page.contains(text), "{text}: {page}");
@@ -110,7 +112,7 @@ fn without_an_authorizer_anyone_has_access() {
     assert!(page.contains("User:shop-billing") && !page.contains("User:shop-archive"), "{page}");
 
     let nowhere = tempfile::tempdir().expect("a temporary folder can be made");
-    let console = Console::start_in(nowhere.path(), &["--bootstrap-servers", &site.servers], &[]);
+    let console = Console::start_in(nowhere.path(), &["--bootstrap-servers", &servers], &[]);
     for path in ["/acls", "/drift", "/cost"] {
         let (status, page) = console.get(path, None);
         assert!(status == 200 && page.contains("--manifest"), "{path}: {page}");

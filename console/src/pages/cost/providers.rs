@@ -15,7 +15,7 @@ pub(super) fn name(provider: Provider) -> &'static str {
         Provider::AwsSelfManaged => "Self-managed on AWS",
         Provider::Confluent => "Confluent Cloud",
         Provider::Aiven => "Aiven",
-        Provider::Google => "Google Managed Kafka",
+        Provider::Google => "Google Cloud",
         Provider::WarpStream => "WarpStream",
     }
 }
