@@ -128,13 +128,14 @@ fn results(view: &View, scan: &Snapshot, report: &TopicReport) -> Markup {
 
 /// How much of the topic a finished scan has covered.
 fn extent(view: &View, report: &TopicReport) -> String {
-    let (records, partitions) = (units::count(report.records_scanned), units::plural(report.partitions, "partition"));
+    let scanned = usize::try_from(report.records_scanned).unwrap_or(usize::MAX);
+    let (records, partitions) = (units::plural(scanned, "record"), units::plural(report.partitions, "partition"));
     let is_whole_log = ["from", "cursor", "offset"].iter().all(|name| matches!(view.get(name), "" | "earliest"));
     match (&report.next, report.is_finished) {
         (_, false) => String::new(),
         (Some(_), _) => format!("Stopped at the limit after reading {records} in {partitions}; there may be more."),
-        (None, _) if is_whole_log => format!("Read all {records} in {partitions}."),
-        (None, _) => format!("Read all {records} of the selected range in {partitions}."),
+        (None, _) if is_whole_log => format!("Read the whole log: {records} in {partitions}."),
+        (None, _) => format!("Read the whole selected range: {records} in {partitions}."),
     }
 }
 

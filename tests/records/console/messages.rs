@@ -57,8 +57,9 @@ fn input<'a>(page: &'a str, name: &str) -> &'a str {
 #[test]
 fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
     let mut site = Site::start();
+    site.redeclare(&[("partitions: 2", "partitions: 2, retention: forever")]);
     let order = |number: u32| {
-        let timestamp = format!("2100-01-01T00:{:02}:{:02}Z", number * 37 % 60, number % 60);
+        let timestamp = format!("2020-01-01T00:{:02}:{:02}Z", number * 37 % 60, number % 60);
         json!({ "key": format!("o{}", number % 7), "value": { "id": "o", "amount": number }, "timestamp": timestamp })
     };
     produce(&site, "orders", &[], (0..90).map(order));
@@ -219,5 +220,6 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert_eq!(replayed(), ["orders:0:0", "orders:0:2"].map(str::to_owned).into());
 
     let selection = "/dead-letters/replay?service=billing&letter=orders:0:1&letter=orders:0:3";
-    Console::start(&site, &[]).says(selection, "topology dlq replay --env=local billing orders:0:1 orders:0:3");
+    let page = Console::start(&site, &[]).says(selection, "topology dlq replay --env=local");
+    assert!(page.contains(" billing orders:0:1 orders:0:3<"), "{page}");
 }

@@ -111,6 +111,10 @@ fn schema(id: u64, version: &Value) -> Markup {
 fn labels(record: &Value) -> Markup {
     html! {
         @if record["dead_letter"]["replayed"] == true { (badge(Tone::Good, "Replayed")) " " }
+        // The dead-letter page has the error as a heading.
+        @if let (Some(error), Value::Null) = (record["headers"]["topology-error"].as_str(), &record["dead_letter"]) {
+            span .bad { (error.chars().take(PREVIEW_BYTES).collect::<String>()) } " "
+        }
         @if let Some(name) = record["value_type"].as_str() { (badge(Tone::Info, name)) " " }
     }
 }

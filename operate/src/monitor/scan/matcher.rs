@@ -57,9 +57,13 @@ impl Matcher {
         let Some(filter) = self.filter.as_ref().filter(|_| by_key == Match::Yes) else { return Ok(by_key) };
         let document = decoder.document(record)?;
         missing_fields.retain(|field| !field.is_in(&document));
+        // A value of unknown type falls back to plain bytes if its schema is unavailable.
+        let lacks_schema = record.value.as_deref().and_then(Frame::of).is_some()
+            && document.get("value_schema").is_none()
+            && decoder.registry_problem().is_some();
         Ok(if filter.admits(&document) {
             Match::Yes
-        } else if document.get("unreadable").is_some() {
+        } else if lacks_schema || document.get("unreadable").is_some() {
             Match::Undecodable
         } else {
             Match::No
