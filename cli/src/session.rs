@@ -100,7 +100,8 @@ pub(crate) fn processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Se
     find("processor", topology.processors().map(|(service, _)| service).collect(), name)
 }
 
-fn find<'t>(kind: &str, services: Vec<&'t Service>, name: &str) -> Result<&'t Service, Failure> {
+/// Finds a service by name, and suggests the nearest name otherwise.
+pub(crate) fn find<'t>(kind: &str, services: Vec<&'t Service>, name: &str) -> Result<&'t Service, Failure> {
     let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
     services.into_iter().find(|service| service.name.as_str() == name).ok_or_else(|| {
         Failure::usage(format!("the manifest has no {kind} `{name}`")).help(match nearest(name, &names) {

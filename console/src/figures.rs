@@ -1,22 +1,22 @@
-//! What a process has counted, in a few lines: its answer to `/metrics`, with everything left out that is 0.
+//! Condenses the `/metrics` of a process for the JSON API: partitions are summed, and zeros are omitted.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-/// Labels that part a figure; over all others, it is added up.
-const PARTING: [&str; 3] = ["topic", "stage", "changelog"];
+/// The labels that a figure is grouped by. It is summed over all others.
+const GROUPING_LABELS: [&str; 3] = ["topic", "stage", "changelog"];
 
-/// One thing that was counted or measured.
+/// One metric.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Figure {
-    /// What it is: a sentence.
+    /// Its help text.
     pub(crate) help: String,
-    /// By topic, stage or changelog; under an empty name where it is not parted. Of a histogram, the mean.
+    /// Its value by topic, stage or changelog, or else under an empty name. A histogram is reduced to its mean.
     pub(crate) values: BTreeMap<String, f64>,
 }
 
-/// The figures of a text in Prometheus' format, by name.
+/// Parses the Prometheus text format into figures, by name.
 pub(crate) fn read(text: &str) -> BTreeMap<String, Figure> {
     let mut figures: BTreeMap<String, Figure> = BTreeMap::new();
     for line in text.lines() {
@@ -40,7 +40,7 @@ pub(crate) fn read(text: &str) -> BTreeMap<String, Figure> {
     figures
 }
 
-/// The name of a sample, what it is about, and its value; none of a histogram's buckets.
+/// The name of a sample, its grouping label and its value; `None` for a histogram bucket.
 fn sample(line: &str) -> Option<(&str, &str, f64)> {
     let (series, value) = line.rsplit_once(' ').filter(|_| !line.starts_with('#'))?;
     let (name, labels) = series.split_once('{').unwrap_or((series, ""));
@@ -48,7 +48,7 @@ fn sample(line: &str) -> Option<(&str, &str, f64)> {
         let mut labels = labels.trim_end_matches('}').split(',');
         labels.find_map(|label| label.strip_prefix(wanted)?.strip_prefix("=\"")?.strip_suffix('"'))
     };
-    let part = PARTING.into_iter().find_map(label).unwrap_or_default();
+    let part = GROUPING_LABELS.into_iter().find_map(label).unwrap_or_default();
     Some((name, part, value.parse().ok()?)).filter(|_| !name.ends_with("_bucket"))
 }
 

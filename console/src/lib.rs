@@ -10,8 +10,8 @@
 //! * `tail`: live tails; `scans`: searches in the background; `lineage`: the topics that a key reaches; `csv`: downloads.
 //! * `layouts`: which broker has what, asked only when a page needs it.
 //! * `span`: spans of time in words; pure.
-//! * `figures`: what a process has counted; pure.
 //! * `acls`: the ACLs of the cluster and the manifest, and what they allow; `cost`: estimates for other traffic or retention; both pure.
+//! * `figures`: the counters of a process for the JSON API; `scrape`: the metrics of service instances; both pure.
 //! * `attention`: what somebody should look at; pure.
 //! * `live`: the data flow with rates, lag, and what differs from the manifest; pure. `picture`: the last one that was drawn.
 //! * `pages`: what was seen as HTML, `document` as JSON, and `metrics` for Prometheus; all pure.
@@ -34,6 +34,7 @@ mod span;
 mod figures;
 mod acls;
 mod cost;
+mod scrape;
 mod attention;
 mod live;
 mod picture;

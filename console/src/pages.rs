@@ -17,6 +17,7 @@ pub(crate) mod process;
 mod reassignments;
 pub(crate) mod schemas;
 pub(crate) mod search;
+pub(crate) mod service;
 pub(crate) mod services;
 mod sparkline;
 pub(crate) mod topic;
@@ -27,7 +28,7 @@ use topology::Topology;
 use topology::ir::Service;
 
 use crate::span::span;
-use crate::ui::{self, Page, Section, View as Place, encode, path as address, topic_links};
+use crate::ui::{self, Page, Section, View as Place, encode, path as address, topic_link, topic_links};
 
 /// Whether a page refreshes itself. Only for pages that do not use [`Page`] yet, like the three functions below.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

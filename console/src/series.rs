@@ -31,6 +31,8 @@ pub(crate) enum Metric {
     TimeLag,
     /// Records per second that a service completes.
     InputRate,
+    /// Records per second that a service writes to its declared topics.
+    OutputRate,
     /// Failed attempts per second of a service.
     ErrorRate,
     /// The median handler latency of a service, in seconds.
@@ -142,6 +144,14 @@ impl Store {
         self.add(key, at_ms, value, SPARSE_GAP);
     }
 
+    /// Starts a gap at once, for a series whose value is known to be missing.
+    pub(crate) fn interrupt(&mut self, key: &Key) {
+        let Some(series) = self.0.get_mut(key).filter(|series| !series.latest.1.is_nan()) else { return };
+        series.latest.1 = f32::NAN;
+        // A coarser resolution still has other samples for its step, and gets a gap only after a long pause.
+        series.tiers[0].push((series.latest.0 + 1, f32::NAN));
+    }
+
     pub(crate) fn contains(&self, key: &Key) -> bool {
         self.0.contains_key(key)
     }
@@ -149,7 +159,7 @@ impl Store {
     /// The last sample, unless it is too old to describe the present.
     pub(crate) fn latest(&self, key: &Key, now_ms: u64) -> Option<f64> {
         let (at, value) = self.0.get(key)?.latest;
-        (seconds(now_ms).saturating_sub(at) <= LIVE_GAP).then_some(value.into())
+        (seconds(now_ms).saturating_sub(at) <= LIVE_GAP && !value.is_nan()).then_some(value.into())
     }
 
     /// The points of a range, oldest first. The first one may precede the range, if its line leads into it.

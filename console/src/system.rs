@@ -15,6 +15,7 @@ pub use monitoring::{
     DlqSummary as Letters, ProcessDetails as Told, RecordQuery as Wanted, Sample as Now, SearchResult as Records,
     StateRequest as Question, Subject, TailEvent as Coming, Version, Versions,
 };
+pub use monitoring::{EntityHistory, InstanceScrape};
 
 /// Knows a system that runs. Its functions may block: each is called on a thread that can wait.
 pub trait System: Send + Sync + 'static {
@@ -116,6 +117,21 @@ pub trait System: Send + Sync + 'static {
 
     /// What a processor keeps, as its `/state` answers; or, for people, why it is not known.
     fn kept(&self, service: &str, question: &Question) -> Result<Value, String>;
+
+    /// The last lines of the log of a process that `topology up` runs, oldest first.
+    fn log(&self, process: &str) -> Result<Vec<String>, String> {
+        self.told(process).log
+    }
+
+    /// Reads the metrics of every service instance. Default: no instances are known.
+    fn scrape(&self) -> Vec<InstanceScrape> {
+        Vec::new()
+    }
+
+    /// The latest events of one entity of an aggregate. Default: an error.
+    fn entity_history(&self, _aggregate: &str, _id: &str) -> Result<EntityHistory, String> {
+        Err("this console cannot read the events of aggregates".to_owned())
+    }
 }
 
 /// The cluster beside the manifest.

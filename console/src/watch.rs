@@ -13,6 +13,7 @@ use crate::course::{Course, Point};
 use crate::events::{self, Events};
 use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
 use crate::moment::Moment;
+use crate::scrape::Instances;
 use crate::series::{Key, Metric, Store};
 use crate::system::{Comparison, Now, System};
 use crate::throughput::Throughput;
@@ -41,6 +42,10 @@ const COMPARE: Rhythm =
 const FEEL: Rhythm =
     Rhythm { every: Duration::from_secs(1), unseen: Duration::from_secs(10), longest: Duration::from_secs(1) };
 
+/// That of the metrics of service instances.
+const SCRAPE: Rhythm =
+    Rhythm { every: Duration::from_secs(5), unseen: Duration::from_secs(15), longest: Duration::from_secs(5) };
+
 /// That of the dead-letter count, which reads every dead-letter topic.
 const DEAD_LETTERS: Rhythm =
     Rhythm { every: Duration::from_secs(5), unseen: Duration::from_hours(1), longest: Duration::from_mins(2) };
@@ -59,6 +64,7 @@ pub(crate) struct Seen {
     pub(crate) pulse: ClusterLiveness,
     pub(crate) series: Store,
     pub(crate) events: Events,
+    pub(crate) instances: Instances,
     pub(crate) throughput: Throughput,
     /// The number of dead letters that have not been replayed, if it is known.
     pub(crate) dead_letters: Option<usize>,
@@ -91,6 +97,7 @@ impl Seen {
             pulse: ClusterLiveness::default(),
             series: Store::default(),
             events: Events::default(),
+            instances: Instances::default(),
             throughput: Throughput::default(),
             dead_letters: None,
             groups,
@@ -247,6 +254,8 @@ impl Watch {
         let watch = Arc::new(Self { system, seen: Mutex::new(seen), asked: Mutex::new(Instant::now()) });
         watch.look();
         repeat(&watch, LOOK, Self::look);
+        watch.scrape();
+        repeat(&watch, SCRAPE, Self::scrape);
         repeat(&watch, FEEL, |watch| {
             let pulse = watch.system.pulse();
             watch.lock().pulse = pulse;
@@ -265,6 +274,16 @@ impl Watch {
             begun.elapsed()
         });
         watch
+    }
+
+    fn scrape(&self) -> Duration {
+        let (topology, scrapes) = (self.system.topology(), self.system.scrape());
+        let Seen { instances, events, series, .. } = &mut *self.lock();
+        instances.update(scrapes, events);
+        if let Some(topology) = topology {
+            instances.record(&topology, series, now());
+        }
+        Duration::ZERO
     }
 
     fn look(&self) -> Duration {

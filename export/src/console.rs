@@ -6,6 +6,7 @@ use topology::Topology;
 use topology::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource, Right};
 use topology::ir::{Environment, Registry, Service};
 
+use crate::Credentials;
 use crate::login::{self, Client};
 use crate::resources::Resources;
 use crate::service::{self, SecretScope, Variable};
@@ -51,6 +52,30 @@ pub(crate) fn variables(
     }
     variables.push(Variable::external("CONSOLE_TOKEN", SecretScope::Service, "token"));
     variables
+}
+
+/// The services whose metrics the console reads, each with the HTTP port of its container.
+pub(crate) fn scraped(topology: &Topology) -> impl Iterator<Item = (&Service, u16)> {
+    let generated = topology.deployed_services().filter(|service| service::is_generated(service));
+    generated.filter_map(|service| Some((service, service::http_port(service)?)))
+}
+
+/// The variable that lists where the instances of the services are; `None` if there are none.
+pub(crate) fn addresses<'t>(instances: impl IntoIterator<Item = (&'t Service, String, u16)>) -> Option<Variable> {
+    let entry = |(service, host, port): (&Service, String, u16)| format!("{}=http://{host}:{port}", service.name);
+    let entries: Vec<String> = instances.into_iter().map(entry).collect();
+    (!entries.is_empty()).then(|| Variable::text("CONSOLE_SERVICES", entries.join(",")))
+}
+
+/// The variables with which a console in a container reaches the services. `host` names all instances of a service.
+pub(crate) fn service_variables(
+    topology: &Topology,
+    credentials: Credentials,
+    host: impl Fn(&Service) -> String,
+) -> impl Iterator<Item = Variable> {
+    let mut stateful = scraped(topology).filter(|(service, _)| service::has_state(service));
+    let token = stateful.find_map(|(service, _)| credentials.http_token(topology, service));
+    addresses(scraped(topology).map(|(service, port)| (service, host(service), port))).into_iter().chain(token)
 }
 
 /// The ACLs with which it can read the topology's own topics, and change nothing.

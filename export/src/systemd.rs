@@ -37,6 +37,7 @@ pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
     let listeners = listeners(topology, console);
     let mut free = (FIRST_PORT..=u16::MAX).filter(|port| !listeners.contains_key(port));
     let crates = service_crates(topology);
+    let mut scraped = Vec::new();
     for service in topology.deployed_services() {
         let binary = crates.iter().find(|crates| crates.service == service.name).map(|crates| &crates.binary);
         let start = match (service.command(), binary) {
@@ -48,9 +49,10 @@ pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
             let declared = declared_ports(service, number).find(|(name, _)| *name == Port::HTTP);
             let port = declared.map(|(_, port)| port).or_else(|| free.next()).unwrap_or(u16::MAX);
             files.push(system.instance(service, &start, (number, port)));
+            scraped.extend(service::is_generated(service).then(|| (service, "127.0.0.1".to_owned(), port)));
         }
     }
-    files.extend(console.map(|console| system.console(console)));
+    files.extend(console.map(|console| system.console(console, console::addresses(scraped))));
     let mut names = BTreeSet::new();
     if let Some(twice) = files.iter().find(|file| !names.insert(&file.name)) {
         return Err(Error::NameCollision(twice.name.clone()));
@@ -141,7 +143,7 @@ impl System<'_> {
         self.unit(&client, &suffix, &lines)
     }
 
-    fn console(&self, console: Console<'_>) -> File {
+    fn console(&self, console: Console<'_>, addresses: Option<Variable>) -> File {
         let (client, programs) = (console::client(self.topology), &self.programs);
         let arguments = console.arguments(self.environment, "127.0.0.1");
         let words: Vec<_> = arguments.iter().map(|word| quoted(&word.replace('$', "$$").replace('%', "%%"))).collect();
@@ -150,7 +152,7 @@ impl System<'_> {
              WorkingDirectory={programs}\nExecStart={programs}/topology {}",
             words.join(" ")
         );
-        self.unit(&client, "", &[vec![start], self.environment_lines(&client, Vec::new())].concat())
+        self.unit(&client, "", &[vec![start], self.environment_lines(&client, Vec::from_iter(addresses))].concat())
     }
 
     /// A unit with these lines in its `[Service]` section.

@@ -5,6 +5,7 @@
 
 mod apply;
 pub mod messages;
+mod services;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 pub use self::apply::Apply;
+pub use self::services::{EntityEvent, EntityHistory, InstanceReport, InstanceScrape};
 
 /// One sample of the processes, the consumer lag and the topic sizes.
 #[derive(Clone, Debug)]

@@ -52,7 +52,7 @@ pub struct StoreSummary<'a> {
 impl StateReport {
     /// Queries the instance at `address`, and fails unless it is an instance of `service`.
     pub fn fetch(address: &str, service: &str, request: StateQuery<'_>) -> Result<Self, Failure> {
-        match query(address, request)? {
+        match query_with(&agent(), address, request)? {
             Value::Object(response) if response.get("service").is_some_and(|name| name == service) => {
                 Ok(Self { format_version: FORMAT_VERSION, response })
             }
@@ -95,7 +95,7 @@ impl StateReport {
 }
 
 /// Sends an interactive query to the instance at `address`, which answers for all instances.
-pub(crate) fn query(address: &str, query: StateQuery<'_>) -> Result<Value, Failure> {
+pub(crate) fn query_with(agent: &Agent, address: &str, query: StateQuery<'_>) -> Result<Value, Failure> {
     let parameters = [
         ("key", query.key.map(str::to_owned)),
         ("prefix", query.prefix.map(str::to_owned)),
@@ -104,7 +104,7 @@ pub(crate) fn query(address: &str, query: StateQuery<'_>) -> Result<Value, Failu
         ("until", query.until.map(moment::text)),
     ];
     let path = query.stage.map(|stage| format!("/{}", utf8_percent_encode(stage, NON_ALPHANUMERIC)));
-    let request = agent().get(format!("http://{address}/state{}", path.unwrap_or_default()));
+    let request = agent.get(format!("http://{address}/state{}", path.unwrap_or_default()));
     let request = request.query_pairs(parameters.into_iter().filter_map(|(name, value)| Some((name, value?))));
     let mut response = authorized(request).call().map_err(|error| unreachable(address, &error))?;
     let text = response.body_mut().with_config().limit(u64::MAX).read_to_string();

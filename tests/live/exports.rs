@@ -50,9 +50,9 @@ pub(crate) fn the_shop_starts_from_its_kubernetes_export(story: &mut Story) {
     };
     let hosts = ["shop-kafka-bootstrap:9092", "shop-registry:8081"];
     // Kubernetes starts pods in any order, so the services must wait for their schemas.
-    let processes = PROGRAMS.map(|name| (name, infrastructure.run(name, &container(name), hosts)));
+    let processes = infrastructure.run_all(|name| (name.to_owned(), container(name)), hosts);
     infrastructure.register(&container("schemas"), hosts);
-    infrastructure.orders_flow(&processes.into());
+    infrastructure.orders_flow(&processes);
 }
 
 pub(crate) fn the_shop_starts_from_its_compose_export(story: &mut Story) {
@@ -86,14 +86,14 @@ pub(crate) fn the_shop_starts_from_its_compose_export(story: &mut Story) {
     };
     let hosts = ["kafka-1:9092,kafka-2:9092,kafka-3:9092", "registry:8081"];
     infrastructure.register(&container("schemas"), hosts);
-    infrastructure.orders_flow(&PROGRAMS.map(|name| (name, infrastructure.run(name, &container(name), hosts))).into());
+    infrastructure.orders_flow(&infrastructure.run_all(|name| (name.to_owned(), container(name)), hosts));
 }
 
 pub(crate) fn the_shop_starts_from_its_systemd_export(story: &mut Story) {
     let infrastructure = Infrastructure::start(story);
     let exported = story.run(&["export", "systemd", "--console"]).expect_code(0).stdout;
     infrastructure.topology(&["apply", "--yes"]);
-    let start = |name| {
+    let unit = |name: &str| {
         let unit =
             exported.split("# /etc/systemd/system/").find(|unit| unit.starts_with(&format!("shop-{name}.service")));
         let values =
@@ -108,9 +108,9 @@ pub(crate) fn the_shop_starts_from_its_systemd_export(story: &mut Story) {
             variables: variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             directories: values("StateDirectory=").map(|path| (format!("/var/lib/{path}"), Vec::new())).collect(),
         };
-        (name, infrastructure.run(program, &unit, ["localhost:9092", "localhost:8081"]))
+        (program.to_owned(), unit)
     };
-    infrastructure.orders_flow(&PROGRAMS.map(start).into());
+    infrastructure.orders_flow(&infrastructure.run_all(unit, ["localhost:9092", "localhost:8081"]));
 }
 
 fn yaml(text: &str) -> Value {
@@ -155,6 +155,25 @@ impl Infrastructure {
         specification.start(&program, self.project.path(), &hosts)
     }
 
+    /// Starts every program. The console is last, so that its addresses can be replaced with those of the services.
+    fn run_all(
+        &self,
+        exported: impl Fn(&str) -> (String, Specification),
+        hosts: [&str; 2],
+    ) -> BTreeMap<&'static str, Process> {
+        let mut processes: BTreeMap<&str, Process> = BTreeMap::new();
+        for name in PROGRAMS {
+            let (program, mut specification) = exported(name);
+            if let Some(addresses) = specification.variables.get_mut("TOPOLOGY_CONSOLE_SERVICES") {
+                let services = addresses.split(',').filter_map(|entry| Some(entry.split_once('=')?.0));
+                let local = services.map(|service| format!("{service}=http://{}", processes[service].address()));
+                *addresses = local.collect::<Vec<_>>().join(",");
+            }
+            processes.insert(name, self.run(if name == "console" { name } else { &program }, &specification, hosts));
+        }
+        processes
+    }
+
     fn register(&self, job: &Specification, hosts: [&str; 2]) {
         let mut job = self.run("sh", job, hosts);
         assert!(job.succeeds(), "{}", job.log());
@@ -178,6 +197,9 @@ impl Infrastructure {
         processes["report"].wait_for("/state/counts", TOKEN, |rows| rows.contains("\"key\""));
         let console = &processes["console"];
         console.wait_for("/api/topics/payments/records?from=earliest", TOKEN, |records| records.contains("order_id"));
+        console.wait_for("/api/services/report?stage=counts", TOKEN, |report| {
+            report.contains("\"rows\":[{") && report.contains("\"ready\":true")
+        });
         assert!(matches!(console.get("/api/system", "wrong"), Err(ureq::Error::StatusCode(401))));
         // The export has created everything that `apply` would.
         let plan = self.topology(&["plan"]);

@@ -3,6 +3,7 @@
 mod acls;
 mod manifest;
 mod messages;
+mod services;
 mod trouble;
 
 use std::io::{BufRead as _, BufReader};

@@ -32,6 +32,17 @@ pub(crate) struct ConsoleArgs {
     /// Connect with the `TOPOLOGY_*` variables of a service instead of the environment's addresses and credentials.
     #[arg(long)]
     pub(crate) login_from_env: bool,
+    /// Read the metrics and the state of a service at this address, such as `billing=http://billing.internal:8080`.
+    /// Repeat it for each service or instance. A host name with several addresses means several instances. The token
+    /// for state queries is read from `TOPOLOGY_HTTP_TOKEN`. Default: the processes of `topology up`.
+    #[arg(
+        long = "service",
+        value_name = "NAME=URL",
+        env = "TOPOLOGY_CONSOLE_SERVICES",
+        hide_env_values = true,
+        value_delimiter = ','
+    )]
+    pub(crate) services: Vec<String>,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

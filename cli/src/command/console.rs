@@ -6,6 +6,7 @@ mod changes;
 mod listener;
 mod manifest;
 mod reassignment;
+mod services;
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
@@ -44,6 +45,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
     };
     let open = if args.login_from_env { Session::open_as_service } else { Session::open };
     let loaded = Loaded::new(open(scope, &endpoints)?, &scope.global)?;
+    let service_addresses = services::addresses(&args.services, loaded.session.context.topology())?;
     let allows_writes = args.allow_writes;
     let client_runtime = client_runtime()?;
     let actions: Arc<RwLock<()>> = Arc::default();
@@ -68,6 +70,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             loaded: Mutex::new(Arc::new(loaded)),
             global: scope.global.clone(),
             endpoints,
+            service_addresses,
             allows_writes,
             client_runtime,
             reassignment: Mutex::default(),
@@ -112,6 +115,8 @@ struct Backend {
     global: Global,
     /// The cluster and the registry, if they override those of the environment.
     endpoints: Endpoints,
+    /// The addresses of `--service`.
+    service_addresses: Vec<monitor::ServiceAddress>,
     /// Whether actions are enabled.
     allows_writes: bool,
     /// Each running action holds this for reading.
@@ -300,6 +305,18 @@ impl System for Backend {
     }
 
     fn kept(&self, service: &str, question: &Question) -> Result<Value, String> {
-        monitor::query_state(&self.state().ok_or(UP_EXITED)?, service, question)
+        self.query_instance(service, question)
+    }
+
+    fn log(&self, process: &str) -> Result<Vec<String>, String> {
+        self.read_log(process)
+    }
+
+    fn scrape(&self) -> Vec<console::system::InstanceScrape> {
+        self.scrape_instances()
+    }
+
+    fn entity_history(&self, aggregate: &str, id: &str) -> Result<console::system::EntityHistory, String> {
+        self.read_entity(aggregate, id)
     }
 }

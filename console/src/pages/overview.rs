@@ -47,7 +47,7 @@ pub(crate) fn overview(view: &View, topology: Option<&Topology>, seen: &Seen, di
         }
         div .columns { (throughput(&rates).render(view, seen)) (lag(seen).render(view, seen)) }
         @if let Some(topology) = topology.filter(|topology| has_room_for(topology)) {
-            (ui::card("Services", services::declared(topology, seen)))
+            (ui::card("Services", services::table(view, topology, seen)))
         }
         div .columns { (ui::card("Cluster", cluster(seen))) (chart::event_list(view, seen, None)) }
     })

@@ -1,81 +1,152 @@
-//! Services and their processes.
+//! Services, processors, aggregates and the processes of `topology up`.
+//!
+//! A name in a path is that of a service or of a process. The two differ only for replicas and for infrastructure.
 
-use axum::extract::{Path, Query, State};
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
-use launch::status::ProcessStatus;
-use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use topology::Topology;
+use topology::ir::{Processor, Service};
 
-use super::{Console, Routes, Shared, json, not_found};
-use crate::system::{Question, System, Told};
-use crate::ui::View;
+use super::{Console, Routes, Shared, answer, json, not_found};
+use crate::pages::service::{Fetched, Log, Snapshot, Tab};
+use crate::system::{Question, System};
+use crate::ui::{Tone, View};
 use crate::{document, pages};
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Typed {
-    stage: String,
-    key: String,
-    prefix: String,
-}
-
-impl Typed {
-    fn question(self) -> Question {
-        Question { stage: self.stage.trim().to_owned(), key: self.key, prefix: self.prefix }
-    }
-}
 
 pub(super) fn router() -> Routes {
     Routes::new()
         .route("/services", get(services))
-        .route("/services/{name}", get(process))
-        .route("/api/services/{name}", get(process_document))
+        .route("/processors", get(processors))
+        .route("/services/{name}", get(service))
+        .route("/api/services", get(services_document))
+        .route("/api/services/{name}", get(service_document))
+        .route("/api/services/{name}/events", get(events_document))
 }
 
 async fn services(State(console): Shared, view: View) -> Html<String> {
-    let page = pages::services::services(&view, console.watch.system.topology().as_deref(), &console.watch.seen());
-    Html(page.into_string())
+    pages::services::services(&view, console.watch.system.topology().as_deref(), &console.watch.seen())
 }
 
-async fn process(State(console): Shared, view: View, Path(name): Path<String>, Query(typed): Query<Typed>) -> Response {
-    let question = typed.question();
-    let Some((process, told, kept)) = console.process(&name, &question).await else {
-        return not_found(&view);
+async fn processors(State(console): Shared, view: View) -> Html<String> {
+    pages::services::processors(&view, console.watch.system.topology().as_deref(), &console.watch.seen())
+}
+
+async fn service(State(console): Shared, mut view: View, Path(name): Path<String>) -> Response {
+    let (topology, process) = (console.watch.system.topology(), console.watch.seen().process(&name).cloned());
+    let owner = process.as_ref().and_then(|process| process.record.service.as_deref());
+    let Some((topology, service)) = find(topology.as_deref(), &name).or_else(|| find(topology.as_deref(), owner?))
+    else {
+        let Some(process) = process else { return not_found(&view) };
+        let log = console.ask(move |system| log(system, name)).await;
+        return pages::process::process(&view, &process, &log).into_response();
     };
-    let kept = kept.as_ref().map(|kept| (&question, kept));
-    Html(pages::process::process(&view, &process, &told, kept).into_string()).into_response()
-}
-
-async fn process_document(State(console): Shared, Path(name): Path<String>, Query(typed): Query<Typed>) -> Response {
-    match console.process(&name, &typed.question()).await {
-        Some((process, told, kept)) => json(StatusCode::OK, &document::process(&process, &told, kept.as_ref())),
-        None => json(StatusCode::NOT_FOUND, &document::error("`topology up` runs no process of this name")),
+    if service.name.as_str() != name {
+        view.query.push(("instance".to_owned(), name));
     }
+    let fetched = fetch(&console, &view, topology, service).await;
+    let seen = console.watch.seen();
+    pages::service::service(&view, &Snapshot::new(topology, service, &seen), &fetched).into_response()
 }
 
-impl Console {
-    /// A process, what it says of itself, and what it keeps if it is a processor; none if there is no such process.
-    async fn process(
-        &self,
-        name: &str,
-        question: &Question,
-    ) -> Option<(ProcessStatus, Told, Option<Result<Value, String>>)> {
-        let process = self.watch.seen().process(name).cloned()?;
-        let (name, question) = (name.to_owned(), question.clone());
-        let service = process.record.service.clone();
-        let asked = move |system: &dyn System| {
-            let topology = system.topology();
-            let mut processors = topology.as_deref().into_iter().flat_map(Topology::processors);
-            let mut keeps = |name: &String| {
-                processors.any(|(service, processor)| service.name.as_str() == name && processor.has_state())
+/// Reads what the selected tab needs beyond the polled data.
+async fn fetch(console: &Arc<Console>, view: &View, topology: &Topology, service: &Service) -> Fetched {
+    let (tab, name, question) = (Tab::selected(view, service), service.name.to_string(), question(view));
+    let (processes, has_problem) = {
+        let seen = console.watch.seen();
+        let snapshot = Snapshot::new(topology, service, &seen);
+        let processes: Vec<String> = snapshot.processes.iter().map(|process| process.record.name.clone()).collect();
+        (processes, snapshot.status().0 >= Tone::Warning)
+    };
+    match tab {
+        Tab::Overview if !has_problem => Fetched::default(),
+        Tab::Overview | Tab::Logs => {
+            let logs = console.ask(|system| processes.into_iter().map(|process| log(system, process)).collect()).await;
+            Fetched { logs, ..Fetched::default() }
+        }
+        Tab::State => console.ask(move |system| stores(system, &name, question)).await,
+        Tab::Entity => {
+            let stage = service.processor().and_then(Processor::aggregate).map(|(stage, _)| stage.name.to_string());
+            let key = view.get("id").to_owned();
+            let question = Question { stage: stage.unwrap_or_default(), key, prefix: String::new() };
+            let read = move |system: &dyn System| Fetched {
+                history: (!question.key.is_empty()).then(|| system.entity_history(&name, &question.key)),
+                rows: Some(system.kept(&name, &question)),
+                ..Fetched::default()
             };
-            let kept = service.filter(|name| keeps(name)).map(|service| system.kept(&service, &question));
-            (system.told(&name), kept)
-        };
-        let (told, kept) = self.ask(asked).await;
-        Some((process, told, kept))
+            console.ask(read).await
+        }
+        Tab::Instances | Tab::Metrics => Fetched::default(),
     }
+}
+
+/// The state stores of a processor, and the rows of the requested one or else of the first that can be queried.
+fn stores(system: &dyn System, service: &str, mut question: Question) -> Fetched {
+    let stores = system.kept(service, &Question::default());
+    if question.stage.is_empty() {
+        let mut stages = stores.iter().filter_map(|stores| stores["stages"].as_array()).flatten();
+        let first = stages.find(|stage| stage["readable"] == true).and_then(|stage| stage["stage"].as_str());
+        first.unwrap_or_default().clone_into(&mut question.stage);
+    }
+    let rows = (stores.is_ok() && !question.stage.is_empty()).then(|| system.kept(service, &question));
+    Fetched { stores: Some(stores), rows, ..Fetched::default() }
+}
+
+fn log(system: &dyn System, process: String) -> Log {
+    Log { lines: system.log(&process), process }
+}
+
+fn question(view: &View) -> Question {
+    let [stage, key, prefix] = [view.get("stage").trim(), view.get("key"), view.get("prefix")].map(str::to_owned);
+    Question { stage, key, prefix }
+}
+
+fn find<'t>(topology: Option<&'t Topology>, name: &str) -> Option<(&'t Topology, &'t Service)> {
+    topology.zip(topology?.services.iter().find(|service| service.name.as_str() == name))
+}
+
+async fn services_document(State(console): Shared) -> Response {
+    let (topology, seen) = (console.watch.system.topology(), console.watch.seen());
+    let services = topology.iter().flat_map(|topology| {
+        topology.services.iter().map(|service| Snapshot::new(topology, service, &seen).document())
+    });
+    answer("services", Ok(services.collect::<Value>()))
+}
+
+async fn service_document(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
+    let (topology, process) = (console.watch.system.topology(), console.watch.seen().process(&name).cloned());
+    let owner = process.as_ref().map_or(Some(name.as_str()), |process| process.record.service.as_deref());
+    let service = owner.and_then(|owner| find(topology.as_deref(), owner));
+    if process.is_none() && service.is_none() {
+        return json(StatusCode::NOT_FOUND, &document::error("there is no service or process of this name"));
+    }
+    let stateful = service.filter(|(_, service)| service.processor().is_some_and(Processor::has_state));
+    let (stateful, question) = (stateful.map(|(_, service)| service.name.to_string()), question(&view));
+    let read = move |system: &dyn System| {
+        let state = stateful.map(|service| system.kept(&service, &question));
+        match (process, state) {
+            (Some(process), state) => document::process(&process, &system.told(&process.record.name), state.as_ref()),
+            (None, Some(Err(why))) => json!({ "format_version": 1, "state": null, "state_problem": why }),
+            (None, state) => json!({ "format_version": 1, "state": state.and_then(Result::ok), "state_problem": null }),
+        }
+    };
+    let mut document = console.ask(read).await;
+    let seen = console.watch.seen();
+    document["service"] = service.map(|(topology, service)| Snapshot::new(topology, service, &seen).document()).into();
+    json(StatusCode::OK, &document)
+}
+
+async fn events_document(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
+    let (topology, id) = (console.watch.system.topology(), view.get("id").to_owned());
+    if !find(topology.as_deref(), &name).is_some_and(|(_, service)| service.is_aggregate()) {
+        return json(StatusCode::NOT_FOUND, &document::error("there is no aggregate of this name"));
+    }
+    if id.is_empty() {
+        return json(StatusCode::BAD_REQUEST, &document::error("the parameter `id` is required"));
+    }
+    answer("history", console.ask(move |system| system.entity_history(&name, &id)).await)
 }

@@ -26,6 +26,10 @@ impl System<'_> {
         if let Some(service) = client.service {
             variables.extend(service::container_variables(service));
             variables.extend(self.credentials.http_token(self.topology, service));
+        } else {
+            // The name of a Compose service resolves to all its replicas.
+            let host = |service: &topology::ir::Service| service.name.to_string();
+            variables.extend(console::service_variables(self.topology, self.credentials, host));
         }
         variables
     }

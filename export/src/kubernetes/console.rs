@@ -1,11 +1,16 @@
 //! Renders the console: a Deployment, a Service inside the cluster, and a policy that admits only the listed namespaces.
+//!
+//! The console finds the pods of each service through a headless Service. The policies of the services admit it,
+//! because it has their `part-of` label.
 
 use serde_json::json;
+use topology::ir::Service;
+use topology::yaml::Document;
 
 use super::secrets::literal;
 use super::{Content, System};
 use crate::console::{self, PORT};
-use crate::{Error, image};
+use crate::{Error, image, service};
 
 impl System<'_> {
     pub(super) fn console_file(&self) -> Result<Content, Error> {
@@ -29,6 +34,7 @@ impl System<'_> {
         let peers = self.allowed_namespaces();
         let rule = (!peers.is_empty()).then(|| json!({ "from": peers }));
         documents.push(self.network_policy(&client, rule.as_slice()));
+        documents.extend(console::scraped(self.topology).map(|(service, port)| self.discovery(service, port)));
         let namespace = self.placement.namespace.map(|own| format!(" -n {}", own.as_str())).unwrap_or_default();
         let header = format!(
             "The read-only console. Build its image with the output of `topology export dockerfile --console`. Open it with:\n  \
@@ -36,5 +42,22 @@ impl System<'_> {
             self.name(&client.name),
         );
         Ok(Content::new(&header, documents))
+    }
+
+    /// A Service whose name resolves to every pod of a service. It includes unready pods, which explain an outage.
+    fn discovery(&self, service: &Service, port: u16) -> Document {
+        let spec = json!({
+            "clusterIP": "None",
+            "publishNotReadyAddresses": true,
+            "selector": self.selector(service.name.as_str()),
+            "ports": [{ "name": "http", "port": port, "targetPort": "http" }],
+        });
+        let metadata = self.metadata(&self.discovery_name(service), "discovery");
+        Document::new(json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec }))
+    }
+
+    /// The name of that Service, without the name of the topology.
+    pub(super) fn discovery_name(&self, service: &Service) -> String {
+        service::free_name(self.topology, &format!("{}-pods", service.name))
     }
 }

@@ -48,6 +48,10 @@ impl System<'_> {
             Some(Login::Token) | None => {}
         }
         variables.extend(client.service.and_then(|service| self.credentials.http_token(self.topology, service)));
+        if client.service.is_none() {
+            let host = |service: &_| self.name(&self.discovery_name(service));
+            variables.extend(console::service_variables(self.topology, self.credentials, host));
+        }
         Ok(variables)
     }
 

@@ -56,7 +56,13 @@ fn the_exported_console_works_with_its_own_login_and_acls() {
     let stored = |_: &str, key: &str| if key == "ca.crt" { authority.clone() } else { SECRET.to_owned() };
     let secured = cluster.bootstrap_servers_of("SASL_SSL");
     let console = Specification::of_workload(find(&all, "Deployment", "shop-console"), &all, &stored);
-    let console = console.start(&binary::path(), project.path(), &[("shop-kafka-bootstrap:9093", &secured)]);
+    let pods = &find(&all, "Service", "shop-billing-pods")["spec"];
+    assert!(pods["clusterIP"] == "None" && pods["publishNotReadyAddresses"] == true, "{pods}");
+    assert_eq!(pods["selector"], find(&all, "Deployment", "shop-billing")["spec"]["selector"]["matchLabels"]);
+    let billing = topology_tests::ports::free_address().to_string();
+    let hosts = [("shop-kafka-bootstrap:9093", &*secured), ("shop-billing-pods:8080", &*billing)];
+    let console = console.start(&binary::path(), project.path(), &hosts);
+    console.wait_for("/api/services/billing", SECRET, |service| service.contains(&billing));
     let is_healthy =
         |metrics: &str| ["kminion_exporter_up 1", "manifest_differences 0"].iter().all(|line| metrics.contains(line));
     console.wait_for("/metrics", SECRET, is_healthy);

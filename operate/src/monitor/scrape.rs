@@ -1,0 +1,110 @@
+//! Reads the metrics, the readiness and the state of service instances over HTTP, with timeouts.
+
+use std::sync::{Mutex, PoisonError, mpsc};
+use std::thread;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use monitoring::{InstanceReport, InstanceScrape, StateRequest};
+use serde_json::Value;
+use ureq::Agent;
+
+use super::instances::{Directory, Target};
+use crate::instance::{self, StateQuery};
+
+/// The timeout of a request for metrics or readiness.
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The timeout of an interactive query, which may be forwarded to other instances.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The most instances that are scraped at once.
+const CONCURRENCY: usize = 32;
+
+/// The most keys that an interactive query returns.
+const MAX_KEYS: u32 = 100;
+
+impl Directory<'_> {
+    /// Scrapes every instance. An instance that does not respond is in the result, with the reason.
+    pub fn scrape(&self) -> Vec<InstanceScrape> {
+        let targets = self.targets(|_| true);
+        let (workers, queue) = (targets.len().min(CONCURRENCY), Mutex::new(targets.into_iter()));
+        let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+        let (agent, (sender, results)) = (agent(SCRAPE_TIMEOUT), mpsc::channel());
+        thread::scope(|scope| {
+            for _ in 0..workers {
+                scope.spawn(|| std::iter::from_fn(next).try_for_each(|one| sender.send(scrape(&agent, one)).ok()));
+            }
+        });
+        results.try_iter().collect()
+    }
+
+    /// Sends an interactive query to a reachable instance of a service, which answers for all of them.
+    pub fn query(&self, service: &str, StateRequest { stage, key, prefix }: &StateRequest) -> Result<Value, String> {
+        let [stage, key, prefix] = [stage, key, prefix].map(|text| Some(text.as_str()).filter(|text| !text.is_empty()));
+        let limit = stage.filter(|_| key.is_none()).map(|_| MAX_KEYS);
+        let query = StateQuery { stage, key, prefix, limit, ..StateQuery::default() };
+        let mut problem = format!("no running instance of `{service}` is known");
+        // The request carries the token, so it goes only to an address that has just identified itself as the service.
+        for target in self.targets(|name| name == service) {
+            match metrics(&agent(SCRAPE_TIMEOUT), &target) {
+                Ok(_) => {
+                    let response = instance::query_with(&agent(QUERY_TIMEOUT), &target.address, query);
+                    return response.map_err(|failure| failure.sentence());
+                }
+                Err(why) => problem = format!("no instance of `{service}` is reachable; {}: {why}", target.address),
+            }
+        }
+        Err(problem)
+    }
+}
+
+fn agent(timeout: Duration) -> Agent {
+    let config = Agent::config_builder().http_status_as_error(false).proxy(None).max_redirects(0);
+    config.timeout_global(Some(timeout)).build().into()
+}
+
+fn scrape(agent: &Agent, target: Target) -> InstanceScrape {
+    let metrics = metrics(agent, &target);
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let report = metrics.map(|metrics| {
+        // `/metrics` has the readiness itself, so a failure here loses only its explanation.
+        let body = get(agent, &target.address, "ready").ok().and_then(|(_, body)| serde_json::from_str(&body).ok());
+        let body: Value = body.unwrap_or_default();
+        let reasons = body["reasons"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned);
+        InstanceReport {
+            metrics,
+            reasons: reasons.collect(),
+            last_error: body["last_error"].as_str().map(str::to_owned),
+        }
+    });
+    let Target { service, instance, address, started_at, .. } = target;
+    let at_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
+    InstanceScrape { service, instance, address, started_at, at_ms, report }
+}
+
+/// The metrics of an instance, unless another program has its address.
+fn metrics(agent: &Agent, target: &Target) -> Result<String, String> {
+    if let Some(problem) = &target.problem {
+        return Err(problem.clone());
+    }
+    let (status, text) = get(agent, &target.address, "metrics")?;
+    if status != 200 {
+        return Err(format!("/metrics returned status {status}"));
+    }
+    let labels = text.lines().find_map(|line| line.strip_prefix("topology_service_ready{"));
+    match labels.and_then(|labels| labels.split_once("name=\"")?.1.split_once('"')) {
+        Some((name, _)) if name == target.service => Ok(text),
+        Some((name, _)) => Err(format!("the address belongs to `{name}`, not `{}`", target.service)),
+        None => Err("/metrics does not have the metrics of a generated service".to_owned()),
+    }
+}
+
+fn get(agent: &Agent, address: &str, path: &str) -> Result<(u16, String), String> {
+    let explain = |error: ureq::Error| match error {
+        ureq::Error::Timeout(_) => format!("no response within {} s", SCRAPE_TIMEOUT.as_secs()),
+        ureq::Error::Io(error) => error.kind().to_string(),
+        other => other.to_string(),
+    };
+    let mut response = agent.get(format!("http://{address}/{path}")).call().map_err(explain)?;
+    Ok((response.status().as_u16(), response.body_mut().read_to_string().map_err(explain)?))
+}

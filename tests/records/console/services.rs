@@ -1,0 +1,141 @@
+//! The console reads the metrics of services from configured addresses, and lists the events of aggregates.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpListener;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Instant;
+
+use serde_json::Value;
+use topology_tests::poll;
+
+use super::Console;
+use crate::site::Site;
+
+/// A service instance that consumes 100 records per second, and fails on 10.
+struct FakeInstance {
+    address: String,
+    /// When it started, and its counter then; `None` while it drops every connection.
+    start: Arc<Mutex<Option<(Instant, f64)>>>,
+}
+
+impl FakeInstance {
+    fn start(service: &'static str) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+        let address = listener.local_addr().expect("it is bound").to_string();
+        let start = Arc::new(Mutex::new(Some((Instant::now(), 1e9))));
+        let shared = Arc::clone(&start);
+        thread::spawn(move || {
+            for mut stream in listener.incoming().flatten() {
+                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+                let request: String = lines.take_while(|line| !line.is_empty()).collect();
+                let Some((since, base)) = *shared.lock().expect("nothing panics") else { continue };
+                let body = if request.starts_with("GET /ready") {
+                    r#"{"reasons":[],"last_error":"SMTP <timeout>"}"#.to_owned()
+                } else {
+                    metrics(service, base + since.elapsed().as_secs_f64() * 100.0)
+                };
+                drop(write!(
+                    stream,
+                    "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+                    body.len()
+                ));
+            }
+        });
+        Self { address, start }
+    }
+
+    fn set(&self, start: Option<(Instant, f64)>) {
+        *self.start.lock().expect("nothing panics") = start;
+    }
+}
+
+fn metrics(service: &str, consumed: f64) -> String {
+    format!(
+        "topology_service_ready{{topology=\"shop\",name=\"{service}\"}} 1\n\
+         topology_records_consumed_total{{topic=\"orders\"}} {consumed}\n\
+         topology_records_failed_total{{topic=\"orders\"}} {}\n\
+         topology_handler_seconds_bucket{{topic=\"orders\",le=\"0.01\"}} 0\n\
+         topology_handler_seconds_bucket{{topic=\"orders\",le=\"0.05\"}} {consumed}\n\
+         topology_handler_seconds_bucket{{topic=\"orders\",le=\"+Inf\"}} {consumed}\n",
+        consumed / 10.0
+    )
+}
+
+#[track_caller]
+fn billing_when(console: &Console, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
+    poll::until(what, 60, || {
+        let billing = console.document("/api/services/billing")["service"].take();
+        if is_expected(&billing) { Ok(billing) } else { Err(format!("{billing:#}")) }
+    })
+}
+
+#[test]
+fn configured_instances_are_summed_and_an_unreachable_one_is_not_zero() {
+    let site = Site::start();
+    let [first, second, other] = ["billing", "billing", "web"].map(FakeInstance::start);
+    let entries = [("billing", &first), ("billing", &first), ("billing", &second), ("archive", &other)];
+    let addresses = entries.map(|(service, instance)| format!("{service}=http://{}", instance.address)).join(",");
+    let console = Console::start(&site, &[("TOPOLOGY_CONSOLE_SERVICES", &addresses)]);
+    let is_near = |value: &Value, expected: f64| value.as_f64().is_some_and(|it| (it / expected - 1.0).abs() < 0.3);
+
+    let billing = billing_when(&console, "billing has a rate", |billing| billing["metrics"]["input_rate"].is_f64());
+    let figures = &billing["metrics"];
+    assert!(is_near(&figures["input_rate"], 200.0) && is_near(&figures["error_rate"], 20.0), "{billing:#}");
+    assert!(is_near(&figures["latency_p50_seconds"], 0.03) && figures["is_partial"] == false, "{billing:#}");
+    console.says("/services/billing", "Last error: SMTP &lt;timeout&gt;");
+    console.says("/services/archive", "the address belongs to `web`, not `archive`");
+    console.says("/services/web", "--service web=http://HOST:PORT");
+
+    first.set(Some((Instant::now(), 0.0)));
+    second.set(None);
+    let billing = billing_when(&console, "an instance is missing", |billing| billing["status"] == "unreachable");
+    assert!(billing["metrics"]["is_partial"] == true && billing["metrics"]["input_rate"].as_f64() < Some(130.0));
+    let page = console.says("/services/billing", &format!("billing restarted at {}", first.address));
+    assert!(page.contains("The metrics of 1 of 2 instances are missing") && page.contains("≥ "), "{page}");
+    assert!(page.contains("/dead-letters?service=billing"), "{page}");
+}
+
+#[test]
+fn a_service_address_that_cannot_work_is_refused() {
+    let site = Site::start();
+    for (address, expected) in [
+        ("biling=127.0.0.1:1", "did you mean `billing`?"),
+        ("http://127.0.0.1:1", "it names no service"),
+        ("billing=127.0.0.1", "it needs a host and a port"),
+        ("billing=https://127.0.0.1:1", "only `http://`"),
+        ("billing=http://ada:hunter2@127.0.0.1:1", "TOPOLOGY_HTTP_TOKEN"),
+    ] {
+        let stderr = site.run(&["console", "--port", "0", "--service", address]).expect_code(2).stderr;
+        assert!(stderr.contains(expected) && !stderr.contains("hunter2"), "{stderr}");
+    }
+}
+
+#[test]
+fn the_events_of_an_entity_are_listed_without_the_code_of_the_aggregate() {
+    let site = Site::start();
+    let topics = "topics:\n  commands: { key: string, value: long, partitions: 3 }\n  \
+                  events: { key: string, value: long, partitions: 3, retention: forever }\n";
+    site.redeclare(&[("topics:\n", topics)]);
+    for (key, amount) in [("ada", "5"), ("bob", "6"), ("ada", "7"), ("cy", "8"), ("dan", "9")] {
+        site.run(&["topic", "produce", "events", "--key", key, amount]).expect_code(0);
+    }
+    let code = "impl crate::Aggregate for crate::Account { fn decide() {} fn evolve() {} }\n";
+    std::fs::write(site.path().join("account.rs"), code).expect("the directory is writable");
+    let aggregate =
+        "aggregates: { account: { commands: commands, events: events, state: long, functions: account.rs } }";
+    site.redeclare(&[("consumers:\n", &format!("{aggregate}\nconsumers:\n"))]);
+    let console = Console::start(&site, &[]);
+
+    let history = console.document("/api/services/account/events?id=ada")["history"].take();
+    let events = history["events"].as_array().into_iter().flatten();
+    let listed: Vec<_> = events.map(|event| (event["offset"].clone(), event["event"].clone())).collect();
+    let records = site.lines(&["topic", "tail", "events", "--from", "earliest", "--until-end"]);
+    let own = records.iter().filter(|record| record["key"] == "ada");
+    assert_eq!(listed, Vec::from_iter(own.map(|record| (record["offset"].clone(), record["value"].clone()))));
+    assert_eq!(listed.len(), 2, "{history:#}");
+    console.says("/services/account?id=ada", "topology history account ada");
+    console.says("/services/account?id=%3Cb%3E", "No events.");
+    console.says("/processors", "aggregate");
+    assert_eq!(console.get("/api/services/billing/events?id=ada", None).0, 404);
+}
