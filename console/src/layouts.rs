@@ -87,6 +87,11 @@ impl Layouts {
         self.last().map(|last| last.layout)
     }
 
+    /// The last layout, without a request to the brokers.
+    pub(crate) fn cached(&self) -> Option<Known> {
+        self.last().map(|last| last.layout)
+    }
+
     fn last(&self) -> Option<Last> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

@@ -55,6 +55,7 @@ pub use acls::{AclReport, ClusterAcls};
 pub use action::{Action, Actor};
 pub use monitoring::Apply;
 pub use monitoring::messages;
+pub use monitoring::{SchemaField, SchemaFields};
 pub use server::serve;
 pub use system::{
     Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Version, Versions, Wanted,

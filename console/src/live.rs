@@ -1,168 +1,164 @@
-//! The data flow as it is now: how much is written and handled, what waits, what is declared and absent, and what is there
-//! and not declared.
+//! Combines the manifest's data flow with the state of the running system.
 //!
-//! Kafka does not know who writes a topic. So what several services write is told for all of them together.
+//! * `health`: the link, status and detail line of each node.
+//! * `traffic`: the rate and the lag of each edge.
+
+mod health;
+mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use provision::GroupStatus;
-use provision::observed::ObservedTopic;
+use provision::{GroupStatus, Layout};
 use topology::Topology;
-use topology::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, data_flow};
+use topology::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overlay, data_flow};
 use topology::ir::Service;
 use topology::name::{GroupId, TopicName};
 
+use crate::ui::{self, units};
 use crate::watch::Seen;
 
-/// So many brokers are drawn, and so many topics and groups that nobody declared; their pages have all.
-const MOST: usize = 40;
+/// The most brokers, undeclared topics and undeclared groups that are drawn, each.
+const MAX_NODES: usize = 40;
 
-pub(crate) fn graph(topology: &Topology, seen: &Seen) -> Graph {
-    let mut graph = data_flow(topology);
-    graph.title = format!("{}: live view", topology.name);
-    let services: BTreeMap<&str, &Service> =
-        topology.services.iter().map(|service| (service.name.as_str(), service)).collect();
-    for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
-        let is_absent = match services.get(node.label[0].as_str()).filter(|_| node.kind != NodeKind::Topic) {
-            Some(service) => is_down(seen, service),
-            None => seen.comparison.as_ref().is_ok_and(|found| !found.observed.topics.contains_key(&node.label[0])),
-        };
-        node.mark = is_absent.then_some(Mark::Absent);
-    }
-    let nodes: BTreeMap<String, Node> =
-        graph.groups.iter().flat_map(|group| &group.nodes).map(|node| (node.id.clone(), node.clone())).collect();
-    let mut writers: BTreeMap<String, usize> = BTreeMap::new();
-    for edge in &graph.edges {
-        *writers.entry(edge.to.clone()).or_default() += 1;
-    }
-    for edge in &mut graph.edges {
-        let (from, to) = (&nodes[&edge.from], &nodes[&edge.to]);
-        edge.amount = if from.kind == NodeKind::Topic {
-            let group = services.get(to.label[0].as_str()).and_then(|service| service.group());
-            group.map(|group| handled(seen, group.as_str(), &from.label[0])).unwrap_or_default()
-        } else {
-            written(seen, &to.label[0], writers[&edge.to])
-        };
-    }
-    add_undeclared(&mut graph, topology, seen);
-    add_cluster(&mut graph, seen);
-    graph
+/// A graph with marks and amounts, which is also the document of `/api/graph`, and its overlay.
+#[derive(Debug)]
+pub(crate) struct LiveGraph {
+    pub(crate) graph: Graph,
+    pub(crate) overlay: Overlay,
+    /// What exceeds [`MAX_NODES`], such as `12 brokers`, with the page that lists it.
+    pub(crate) omitted: Vec<(String, &'static str)>,
 }
 
-/// Adds the brokers, and the registry if schemas are compared with one.
-fn add_cluster(graph: &mut Graph, seen: &Seen) {
-    let node = |id: String, kind, name: String, about: &str, problem: Option<&String>| Node {
-        id,
-        kind,
-        label: [name, about.to_owned()],
-        mark: problem.map(|_| Mark::Absent),
-    };
-    let brokers = seen.pulse.brokers.iter().take(MOST).map(|broker| {
-        let (id, name) = (format!("broker_{}", broker.id), format!("broker {}", broker.id));
-        node(id, NodeKind::Broker, name, &broker.address, broker.problem.as_ref())
-    });
-    let mut nodes: Vec<Node> = brokers.collect();
-    if let Ok(comparison) = &seen.comparison {
-        let problem = comparison.registry_problem.as_ref();
-        let url = comparison.observed.registry.as_ref().map(|registry| registry.url.as_str());
-        if url.is_some() || problem.is_some() {
-            let about = url.unwrap_or("not responding");
-            nodes.push(node("registry".to_owned(), NodeKind::Registry, "schema registry".to_owned(), about, problem));
+impl LiveGraph {
+    /// The declared topics and services.
+    pub(crate) fn declared(topology: &Topology, seen: &Seen, layout: Option<&Layout>) -> Self {
+        let (mut graph, mut overlay) = (data_flow(topology), Overlay::default());
+        graph.title = format!("{}: live view", topology.name);
+        let services: BTreeMap<&str, &Service> =
+            topology.services.iter().map(|service| (service.name.as_str(), service)).collect();
+        let (mut topics, mut groups) = (BTreeMap::new(), BTreeMap::new());
+        for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
+            let (name, entry) = (node.label[0].as_str(), overlay.node(&node.id));
+            if node.kind == NodeKind::Topic {
+                node.mark = health::topic(entry, name, seen, layout);
+                topics.insert(node.id.clone(), name.to_owned());
+            } else if let Some(service) = services.get(name) {
+                node.mark = health::service(entry, service, seen);
+                groups.extend(service.group().map(|group| (node.id.clone(), group.as_str())));
+            } else {
+                entry.link = Some(format!("/acls?search={}", ui::encode(name)));
+            }
         }
+        let mut producers: BTreeMap<String, usize> = BTreeMap::new();
+        for edge in &graph.edges {
+            *producers.entry(edge.to.clone()).or_default() += 1;
+        }
+        for edge in &mut graph.edges {
+            let entry = overlay.edge(&edge.from, &edge.to);
+            if let Some(topic) = topics.get(&edge.to) {
+                edge.amount = traffic::produced(entry, seen, topic, producers[&edge.to]);
+            } else if let Some((topic, group)) = topics.get(&edge.from).zip(groups.get(&edge.to)) {
+                edge.amount = traffic::consumed(entry, seen, topic, group);
+            }
+        }
+        Self { graph, overlay, omitted: Vec::new() }
     }
-    if !nodes.is_empty() {
-        graph.groups.push(Group { id: "cluster", title: Some("cluster".to_owned()), nodes });
+
+    /// The same with undeclared topics and groups, the brokers and the registry.
+    pub(crate) fn whole(topology: &Topology, seen: &Seen, layout: Option<&Layout>) -> Self {
+        let mut live = Self::declared(topology, seen, layout);
+        let mut undeclared = live.undeclared_topics(seen, layout);
+        let groups = live.undeclared_groups(topology, seen, &undeclared);
+        undeclared.extend(groups);
+        let cluster = live.cluster(seen);
+        for (id, title, nodes) in [("undeclared", "not in the manifest", undeclared), ("cluster", "cluster", cluster)] {
+            if !nodes.is_empty() {
+                live.graph.groups.push(Group { id, title: Some(title.to_owned()), nodes });
+            }
+        }
+        live
     }
-}
 
-/// Whether no process of a service runs, as far as that is known: of a producer, only where `topology up` runs it.
-fn is_down(seen: &Seen, service: &Service) -> bool {
-    // An external service has no local process; only its group shows whether it runs.
-    if let Some(status) = seen.now.processes.as_ref().filter(|_| !service.is_external()) {
-        let mut own =
-            status.processes.iter().filter(|process| process.record.service.as_deref() == Some(service.name.as_str()));
-        return !own.any(|process| process.record.identity.is_some());
+    fn undeclared_topics(&mut self, seen: &Seen, layout: Option<&Layout>) -> Vec<Node> {
+        let Ok(found) = &seen.comparison else { return Vec::new() };
+        let declared: BTreeSet<&str> =
+            found.desired.topics.keys().chain(found.desired.external.topics.keys()).map(TopicName::as_str).collect();
+        let others = found.observed.topics.iter().filter(|(name, topic)| {
+            !topic.internal && !provision::plan::is_internal(name) && !declared.contains(name.as_str())
+        });
+        let mut nodes = Vec::new();
+        for ((name, topic), number) in self.limit(others, "undeclared topic", "/topics") {
+            let (id, about) = (format!("other_topic_{number}"), format!("partitions: {}", topic.partitions));
+            health::topic(self.overlay.node(&id), name, seen, layout);
+            nodes.push(Node { id, kind: NodeKind::Topic, label: [name.clone(), about], mark: Some(Mark::Undeclared) });
+        }
+        nodes
     }
-    let Some(group) = service.group() else { return false };
-    let status = seen.status(group.as_str());
-    status.is_some_and(|status| status.members == 0 && status.problem.is_none())
-}
 
-/// How much a group handles of a topic, and how much waits for it.
-fn handled(seen: &Seen, group: &str, topic: &str) -> String {
-    let rates = seen.history(group).rates(topic);
-    let status = seen.status(group);
-    let partitions =
-        status.into_iter().flat_map(|status| &status.partitions).filter(|partition| partition.topic == topic);
-    // What ends a transaction takes an offset too, and nobody commits it.
-    let waiting: u64 = partitions.filter_map(|partition| partition.lag).filter(|lag| *lag > 1).sum();
-    let parts = [rates.map(|rates| rates.handled), (waiting > 0).then(|| format!("lag {waiting}"))];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
-}
-
-/// How much is written to a topic, by so many services.
-fn written(seen: &Seen, topic: &str, writers: usize) -> String {
-    let groups = seen.now.groups.iter().flatten();
-    let rate = groups.filter_map(|status| seen.history(&status.group).rates(topic)).map(|rates| rates.written).next();
-    match rate.or_else(|| seen.unread_rate(topic)) {
-        Some(rate) if writers > 1 => format!("{rate} total"),
-        rate => rate.unwrap_or_default(),
+    /// The groups that have members and belong to no service. This also adds their edges.
+    fn undeclared_groups(&mut self, topology: &Topology, seen: &Seen, undeclared_topics: &[Node]) -> Vec<Node> {
+        let topics = self.graph.nodes().chain(undeclared_topics).filter(|node| node.kind == NodeKind::Topic);
+        let topics: BTreeMap<String, String> = topics.map(|node| (node.label[0].clone(), node.id.clone())).collect();
+        let declared: BTreeSet<&str> =
+            topology.services.iter().filter_map(|service| service.group().map(GroupId::as_str)).collect();
+        let is_undeclared = |status: &&GroupStatus| status.members > 0 && !declared.contains(status.group.as_str());
+        let mut nodes = Vec::new();
+        for (status, number) in
+            self.limit(seen.now.groups.iter().flatten().filter(is_undeclared), "undeclared group", "/groups")
+        {
+            let id = format!("other_group_{number}");
+            let consumed: BTreeSet<&str> = status.partitions.iter().map(|partition| partition.topic.as_str()).collect();
+            for (topic, from) in consumed.into_iter().filter_map(|topic| topics.get_key_value(topic)) {
+                let amount = traffic::consumed(self.overlay.edge(from, &id), seen, topic, &status.group);
+                let (from, to, kind) = (from.clone(), id.clone(), EdgeKind::Records);
+                self.graph.edges.push(Edge { from, to, label: String::new(), amount, kind, only_from: Vec::new() });
+            }
+            health::group(self.overlay.node(&id), status, seen);
+            let label = [status.group.clone(), format!("group, {}", units::plural(status.members, "member"))];
+            nodes.push(Node { id, kind: NodeKind::Consumer, label, mark: Some(Mark::Undeclared) });
+        }
+        nodes
     }
-}
 
-/// Adds the topics that are not in the manifest, and the groups with members that belong to none of its services.
-fn add_undeclared(graph: &mut Graph, topology: &Topology, seen: &Seen) {
-    let mut nodes = other_topics(seen);
-    let all = graph.groups.iter().flat_map(|group| &group.nodes).chain(&nodes);
-    let topics: BTreeMap<String, String> =
-        all.filter(|node| node.kind == NodeKind::Topic).map(|node| (node.label[0].clone(), node.id.clone())).collect();
-    for (status, number) in other_groups(topology, seen).take(MOST).zip(1..) {
-        let id = format!("other_group_{number}");
-        let read: BTreeSet<&str> = status.partitions.iter().map(|partition| partition.topic.as_str()).collect();
-        graph.edges.extend(read.into_iter().filter_map(|topic| {
-            let (from, to, amount) = (topics.get(topic)?.clone(), id.clone(), handled(seen, &status.group, topic));
-            Some(Edge { from, to, label: String::new(), amount, kind: EdgeKind::Records, only_from: Vec::new() })
-        }));
-        let members = if status.members == 1 { "1 member".to_owned() } else { format!("{} members", status.members) };
-        nodes.push(undeclared(id, NodeKind::Consumer, &status.group, format!("group, {members}")));
+    /// The brokers, and the registry if the manifest has schemas.
+    fn cluster(&mut self, seen: &Seen) -> Vec<Node> {
+        let mut nodes = Vec::new();
+        for (broker, _) in self.limit(seen.pulse.brokers.iter(), "broker", "/brokers") {
+            let (id, label) =
+                (format!("broker_{}", broker.id), [format!("broker {}", broker.id), broker.address.clone()]);
+            let mark = health::server(self.overlay.node(&id), "/brokers", broker.problem.as_deref());
+            nodes.push(Node { id, kind: NodeKind::Broker, label, mark });
+        }
+        if let Ok(comparison) = &seen.comparison {
+            let problem = comparison.registry_problem.as_deref();
+            let url = comparison.observed.registry.as_ref().map(|registry| registry.url.as_str());
+            if url.is_some() || problem.is_some() {
+                let mark = health::server(self.overlay.node("registry"), "/schemas", problem);
+                let label = ["schema registry", url.unwrap_or("not responding")].map(str::to_owned);
+                nodes.push(Node { id: "registry".to_owned(), kind: NodeKind::Registry, label, mark });
+            }
+        }
+        nodes
     }
-    if !nodes.is_empty() {
-        graph.groups.push(Group { id: "undeclared", title: Some("not in the manifest".to_owned()), nodes });
+
+    /// Numbers the first [`MAX_NODES`] items from 1, and records how many are omitted.
+    fn limit<T>(&mut self, mut items: impl Iterator<Item = T>, noun: &str, page: &'static str) -> Vec<(T, usize)> {
+        let drawn = items.by_ref().take(MAX_NODES).zip(1..).collect();
+        match items.count() {
+            0 => {}
+            count => self.omitted.push((units::plural(count, noun), page)),
+        }
+        drawn
     }
-}
-
-fn other_topics(seen: &Seen) -> Vec<Node> {
-    let Ok(found) = &seen.comparison else { return Vec::new() };
-    let declared: BTreeSet<&str> =
-        found.desired.topics.keys().chain(found.desired.external.topics.keys()).map(TopicName::as_str).collect();
-    let others = found.observed.topics.iter().filter(|(name, topic)| {
-        !topic.internal && !provision::plan::is_internal(name) && !declared.contains(name.as_str())
-    });
-    let topic = |((name, topic), number): ((&String, &ObservedTopic), usize)| {
-        let about = format!("partitions: {}", topic.partitions);
-        undeclared(format!("other_topic_{number}"), NodeKind::Topic, name, about)
-    };
-    others.take(MOST).zip(1..).map(topic).collect()
-}
-
-/// The groups with members that no service has.
-fn other_groups<'s>(topology: &Topology, seen: &'s Seen) -> impl Iterator<Item = &'s GroupStatus> {
-    let own: BTreeSet<&str> =
-        topology.services.iter().filter_map(|service| service.group().map(GroupId::as_str)).collect();
-    let groups = seen.now.groups.iter().flatten();
-    groups.filter(move |status| status.members > 0 && !own.contains(status.group.as_str()))
-}
-
-fn undeclared(id: String, kind: NodeKind, name: &str, about: String) -> Node {
-    Node { id, kind, label: [name.to_owned(), about], mark: Some(Mark::Undeclared) }
 }
 
 #[cfg(test)]
 mod tests {
     use std::io;
 
-    use provision::observed::PartitionLag;
+    use provision::observed::{ObservedTopic, PartitionLag};
     use provision::{Desired, Observed};
+    use topology::graph::Health;
 
     use super::*;
     use crate::system::{Comparison, Now};
@@ -210,7 +206,7 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
             controllers: None,
         }));
         seen.see(Now::of(groups));
-        let graph = graph(&topology, &seen);
+        let LiveGraph { graph, overlay, .. } = LiveGraph::whole(&topology, &seen, None);
 
         let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
         let marked: Vec<_> = nodes.filter_map(|node| Some((node.label[0].as_str(), node.mark?))).collect();
@@ -218,5 +214,12 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
         assert_eq!(marked, [("notes", absent), ("board", absent), ("stray", undeclared), ("spy", undeclared)]);
         let waiting: Vec<_> = graph.edges.iter().map(|edge| edge.amount.as_str()).collect();
         assert_eq!(waiting, ["", "", "lag 4", "lag 4", "lag 4"]);
+        let of = |name: &str| overlay.of_node(graph.nodes().find(|node| node.label[0] == name).unwrap());
+        assert_eq!(
+            ["notes", "board", "web"].map(|name| of(name).health),
+            [Health::Critical, Health::Critical, Health::Unknown]
+        );
+        let links = ["stray", "billing", "spy"].map(|name| of(name).link.unwrap());
+        assert_eq!(links, ["/topics/stray", "/services/billing", "/groups/spy"]);
     }
 }

@@ -1,29 +1,25 @@
-//! The picture that was drawn last.
+//! Caches the last rendered diagram.
 //!
-//! Laying a graph out takes long beside the rest of a page, and every open page asks for it each second. It changes only with a look.
+//! Layout is the slowest part of a page, and every open page requests it each second, but its input changes only with
+//! a poll.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use topology::graph::Graph;
+use topology::graph::{Graph, Overlay};
 
-/// A way to draw graphs, and what it came to last.
-#[derive(Debug)]
-pub(crate) struct Picture {
-    draw: fn(&Graph) -> String,
-    last: Mutex<Option<(Graph, Arc<str>)>>,
-}
+/// The last diagram, with the input that it was rendered from.
+#[derive(Debug, Default)]
+pub(crate) struct Picture(Mutex<Option<(Graph, Overlay, Arc<str>)>>);
 
 impl Picture {
-    pub(crate) fn new(draw: fn(&Graph) -> String) -> Self {
-        Self { draw, last: Mutex::default() }
-    }
-
-    /// The markup of a graph.
-    pub(crate) fn of(&self, graph: Graph) -> Arc<str> {
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = last.take().filter(|(known, _)| *known == graph);
-        let markup = known.map_or_else(|| (self.draw)(&graph).into(), |(_, markup)| markup);
-        *last = Some((graph, Arc::clone(&markup)));
+    /// The markup of [`Graph::diagram`].
+    pub(crate) fn of(&self, graph: &Graph, overlay: &Overlay) -> Arc<str> {
+        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, _, markup)) = last.as_ref().filter(|last| last.0 == *graph && last.1 == *overlay) {
+            return Arc::clone(markup);
+        }
+        let markup: Arc<str> = graph.diagram(overlay).into();
+        *last = Some((graph.clone(), overlay.clone(), Arc::clone(&markup)));
         markup
     }
 }

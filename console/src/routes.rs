@@ -26,7 +26,6 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use tokio::sync::Semaphore;
-use topology::graph::Graph;
 
 use crate::layouts::Layouts;
 use crate::picture::Picture;
@@ -85,8 +84,8 @@ pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
         readers: Semaphore::new(READERS),
         tails: Tails::default(),
         scans: Scans::default(),
-        small_picture: Picture::new(Graph::svg),
-        whole_picture: Picture::new(Graph::fragment),
+        small_picture: Picture::default(),
+        whole_picture: Picture::default(),
     }))
 }
 

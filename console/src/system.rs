@@ -109,6 +109,11 @@ pub trait System: Send + Sync + 'static {
     /// The versions of a subject, and how `new` differs from `old`; without them, the last one from the one before.
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String>;
 
+    /// The fields of one version of a subject. Default: an error that says that they are not available.
+    fn schema_fields(&self, _subject: &str, _version: u32) -> Result<monitoring::SchemaFields, String> {
+        Err("this system does not parse schemas".to_owned())
+    }
+
     /// Which broker has what; or, for people, why it is not known.
     fn layout(&self) -> Result<Layout, String>;
 

@@ -6,6 +6,7 @@
 mod apply;
 pub mod messages;
 mod services;
+mod schema_fields;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use serde_json::Value;
 
 pub use self::apply::Apply;
 pub use self::services::{EntityEvent, EntityHistory, InstanceReport, InstanceScrape};
+pub use self::schema_fields::{SchemaField, SchemaFields};
 
 /// One sample of the processes, the consumer lag and the topic sizes.
 #[derive(Clone, Debug)]

@@ -4,6 +4,8 @@ mod acls;
 mod manifest;
 mod messages;
 mod services;
+mod graph;
+mod schemas;
 mod trouble;
 
 use std::io::{BufRead as _, BufReader};
@@ -211,7 +213,10 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
     let subject = &console.document("/api/schemas/orders-value")["subject"];
     assert_eq!(subject["differences"]["differences"][0]["forward"], "breaks", "{subject:#}");
     let page = console.get("/schemas/orders-value", None).1;
-    assert!(page.contains("written by web, read by billing, archive"), "{page}");
+    assert!(
+        page.contains("produced by <a href=\"/services/web\">web</a>; consumed by <a href=\"/services/billing"),
+        "{page}"
+    );
     let cluster = &console.document("/api/brokers")["cluster"];
     assert!(
         cluster["brokers"][0]["is_controller"] == true && cluster["brokers"][0]["problem"].is_null(),

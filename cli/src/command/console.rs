@@ -291,6 +291,11 @@ impl System for Backend {
             .map_err(|failure| failure.sentence())
     }
 
+    fn schema_fields(&self, subject: &str, version: u32) -> Result<console::SchemaFields, String> {
+        monitor::schema_fields(&self.loaded().session.context.connection, subject, version)
+            .map_err(|failure| failure.sentence())
+    }
+
     fn layout(&self) -> Result<Layout, String> {
         let follower = self.follower.clone();
         let layout = self.request(async move { follower.layout().await });

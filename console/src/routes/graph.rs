@@ -6,36 +6,39 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
-use topology::graph::Graph;
 
 use super::{Console, Routes, Shared, json};
+use crate::live::LiveGraph;
 use crate::ui::View;
-use crate::{document, live, pages};
+use crate::{document, pages};
 
 pub(super) fn router() -> Routes {
     Routes::new().route("/graph", get(graph)).route("/api/graph", get(graph_document))
 }
 
 async fn graph(State(console): Shared, view: View) -> Html<String> {
-    let picture = console.graph().map(|graph| console.whole_picture.of(graph));
-    Html(pages::graph::graph(&view, &console.watch.seen(), picture.as_deref()).into_string())
+    let Some(topology) = console.watch.system.topology() else { return pages::graph::without_manifest(&view) };
+    let layout = console.layouts.at_hand().await;
+    let live =
+        LiveGraph::whole(&topology, &console.watch.seen(), layout.as_deref().and_then(|found| found.as_ref().ok()));
+    let diagram = console.whole_picture.of(&live.graph, &live.overlay);
+    pages::graph::graph(&view, &console.watch.seen(), &live, &diagram)
 }
 
 async fn graph_document(State(console): Shared) -> Response {
-    match console.graph() {
-        Some(graph) => ([(header::CONTENT_TYPE, "application/json")], graph.json()).into_response(),
-        None => json(StatusCode::NOT_FOUND, &document::error(pages::graph::NOTHING)),
-    }
+    let Some(topology) = console.watch.system.topology() else {
+        return json(StatusCode::NOT_FOUND, &document::error("the graph needs a manifest"));
+    };
+    let live = LiveGraph::whole(&topology, &console.watch.seen(), None);
+    ([(header::CONTENT_TYPE, "application/json")], live.graph.json()).into_response()
 }
 
 impl Console {
-    /// The diagram that the overview embeds; `None` without a manifest.
+    /// The diagram that the overview embeds: only the declared topics and services. `None` without a manifest.
     pub(super) fn overview_diagram(&self) -> Option<Arc<str>> {
-        self.graph().map(|graph| self.small_picture.of(graph))
-    }
-
-    /// The data flow as it is now; `None` without a manifest.
-    fn graph(&self) -> Option<Graph> {
-        Some(live::graph(&*self.watch.system.topology()?, &self.watch.seen()))
+        let (topology, layout) = (self.watch.system.topology()?, self.layouts.cached());
+        let live =
+            LiveGraph::declared(&topology, &self.watch.seen(), layout.as_deref().and_then(|found| found.as_ref().ok()));
+        Some(self.small_picture.of(&live.graph, &live.overlay))
     }
 }

@@ -3,55 +3,93 @@
 use axum::extract::{Path, Query, State};
 use axum::response::{Html, Response};
 use axum::routing::get;
+use monitoring::SchemaFields;
 use serde::Deserialize;
 
 use super::{Console, Routes, Shared, answer};
-use crate::pages;
+use crate::pages::schemas::{self, Tab};
 use crate::system::{System, Versions};
 use crate::ui::View;
 
-#[derive(Debug, Deserialize)]
-struct Typed {
+/// The versions that a request selects. The defaults are the latest version and the one before it.
+#[derive(Clone, Copy, Debug, Deserialize)]
+struct Selection {
     old: Option<u32>,
+    #[serde(alias = "version")]
     new: Option<u32>,
 }
 
 pub(super) fn router() -> Routes {
     Routes::new()
-        .route("/schemas", get(schemas))
+        .route("/schemas", get(subjects))
         .route("/schemas/{name}", get(subject))
-        .route("/api/schemas", get(schemas_document))
+        .route("/api/schemas", get(subjects_document))
         .route("/api/schemas/{name}", get(subject_document))
+        .route("/api/schemas/{name}/fields", get(fields_document))
 }
 
-async fn schemas(State(console): Shared, view: View) -> Html<String> {
+async fn subjects(State(console): Shared, view: View) -> Html<String> {
     let subjects = console.ask(System::subjects).await;
     let topology = console.watch.system.topology();
-    Html(pages::schemas::schemas(&view, topology.as_deref(), &console.watch.seen(), &subjects).into_string())
+    let comparison = console.watch.seen().comparison.clone().ok();
+    schemas::subjects(&view, topology.as_deref(), comparison.as_deref(), &subjects)
 }
 
-async fn subject(
-    State(console): Shared,
-    view: View,
-    Path(name): Path<String>,
-    Query(typed): Query<Typed>,
-) -> Html<String> {
-    let versions = console.versions(&name, &typed).await;
-    let topology = console.watch.system.topology();
-    Html(pages::schemas::subject(&view, topology.as_deref(), &name, &versions).into_string())
+async fn subject(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
+    let tab = Tab::of(&view);
+    let versions = match selection(&view, tab) {
+        Ok(selection) => console.versions(&name, selection).await,
+        Err(why) => Err(why),
+    };
+    let content = match (&versions, tab) {
+        (Err(why), _) => schemas::unavailable(&view, why),
+        (Ok(versions), Tab::Fields) => schemas::fields(&view, versions, &console.fields(&name, versions).await),
+        (Ok(versions), Tab::Diff) => schemas::diff(versions),
+        (Ok(versions), Tab::Source) => schemas::source(&versions.new),
+    };
+    schemas::subject(&view, console.watch.system.topology().as_deref(), (&name, versions.as_ref().ok()), &content)
 }
 
-async fn schemas_document(State(console): Shared) -> Response {
+fn selection(view: &View, tab: Tab) -> Result<Selection, String> {
+    let number = |name: &str| match view.get(name) {
+        "" => Ok(None),
+        text => text.parse().map(Some).map_err(|_| format!("`{text}` is not a version number")),
+    };
+    Ok(Selection { old: number("old")?, new: number(if tab == Tab::Diff { "new" } else { "version" })? })
+}
+
+async fn subjects_document(State(console): Shared) -> Response {
     answer("subjects", console.ask(System::subjects).await)
 }
 
-async fn subject_document(State(console): Shared, Path(name): Path<String>, Query(typed): Query<Typed>) -> Response {
-    answer("subject", console.versions(&name, &typed).await)
+async fn subject_document(
+    State(console): Shared,
+    Path(name): Path<String>,
+    Query(selection): Query<Selection>,
+) -> Response {
+    answer("subject", console.versions(&name, selection).await)
+}
+
+async fn fields_document(
+    State(console): Shared,
+    Path(name): Path<String>,
+    Query(selection): Query<Selection>,
+) -> Response {
+    let fields = match console.versions(&name, selection).await {
+        Ok(versions) => console.fields(&name, &versions).await,
+        Err(why) => Err(why),
+    };
+    answer("schema", fields)
 }
 
 impl Console {
-    async fn versions(&self, subject: &str, Typed { old, new, .. }: &Typed) -> Result<Versions, String> {
-        let (subject, old, new) = (subject.to_owned(), *old, *new);
+    async fn versions(&self, subject: &str, Selection { old, new }: Selection) -> Result<Versions, String> {
+        let subject = subject.to_owned();
         self.ask(move |system| system.versions(&subject, old, new)).await
+    }
+
+    async fn fields(&self, subject: &str, versions: &Versions) -> Result<SchemaFields, String> {
+        let (subject, version) = (subject.to_owned(), versions.new.version);
+        self.ask(move |system| system.schema_fields(&subject, version)).await
     }
 }

@@ -1,8 +1,8 @@
-//! Lists the subjects of the registry, and compares two versions of a subject.
+//! Lists the subjects of the registry, reads the fields of a version, and compares two versions.
 
 use std::time::{Duration, Instant};
 
-use monitoring::{Subject, Version, Versions};
+use monitoring::{SchemaFields, Subject, Version, Versions};
 use provision::Connection;
 use provision::registry::{Client, Listing, Refusal, SchemaVersion};
 use provision::status::LAG_TIMEOUTS;
@@ -10,12 +10,16 @@ use schema::{Format, json, layout};
 use serde_json::json;
 use similar::TextDiff;
 
+use super::fields;
 use crate::context::document;
 use crate::failure::Failure;
 use crate::schema_diff::SchemaDiff;
 
 /// How long compatibility levels are fetched; each subject needs its own request.
 const LEVELS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// After this time, a diff is completed with larger changes than necessary.
+const DIFF_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Every subject with its latest version, sorted by name.
 pub fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure> {
@@ -72,8 +76,10 @@ pub fn versions(
         Some(Err(failure)) => (None, Some(Failure::sentence(&failure))),
     };
     let (old, new) = (old.map(version), version(new));
-    let lines =
-        old.as_ref().map(|old| TextDiff::from_lines(&old.text, &new.text).unified_diff().context_radius(3).to_string());
+    let lines = old.as_ref().map(|old| {
+        let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(&old.text, &new.text);
+        diff.unified_diff().context_radius(3).to_string()
+    });
     Ok(Versions {
         level: config.compatibility.map(|level| level.to_string()),
         old,
@@ -83,6 +89,15 @@ pub fn versions(
         problem,
         versions,
     })
+}
+
+/// The fields of one version of a subject, including those of the schemas that it references.
+pub fn schema_fields(connection: &Connection, subject: &str, version: u32) -> Result<SchemaFields, Failure> {
+    let client = client(connection)?;
+    let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
+    let found = client.version(subject, version, false).map_err(refused)?;
+    let found = found.ok_or_else(|| Failure::usage(format!("`{subject}` has no version {version}")))?;
+    Ok(fields::of(&document(&client, &found).map_err(refused)?.map_err(Failure::world)?))
 }
 
 fn client(connection: &Connection) -> Result<Client, Failure> {

@@ -1,0 +1,129 @@
+//! Fills in the overlay of each node: its link, its health and its detail line.
+//!
+//! A node is healthy only on evidence. The functions return [`Mark::Absent`] for a declared node that is missing.
+
+use launch::state::{Phase, ProcessRecord};
+use provision::{GroupStatus, Layout};
+use topology::graph::{Health, Mark, NodeOverlay};
+use topology::ir::Service;
+
+use crate::history::Verdict;
+use crate::ui::{self, units};
+use crate::watch::Seen;
+
+/// A topic gets an icon only if it has a problem, so that the icons of services stand out.
+pub(super) fn topic(entry: &mut NodeOverlay, name: &str, seen: &Seen, layout: Option<&Layout>) -> Option<Mark> {
+    entry.link = Some(ui::path("/topics", name));
+    let observed = &seen.comparison.as_ref().ok()?.observed;
+    let Some(topic) = observed.topics.get(name) else {
+        if observed.hidden_topics.contains(name) || observed.hidden_external_topics.contains(name) {
+            report(entry, Health::Unknown, "not authorised");
+            return None;
+        }
+        report(entry, Health::Critical, "missing");
+        return Some(Mark::Absent);
+    };
+    entry.detail = Some(units::plural(usize::try_from(topic.partitions).unwrap_or(usize::MAX), "partition"));
+    let partitions = layout?.topics.get(name)?;
+    let offline = partitions.iter().filter(|partition| partition.leader.is_none()).count();
+    let under_replicated = partitions.iter().filter(|found| found.in_sync.len() < found.replicas.len()).count();
+    if offline > 0 {
+        report(entry, Health::Critical, &format!("{} offline", units::plural(offline, "partition")));
+    } else if under_replicated > 0 {
+        report(entry, Health::Warning, &format!("{} under-replicated", units::count(under_replicated)));
+    } else {
+        "in sync".clone_into(&mut entry.status);
+    }
+    None
+}
+
+pub(super) fn service(entry: &mut NodeOverlay, service: &Service, seen: &Seen) -> Option<Mark> {
+    entry.link = Some(ui::path("/services", service.name.as_str()));
+    let group = service.group().and_then(|group| seen.status(group.as_str()));
+    // An external service has no local process; only its group shows whether it runs.
+    let is_down = if let Some(status) = seen.now.processes.as_ref().filter(|_| !service.is_external()) {
+        let records = status.processes.iter().map(|process| &process.record);
+        let own: Vec<_> = records.filter(|record| record.service.as_deref() == Some(service.name.as_str())).collect();
+        processes(entry, service, &own);
+        own.iter().all(|record| record.identity.is_none())
+    } else if let Some(group) = group.filter(|group| group.problem.is_none()) {
+        entry.detail = Some(format!("{} · {}", service.noun(), units::plural(group.members, "member")));
+        if group.members == 0 {
+            report(entry, Health::Critical, "no members");
+        }
+        group.members == 0
+    } else {
+        false
+    };
+    if let Some(group) = group {
+        lag(entry, group, seen);
+    } else if service.group().is_some() && seen.now.groups.is_err() && entry.health <= Health::Healthy {
+        report(entry, Health::Unknown, "lag unknown");
+    }
+    is_down.then_some(Mark::Absent)
+}
+
+/// A consumer group that belongs to no service.
+pub(super) fn group(entry: &mut NodeOverlay, status: &GroupStatus, seen: &Seen) {
+    entry.link = Some(ui::path("/groups", &status.group));
+    entry.detail = Some(format!("group · {}", units::plural(status.members, "member")));
+    lag(entry, status, seen);
+}
+
+/// A broker or the registry.
+pub(super) fn server(entry: &mut NodeOverlay, page: &str, problem: Option<&str>) -> Option<Mark> {
+    entry.link = Some(page.to_owned());
+    entry.health = Health::Healthy;
+    if problem.is_some() {
+        report(entry, Health::Critical, "not responding");
+    }
+    problem.map(|_| Mark::Absent)
+}
+
+pub(super) fn of_verdict(verdict: Verdict) -> Health {
+    match verdict {
+        Verdict::KeepsUp => Health::Healthy,
+        Verdict::FallsBehind | Verdict::Rewound => Health::Warning,
+        Verdict::Stalled | Verdict::Stopped => Health::Critical,
+        Verdict::Unknown => Health::Unknown,
+    }
+}
+
+fn processes(entry: &mut NodeOverlay, service: &Service, records: &[&ProcessRecord]) {
+    let ready = records.iter().filter(|record| record.phase == Phase::Ready).count();
+    entry.detail = Some(format!("{} · {ready}/{}", service.noun(), records.len()));
+    match records.iter().find(|record| record.phase != Phase::Ready && !record.has_finished()) {
+        _ if records.is_empty() => report(entry, Health::Critical, "not running"),
+        None if ready == 0 => report(entry, Health::Unknown, "finished"),
+        None => entry.health = Health::Healthy,
+        Some(record) => {
+            let health = if ready > 0 || record.phase == Phase::Starting { Health::Warning } else { Health::Critical };
+            report(entry, health, &format!("{} · {ready}/{}", record.phase, records.len()));
+        }
+    }
+}
+
+/// Reports the status of a group, unless the node already has a problem that is at least as severe.
+fn lag(entry: &mut NodeOverlay, status: &GroupStatus, seen: &Seen) {
+    let verdict = seen.verdict(&status.group);
+    let health = of_verdict(verdict);
+    if status.problem.is_some() && entry.health <= Health::Healthy {
+        report(entry, Health::Unknown, "lag unknown");
+    } else if health > entry.health.max(Health::Healthy) {
+        let words = if verdict == Verdict::FallsBehind { "falling behind" } else { verdict.words() };
+        report(entry, health, words);
+        if let Some(age) = seen.history(&status.group).age() {
+            let bound = if age.is_at_least { "over " } else { "" };
+            entry.footnote = format!("time lag {bound}{}", units::duration(age.milliseconds / 1000 * 1000));
+        }
+    } else {
+        entry.health = entry.health.max(health);
+    }
+}
+
+/// Sets the health, and states it in place of the detail line.
+fn report(entry: &mut NodeOverlay, health: Health, status: &str) {
+    entry.health = health;
+    status.clone_into(&mut entry.status);
+    entry.detail = Some(status.to_owned());
+}

@@ -1,0 +1,36 @@
+//! The live data-flow graph.
+
+use serde_json::Value;
+
+use super::Console;
+use crate::site::Site;
+
+/// The start tag and the content of a node's link.
+fn node<'a>(page: &'a str, name: &str) -> Option<&'a str> {
+    page.lines().find(|line| line.contains(&format!("data-name=\"{name}\"")))
+}
+
+#[test]
+fn every_node_links_to_its_page_and_shows_its_health() {
+    let site = Site::start();
+    site.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
+    site.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
+    let console = Console::start(&site, &[]);
+    console.says("/graph", "data-name=\"broker ");
+    let (page, overview) = (console.says("/graph", ">lag 20<"), console.get("/", None).1);
+
+    let declared = site.run(&["graph", "--view", "data-flow", "--format", "json"]).expect_code(0).stdout;
+    let declared: Value = serde_json::from_str(&declared).expect("it is JSON");
+    for expected in declared["nodes"].as_array().expect("it is a list") {
+        let name = expected["name"].as_str().expect("it is a string");
+        let path = format!("/{}/{name}", if expected["kind"] == "topic" { "topics" } else { "services" });
+        for page in [&page, &overview] {
+            assert!(node(page, name).is_some_and(|node| node.contains(&format!("href=\"{path}\""))), "{name}: {page}");
+        }
+        assert_eq!(console.get(&path, None).0, 200, "{path}");
+    }
+    let billing = node(&page, "billing").expect("it is declared");
+    assert!(billing.contains("data-health=\"critical\"") && billing.contains(">no members<"), "{billing}");
+    assert!(node(&page, "web").is_some_and(|web| !web.contains("data-health")), "nothing is known of a producer");
+    assert!(node(&page, "schema registry").is_some() && node(&overview, "schema registry").is_none());
+}
