@@ -8,6 +8,7 @@ use std::future::Future;
 use std::time::{Duration, Instant};
 
 use provision::Connection;
+use provision::error::Reason;
 
 use crate::failure::Failure;
 use crate::interrupt;
@@ -53,7 +54,9 @@ pub(crate) async fn work<T, E>(
 
 async fn tell(connection: &Connection, terminal: Terminal, told: &mut BTreeSet<String>) {
     for broker in provision::silent(connection).await {
-        if told.insert(broker.server.clone()) {
+        // A failed login is not the broker's fault, and the command reports it as its error.
+        let is_login = matches!(broker.reason, Reason::Authentication(_));
+        if !is_login && told.insert(broker.server.clone()) {
             terminal.step("No response", &broker.to_string());
             terminal.say("             restart it, or try again after its partitions have failed over");
         }

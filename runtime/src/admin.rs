@@ -2,13 +2,15 @@
 //!
 //! [`topology_codec::admin`] defines the requests and replies of the CLI.
 //!
-//! * [`driver`]: what all operations share. It reads through [`reader`], and they write through [`writer`].
+//! * [`driver`]: what all operations share. It logs in through [`connection`] and reads through [`reader`], and they
+//!   write through [`writer`].
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
 //!   [`inactive_group`] checks that no instance runs.
 
 mod driver;
+mod connection;
 mod reader;
 mod writer;
 mod history;

@@ -1,5 +1,6 @@
 //! Commands and an exactly-once processor against Apache Kafka that requires client certificates or tokens.
 
+pub(crate) mod failures;
 pub(crate) mod mtls;
 pub(crate) mod oidc;
 mod pki;

@@ -284,6 +284,16 @@ const CLAIMS: &[Claim] = &[
         authentication::sources::iam_tokens_equal_those_of_the_aws_signer,
     ),
     #[cfg(feature = "tls")]
+    (
+        "authentication::an_admin_command_names_the_reason_of_a_failed_login",
+        authentication::failures::an_admin_command_names_the_reason_of_a_failed_login,
+    ),
+    #[cfg(feature = "tls")]
+    (
+        "authentication::a_hanging_identity_provider_is_not_blamed_on_a_broker",
+        authentication::failures::a_hanging_identity_provider_is_not_blamed_on_a_broker,
+    ),
+    #[cfg(feature = "tls")]
     ("services_work_over_tls_with_scram", secured::services_work_over_tls_with_scram),
     #[cfg(feature = "tls")]
     ("services_need_each_right_that_is_derived_and_no_other", rights::services_need_each_right_and_no_other),

@@ -13,13 +13,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaResult;
 use serde_json::Value;
 use tokio::task::block_in_place;
 use topology_codec::admin::{ErrorReply, Operation, Progress, Request};
 
-use super::reader::{MergingReader, REQUEST_TIMEOUT};
+use super::connection;
+use super::reader::MergingReader;
 use super::terminal::{self, Printable, Terminal};
 use crate::client::config;
 use crate::engine::{Failure, RawRecord};
@@ -29,7 +29,7 @@ use crate::schema::topic_schemas::SideSchemas;
 use crate::service::settings::Settings;
 use crate::service::{self, Service, ServiceError};
 use crate::streams::operator::global_table::follow::learn;
-use crate::streams::state::restore::{QuietContext, reading_whole};
+use crate::streams::state::restore::reading_whole;
 
 /// The number of records that [`Scan::next_batch`] reads.
 pub(super) const RECORDS_PER_BATCH: usize = 1000;
@@ -112,7 +112,7 @@ impl<O: Operation> Driver<O> {
         config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
         // A static member would fence an instance with the same id, and would stay in the group after the operation.
         config.remove("group.instance.id");
-        let metadata = blocking(|| QuietContext::consumer(&config)?.fetch_metadata(None, REQUEST_TIMEOUT))?;
+        let metadata = connection::fetch_metadata(&config)?;
         let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
         let topics = metadata.topics().iter();
         let partition_counts = topics.map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect();

@@ -299,19 +299,25 @@ pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
 /// Records an error that a client reports. Transient errors are logged only with `TOPOLOGY_LOG=kafka=debug`, because a
 /// cluster restart would flood the log.
 pub(crate) fn note_client_error(error: &KafkaError, reason: &str, readiness: &Readiness) {
-    use RDKafkaErrorCode::{AllBrokersDown, Authentication, BrokerTransportFailure, OperationTimedOut, SSL};
+    use RDKafkaErrorCode::{AllBrokersDown, BrokerTransportFailure, OperationTimedOut};
     match error.rdkafka_error_code() {
         Some(AllBrokersDown) => note_unreachable(readiness),
-        // With TLS 1.3, the rejection of a client certificate arrives after the handshake, as a read error.
-        Some(BrokerTransportFailure) if reason.contains(" alert ") && !reason.contains("user cancel") => {
-            note_login_failure(reason, readiness)
-        }
+        _ if is_login_failure(error, reason) => note_login_failure(reason, readiness),
         Some(BrokerTransportFailure | OperationTimedOut) => tracing::debug!(target: "kafka", "{reason}"),
-        Some(Authentication | SSL) => note_login_failure(reason, readiness),
         _ => {
             readiness.note_error(reason);
             tracing::warn!(target: "kafka", "{reason}");
         }
+    }
+}
+
+/// Whether an error that a client reports is about its credentials or its TLS handshake.
+pub(crate) fn is_login_failure(error: &KafkaError, reason: &str) -> bool {
+    use RDKafkaErrorCode::{Authentication, BrokerTransportFailure, SSL};
+    match error.rdkafka_error_code() {
+        // With TLS 1.3, the rejection of a client certificate arrives after the handshake, as a read error.
+        Some(BrokerTransportFailure) => reason.contains(" alert ") && !reason.contains("user cancel"),
+        code => matches!(code, Some(Authentication | SSL)),
     }
 }
 

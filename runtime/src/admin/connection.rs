@@ -1,0 +1,78 @@
+//! The first request of an admin operation, which finds out whether the cluster is reachable and accepts the login.
+//!
+//! Whatever the cause, librdkafka fails such a request with a transport error. It reports the cause as an event.
+
+use std::iter;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use auth::kafka::{Authenticated, ClientConfig};
+use rdkafka::client::ClientContext;
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use rdkafka::error::KafkaError;
+use rdkafka::metadata::Metadata;
+use rdkafka::statistics::Statistics;
+use rdkafka::types::RDKafkaErrorCode;
+use tokio::task::block_in_place;
+
+use super::driver::{blocking, error};
+use super::reader::REQUEST_TIMEOUT;
+use crate::client::config;
+use crate::service::ServiceError;
+
+/// Queued events are read until none arrives for this long, or [`MAX_EVENTS`] have been read.
+const EVENT_TIMEOUT: Duration = Duration::from_millis(50);
+const MAX_EVENTS: usize = 1000;
+
+/// A client context that records why connections fail.
+#[derive(Default)]
+struct FailureContext(Mutex<Failures>);
+
+/// The latest failure of each kind, in librdkafka's words.
+#[derive(Default)]
+struct Failures {
+    login: Option<String>,
+    connection: Option<String>,
+}
+
+/// Fetches the metadata of all topics. The error has the reason of the broker or of the identity provider.
+pub(super) fn fetch_metadata(config: &ClientConfig) -> Result<Metadata, ServiceError> {
+    let client: Authenticated<BaseConsumer<FailureContext>> =
+        blocking(|| config.create_with_context(FailureContext::default()))?;
+    block_in_place(|| client.fetch_metadata(None, REQUEST_TIMEOUT)).map_err(|cause| {
+        block_in_place(|| iter::from_fn(|| client.poll(EVENT_TIMEOUT)).take(MAX_EVENTS).for_each(drop));
+        let Failures { login, connection } =
+            std::mem::take(&mut *client.context().0.lock().unwrap_or_else(PoisonError::into_inner));
+        match login {
+            Some(reason) => error(
+                format!("cannot log in to the cluster: {reason}"),
+                "check the service's credentials, and run the command again; nothing was changed",
+            ),
+            None => error(
+                format!("cannot read from the cluster: {}", connection.unwrap_or_else(|| cause.to_string())),
+                "check the cluster, and run the command again; nothing was changed",
+            ),
+        }
+    })
+}
+
+impl ClientContext for FailureContext {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, line: &str) {
+        config::log_line(level, facility, line);
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        let mut failures = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if config::is_login_failure(&error, reason) {
+            failures.login = Some(reason.to_owned());
+        } else if error.rdkafka_error_code() != Some(RDKafkaErrorCode::AllBrokersDown) {
+            failures.connection = Some(reason.to_owned());
+        }
+    }
+
+    /// The default implementation would log the statistics.
+    fn stats(&self, _: Statistics) {}
+}
+
+impl ConsumerContext for FailureContext {}
