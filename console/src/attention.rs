@@ -1,26 +1,26 @@
-//! What somebody should look at.
+//! The problems that the overview lists.
 
 use launch::state::{Phase, ProcessRecord};
 use provision::observed::BrokerLiveness;
 use serde::Serialize;
 
-use crate::span::span;
 use crate::system::Comparison;
+use crate::ui::units;
 use crate::watch::Seen;
 
-/// Something that somebody should look at.
+/// One problem.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Reason {
-    /// What it is: a phrase.
+    /// A phrase that describes it.
     pub(crate) what: String,
-    /// The page that says more.
+    /// The page with the details.
     pub(crate) page: &'static str,
     /// The group or process on that page, if it is about one.
     #[serde(skip)]
     pub(crate) subject: Option<String>,
 }
 
-/// Everything that somebody should look at, the worst first.
+/// All problems, most severe first.
 pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     let mut reasons = Vec::new();
     let mut about =
@@ -30,7 +30,10 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
             about(
                 "/brokers",
                 None,
-                format!("broker {id} at {address} has not responded for {}: {why}", span(*silent_ms)),
+                format!(
+                    "broker {id} at {address} has not responded for {}: {why}",
+                    units::duration(silent_ms / 1000 * 1000)
+                ),
             );
         }
     }

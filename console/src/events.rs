@@ -44,11 +44,16 @@ impl Events {
     /// Adds an event, unless it is already known.
     pub(crate) fn add(&mut self, event: Event) {
         let is_alike = |known: &Event| known.kind == event.kind && known.subject == event.subject;
-        let is_same = |known: &Event| {
-            known.at_ms.abs_diff(event.at_ms) < MERGE_MS
-                && (event.kind == EventKind::Rebalance || known.text == event.text)
+        // The text of an apply changes while it runs.
+        let is_same = |known: &Event| match event.kind {
+            EventKind::Apply => known.at_ms == event.at_ms,
+            EventKind::Rebalance => known.at_ms.abs_diff(event.at_ms) < MERGE_MS,
+            EventKind::Restart => known.at_ms.abs_diff(event.at_ms) < MERGE_MS && known.text == event.text,
         };
-        if self.0.iter().any(|known| is_alike(known) && is_same(known)) {
+        if let Some(known) = self.0.iter_mut().find(|known| is_alike(known) && is_same(known)) {
+            if event.kind == EventKind::Apply {
+                known.text = event.text;
+            }
             return;
         }
         if self.0.iter().filter(|known| is_alike(known)).count() >= CAPACITY_PER_SUBJECT {

@@ -1,4 +1,4 @@
-//! Which broker has what, asked only when a page needs it: it is a question to all brokers about every partition.
+//! Caches the replica layout, because reading it queries every broker about every partition.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use crate::watch::{REST, Watch, apart};
 
-/// For so long nobody asks the brokers again what they have.
+/// A layout is reused for this long.
 const FRESH: Duration = Duration::from_secs(5);
 
 /// The interval of the background refresh while a page is open, while none is, and after slow responses.
@@ -20,18 +20,18 @@ const MAX_SAMPLE_INTERVAL: Duration = Duration::from_mins(5);
 /// The background refresh waits this many times as long as the last request took.
 const SAMPLE_BACKOFF: u32 = 500;
 
-/// A page that can do without a layout waits for so long for one.
+/// A page that can do without a layout waits this long for one.
 const LAYOUT_TIMEOUT: Duration = Duration::from_millis(150);
 
-/// What several requests are answered with; or, for people, why it is not known.
+/// A shared layout, or why it is unavailable.
 pub(crate) type Known = Arc<Result<Layout, String>>;
 
-/// The layout of a system, as it was last asked.
+/// The latest layout of a system.
 #[derive(Debug)]
 pub(crate) struct Layouts {
     watch: Arc<Watch>,
     last: Mutex<Option<Last>>,
-    /// One asks, and the others wait for that answer.
+    /// One request reads the layout, and the others wait for its result.
     turn: Semaphore,
 }
 
@@ -61,7 +61,7 @@ impl Layouts {
         layouts
     }
 
-    /// As it was a moment ago.
+    /// A layout that is at most a few seconds old.
     pub(crate) async fn fresh(&self) -> Known {
         let _turn = self.turn.acquire().await.expect("nobody closes it");
         if let Some(last) = self.last().filter(|last| last.since.elapsed() < FRESH) {
@@ -77,7 +77,7 @@ impl Layouts {
         layout
     }
 
-    /// As it is known, for a page that must be quick and may stay open for days. It is renewed so seldom that brokers hardly notice.
+    /// The latest layout, for a page that must be quick and may stay open for days. Its refresh backs off after slow responses.
     pub(crate) async fn at_hand(self: &Arc<Self>) -> Option<Known> {
         let is_due = self.last().is_none_or(|last| last.since.elapsed() >= FRESH.max(last.took * REST));
         if is_due && self.turn.available_permits() > 0 {

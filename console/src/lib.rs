@@ -1,51 +1,43 @@
-//! The console: pages in a browser that show a running system, and let people act on it where the caller can.
+//! The web console: it shows a running system and, if allowed, performs actions on it.
 //!
-//! In reading order:
-//! * [`system`]: what the console asks, and who answers.
-//! * [`action`]: what can be done to it.
-//! * `course`: moments one after the other, in little room; `moment`: one of them as a line for later runs; pure.
-//! * `backlog`: since when the records of a partition have waited; pure.
-//! * `history`: how far groups were, and whether they keep up; pure.
-//! * `watch`: asks again and again, for as long as the console is served.
-//! * `tail`: live tails; `scans`: searches in the background; `lineage`: the topics that a key reaches; `csv`: downloads.
-//! * `layouts`: which broker has what, asked only when a page needs it.
-//! * `span`: spans of time in words; pure.
-//! * `acls`: the ACLs of the cluster and the manifest, and what they allow; `cost`: estimates for other traffic or retention; both pure.
-//! * `figures`: the counters of a process for the JSON API; `scrape`: the metrics of service instances; both pure.
-//! * `attention`: what somebody should look at; pure.
-//! * `live`: the data flow with rates, lag, and what differs from the manifest; pure. `picture`: the last one that was drawn.
-//! * `pages`: what was seen as HTML, `document` as JSON, and `metrics` for Prometheus; all pure.
-//! * [`access`]: who may look, and how they connect.
-//! * `server`: which request gets what.
+//! | layer | modules |
+//! |---|---|
+//! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS |
+//! | polling | `watch` polls in the background; `layouts` caches replicas and sizes; `tail` and `scans` read records |
+//! | history | `course`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `moment` is the saved form |
+//! | analysis | `attention` lists problems; `live` and `picture` draw the data flow; `scrape` and `figures` read the metrics of services; `acls`; `cost`; `lineage` |
+//! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
+//! | HTTP | `routes` and `server` |
+//!
+//! History, analysis and output do no I/O.
 
 pub mod system;
 pub mod action;
-mod course;
-mod moment;
-mod backlog;
-mod history;
+pub mod access;
 mod watch;
+mod layouts;
 mod tail;
 mod scans;
-mod lineage;
-mod csv;
-mod layouts;
-mod span;
-mod figures;
-mod acls;
-mod cost;
-mod scrape;
-mod attention;
-mod live;
-mod picture;
-mod pages;
-mod document;
-mod metrics;
-pub mod access;
+mod course;
+mod backlog;
+mod history;
 mod series;
 mod events;
 mod throughput;
+mod moment;
+mod attention;
+mod live;
+mod picture;
+mod scrape;
+mod figures;
+mod acls;
+mod cost;
+mod lineage;
+mod pages;
 mod ui;
+mod document;
+mod metrics;
+mod csv;
 mod assets;
 mod routes;
 mod server;

@@ -1,4 +1,4 @@
-//! How far every group was at one moment: a line of JSON, by which a console knows what was before it began.
+//! One line of the saved history, from which a restarted console restores its charts.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,13 +10,13 @@ use crate::series::Metric;
 
 const VERSION: u32 = 1;
 
-/// How far every group was at one moment.
+/// The offsets of every group at one time, with the samples and events since the previous line.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Moment<'a> {
     version: u32,
     /// In milliseconds since 1970.
     pub(crate) at: u64,
-    /// What each group had committed, and what there was, over all its partitions.
+    /// The committed and the end offsets of each group, summed over its partitions.
     #[serde(borrow)]
     pub(crate) groups: BTreeMap<Cow<'a, str>, (i64, i64)>,
     /// The mean or the maximum of each time series since the previous line, by metric and subject.
@@ -33,7 +33,7 @@ impl<'a> Moment<'a> {
         Self { version: VERSION, at, groups, series: BTreeMap::new(), events: Vec::new() }
     }
 
-    /// None for a line that was cut off, or that a later release has written.
+    /// `None` for a truncated line, or one of a later format.
     pub(crate) fn read(text: &'a str) -> Option<Self> {
         serde_json::from_str(text).ok().filter(|moment: &Self| moment.version == VERSION)
     }

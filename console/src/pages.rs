@@ -23,39 +23,8 @@ mod sparkline;
 pub(crate) mod topic;
 pub(crate) mod topics;
 
-use maud::{Markup, PreEscaped, html};
 use topology::Topology;
 use topology::ir::Service;
-
-use crate::span::span;
-use crate::ui::{self, Page, Section, View as Place, encode, path as address, topic_link, topic_links};
-
-/// Whether a page refreshes itself. Only for pages that do not use [`Page`] yet, like the three functions below.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Renewal {
-    Live,
-    OnRequest,
-}
-
-fn page(view: &Place, path: &str, title: &str, renewal: Renewal, content: &Markup) -> Markup {
-    let section = Section::MENU.iter().flat_map(|(_, sections)| *sections).find(|section| section.entry().0 == path);
-    let page = Page::new(view, section.copied(), title);
-    PreEscaped(if renewal == Renewal::Live { page.live() } else { page }.render(content).0)
-}
-
-fn action_link(place: &Place, what: &str, name: &str, more: &[(&str, &str)]) -> Markup {
-    let mut address = format!("/actions/{}?name={}", what.to_lowercase(), encode(name));
-    let mut label = format!("{what} {name}");
-    for (member, value) in more {
-        address += &format!("&{member}={}", encode(value));
-        label += &format!(" {value}");
-    }
-    html! { @if place.site.allows_writes { " " a href=(address) aria-label=(label) { (what) } } }
-}
-
-fn unknown(why: &str) -> Markup {
-    ui::unavailable("Data", why)
-}
 
 /// The names of the topics that a service reads, and of those that it writes.
 fn topics_of<'a>(topology: &'a Topology, service: &Service) -> (Vec<&'a str>, Vec<&'a str>) {

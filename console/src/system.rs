@@ -1,10 +1,10 @@
-//! What the console asks, and who answers.
+//! The data source of the console.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
-use provision::observed::Controllers;
+use provision::observed::{Controllers, ObservedTopic};
 use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
 use topology::Topology;
@@ -17,34 +17,34 @@ pub use monitoring::{
 };
 pub use monitoring::{EntityHistory, InstanceScrape};
 
-/// Knows a system that runs. Its functions may block: each is called on a thread that can wait.
+/// Provides the data of a running system. Its methods may block. A `String` error is a message for the user.
 pub trait System: Send + Sync + 'static {
-    /// What is declared now; none where there is no manifest.
+    /// The current manifest, if there is one.
     fn topology(&self) -> Option<Arc<Topology>>;
 
-    /// What people call the place where it runs, such as the name of an environment.
+    /// The display name of the system, such as that of its environment.
     fn place(&self) -> String;
 
-    /// Who can act on it. Default: nobody, and pages only show.
+    /// What performs actions. Default: none, so the console is read-only.
     fn actor(&self) -> Option<&dyn Actor> {
         None
     }
 
-    /// What changes from moment to moment.
+    /// Samples the processes and the consumer groups.
     fn now(&self) -> Now;
 
-    /// Which brokers answer. It is asked every second, so it should be quick.
+    /// Which brokers respond. It is called every second, so it should be quick.
     fn pulse(&self) -> ClusterLiveness {
         ClusterLiveness::default()
     }
 
-    /// Keeps a line for later runs of the console, every few minutes. Default: nothing is kept.
+    /// Saves a line of history, every few minutes. Default: nothing is saved.
     fn remember(&self, _line: &str) {}
 
-    /// Gives the lines that were kept in the last day, the oldest first. Default: there are none.
+    /// Reads the lines that were saved in the last day, oldest first. Default: there are none.
     fn recall(&self, _each: &mut dyn FnMut(&str)) {}
 
-    /// The cluster beside the manifest; or, for people, why it is not known.
+    /// Compares the cluster with the manifest.
     fn compare(&self) -> Result<Comparison, String>;
 
     /// The plan of `topology apply`, including ACLs, users and quotas. Default: that of [`System::compare`].
@@ -72,11 +72,10 @@ pub trait System: Send + Sync + 'static {
         crate::AclReport::new(crate::ClusterAcls::Unreadable("this console does not list ACLs".to_owned()), None)
     }
 
-    /// Records of a topic; or, for people, why there are none.
+    /// Searches the records of a topic.
     fn records(&self, topic: &str, wanted: &Wanted) -> Result<Records, String>;
 
-    /// Gives records of a topic as they come, until `each` breaks off. It is called at least every second; or, for people, why
-    /// there are none.
+    /// Tails a topic until `each` breaks. It is called at least every second.
     fn follow(
         &self,
         topic: &str,
@@ -84,7 +83,7 @@ pub trait System: Send + Sync + 'static {
         each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
     ) -> Result<(), String>;
 
-    /// The dead letters of every service that keeps any; or, for people, why they are not known.
+    /// The dead letters of every service that has a dead-letter topic.
     fn dead_letters(&self) -> Result<Vec<Letters>, String>;
 
     /// The dead letters of one service or of all, grouped by error. Default: an error.
@@ -103,7 +102,7 @@ pub trait System: Send + Sync + 'static {
         self.actor().map(|actor| actor.command(action))
     }
 
-    /// The subjects of the schema registry; or, for people, why they are not known.
+    /// The subjects of the schema registry.
     fn subjects(&self) -> Result<Vec<Subject>, String>;
 
     /// The versions of a subject, and how `new` differs from `old`; without them, the last one from the one before.
@@ -114,13 +113,18 @@ pub trait System: Send + Sync + 'static {
         Err("this system does not parse schemas".to_owned())
     }
 
-    /// Which broker has what; or, for people, why it is not known.
+    /// Adds the configuration to a topic for which [`System::compare`] has not read it. Default: an error.
+    fn describe_topic(&self, _name: &str, _topic: ObservedTopic) -> Result<ObservedTopic, String> {
+        Err("this console reads only the configuration of declared topics".to_owned())
+    }
+
+    /// The brokers and their replicas.
     fn layout(&self) -> Result<Layout, String>;
 
-    /// What a process that `topology up` runs says of itself.
+    /// The log and the metrics of a process that `topology up` runs.
     fn told(&self, process: &str) -> Told;
 
-    /// What a processor keeps, as its `/state` answers; or, for people, why it is not known.
+    /// Runs an interactive query on a processor's `/state`.
     fn kept(&self, service: &str, question: &Question) -> Result<Value, String>;
 
     /// The last lines of the log of a process that `topology up` runs, oldest first.
@@ -139,19 +143,19 @@ pub trait System: Send + Sync + 'static {
     }
 }
 
-/// The cluster beside the manifest.
+/// The cluster compared with the manifest.
 #[derive(Clone, Debug)]
 pub struct Comparison {
-    /// What the manifest asks for; nothing where there is none.
+    /// The declared resources; empty without a manifest.
     pub desired: Desired,
     /// What the cluster and the registry have.
     pub observed: Observed,
     /// The steps between the two.
     pub plan: Plan,
-    /// Why schemas are not compared, where the registry does not answer: for people.
+    /// Why schemas are not compared, if the registry does not respond.
     pub registry_problem: Option<String>,
-    /// Why the manifest is an earlier one than that in its file: for people.
+    /// Why a previous version of the manifest is in use.
     pub manifest_problem: Option<String>,
-    /// Who controls the cluster, if it tells.
+    /// The controller quorum, if the cluster reports it.
     pub controllers: Option<Controllers>,
 }

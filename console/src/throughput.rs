@@ -15,6 +15,9 @@ use crate::ui::units::float;
 /// A rate is measured over at least this many milliseconds.
 const MIN_INTERVAL_MS: u64 = 4_000;
 
+/// The rate in tables is the average over one to two times this many milliseconds.
+const AVERAGE_MS: u64 = 30_000;
+
 /// The replica layout supplies a topic's end offsets if the group poll has not for this many milliseconds.
 const POLL_TIMEOUT_MS: u64 = 45_000;
 
@@ -32,7 +35,8 @@ struct Topic {
     /// When the group poll last had all end offsets.
     polled_at: u64,
     log: Option<Log>,
-    rate: Option<f64>,
+    /// The sample from which the average is taken, and the one that will replace it.
+    average_from: Option<[(u64, u64); 2]>,
     bytes_per_record: Option<f64>,
 }
 
@@ -46,10 +50,10 @@ struct Log {
 }
 
 impl Throughput {
-    /// The offsets per second that were last appended to a topic.
+    /// The offsets per second that were appended to a topic in about the last minute.
     pub(crate) fn rate(&self, topic: &str, now_ms: u64) -> Option<f64> {
         let topic = self.0.get(topic)?;
-        topic.rate.filter(|_| topic.sample.is_some_and(|(at, _)| at + STALE_MS > now_ms))
+        rate(topic.average_from?[0], topic.sample.filter(|(at, _)| at + STALE_MS > now_ms)?)
     }
 
     /// Takes the end offsets that the group poll has read. A topic is skipped unless all its partitions are among them.
@@ -103,11 +107,13 @@ impl Topic {
         if self.sample.is_some_and(|(last, _)| (last..last + MIN_INTERVAL_MS).contains(&at)) {
             return None;
         }
-        let (last_at, last_end) = self.sample.replace((at, end))?;
-        // Offsets go back if the topic was recreated.
-        let change = end.checked_sub(last_end).zip(at.checked_sub(last_at).filter(|interval| *interval < STALE_MS));
-        self.rate = change.map(|(records, interval)| float(records) * 1000.0 / float(interval));
-        self.rate
+        let (sample, last) = ((at, end), self.sample.replace((at, end))?);
+        let rate = rate(last, sample).filter(|_| at - last.0 < STALE_MS);
+        self.average_from = rate.map(|_| match self.average_from.unwrap_or([last; 2]) {
+            [_, next] if next.0 + AVERAGE_MS <= at => [next, sample],
+            unchanged => unchanged,
+        });
+        rate
     }
 
     fn measure(&mut self, log: Option<Log>) {
@@ -147,6 +153,12 @@ impl Log {
     }
 }
 
+/// The rate between two samples. `None` if the offsets went back, because the topic was recreated.
+fn rate((from_ms, from): (u64, u64), (to_ms, to): (u64, u64)) -> Option<f64> {
+    let interval = to_ms.checked_sub(from_ms).filter(|interval| *interval > 0)?;
+    Some(float(to.checked_sub(from)?) * 1000.0 / float(interval))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -174,9 +186,9 @@ mod tests {
         let steps = [
             (layout(0, [Some(100); 2], 10_000), None),
             (layout(0, [Some(200); 2], 20_000), Some((20.0, 2000.0))),
-            (layout(150, [Some(400); 2], 25_000), Some((40.0, 4000.0))),
-            (layout(150, [Some(500), None], 35_000), Some((40.0, 4000.0))),
-            (layout(150, [Some(600); 2], 45_000), Some((20.0, 2000.0))),
+            (layout(150, [Some(400); 2], 25_000), Some((30.0, 4000.0))),
+            (layout(150, [Some(500), None], 35_000), Some((30.0, 4000.0))),
+            (layout(150, [Some(600); 2], 45_000), Some((25.0, 2000.0))),
             (layout(0, [Some(1); 2], 100), None),
         ];
         for ((layout, expected), at) in steps.into_iter().zip((START..).step_by(10_000)) {
@@ -184,5 +196,16 @@ mod tests {
             let bytes = store.latest(&Key::new(Metric::BytesIn, "orders"), at);
             assert_eq!(throughput.rate("orders", at).zip(bytes), expected, "{layout:?}");
         }
+    }
+
+    #[test]
+    fn a_burst_leaves_the_average_after_a_minute() {
+        let (mut throughput, mut store) = (Throughput::default(), Store::default());
+        let rates = (0..9).map(|step| {
+            let at = START + step * 10_000;
+            throughput.see_layout(&mut store, at, &layout(0, [Some(if step == 0 { 0 } else { 300 }); 2], 100));
+            throughput.rate("orders", at).unwrap_or(-1.0)
+        });
+        assert_eq!(rates.collect::<Vec<_>>(), [-1.0, 60.0, 30.0, 20.0, 15.0, 12.0, 0.0, 0.0, 0.0]);
     }
 }

@@ -1,4 +1,4 @@
-//! Asks a system again and again, for as long as the console is served.
+//! Polls the system in the background, and holds the latest results.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,7 +10,7 @@ use provision::{ClusterLiveness, GroupStatus, Layout};
 use tokio::sync::oneshot;
 
 use crate::course::{Course, Point};
-use crate::events::{self, Events};
+use crate::events::{self, Event, EventKind, Events};
 use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
 use crate::moment::Moment;
 use crate::scrape::Instances;
@@ -19,44 +19,48 @@ use crate::system::{Comparison, Now, System};
 use crate::throughput::Throughput;
 use crate::ui::units;
 
-/// How often something is looked at.
+/// The intervals of a poll.
 #[derive(Clone, Copy, Debug)]
 struct Rhythm {
-    /// The least time from one look to the next.
+    /// The minimum interval while a page is open.
     every: Duration,
-    /// The same while nobody sees what is found.
+    /// The minimum interval while no page is open.
     unseen: Duration,
-    /// The longest pause that a look is followed by for having taken long.
+    /// The maximum interval after slow responses.
     longest: Duration,
 }
 
-/// That of processes and groups.
+/// Processes and consumer groups.
 const LOOK: Rhythm =
     Rhythm { every: Duration::from_secs(2), unseen: Duration::from_secs(10), longest: Duration::from_secs(15) };
 
-/// That of comparisons with the manifest.
+/// The comparison with the manifest.
 const COMPARE: Rhythm =
     Rhythm { every: Duration::from_secs(10), unseen: Duration::from_mins(1), longest: Duration::from_mins(5) };
 
-/// That of brokers: people are to see within three seconds that one is gone.
+/// Broker liveness. A failed broker must show within three seconds.
 const FEEL: Rhythm =
     Rhythm { every: Duration::from_secs(1), unseen: Duration::from_secs(10), longest: Duration::from_secs(1) };
 
-/// That of the metrics of service instances.
+/// The metrics of service instances.
 const SCRAPE: Rhythm =
     Rhythm { every: Duration::from_secs(5), unseen: Duration::from_secs(15), longest: Duration::from_secs(5) };
 
-/// That of the dead-letter count, which reads every dead-letter topic.
+/// The dead-letter count, which reads every dead-letter topic.
 const DEAD_LETTERS: Rhythm =
     Rhythm { every: Duration::from_secs(5), unseen: Duration::from_hours(1), longest: Duration::from_mins(2) };
 
-/// For so long after a question, somebody sees what is found.
+/// The run history, for the markers in charts.
+const APPLIES: Rhythm =
+    Rhythm { every: Duration::from_secs(5), unseen: Duration::from_mins(5), longest: Duration::from_mins(5) };
+
+/// A page counts as open for this long after its last request.
 const ATTENTION: Duration = Duration::from_secs(30);
 
-/// A pause is so many times as long as what came before it, so that looks take brokers less than a hundredth of their time.
+/// A poll waits this many times as long as it took, so that it costs the brokers less than 1 % of their time.
 pub(crate) const REST: u32 = 100;
 
-/// What was seen last. What is large in it is shared, so that a long answer can be written while others go on looking.
+/// The latest results. Large parts are shared, so that a long response can be written while polling continues.
 #[derive(Debug)]
 pub(crate) struct Seen {
     pub(crate) now: Arc<Now>,
@@ -71,23 +75,23 @@ pub(crate) struct Seen {
     groups: BTreeMap<String, Followed>,
     /// The ends of the topics that no group reads, in the last minute.
     unread: BTreeMap<String, Course>,
-    /// What is shown of a group of which there is no history.
+    /// The history of an unknown group.
     nothing: History,
-    /// When the last moment was kept for later runs.
+    /// When the history was last saved.
     kept: u64,
 }
 
-/// What is remembered of a group.
+/// The history and the status of a group.
 #[derive(Debug, Default)]
 struct Followed {
     history: History,
     verdict: Verdict,
-    /// Which one of those that were seen last it is, if it was among them.
+    /// Its position in the latest sample, if it is in it.
     index: Option<usize>,
 }
 
 impl Seen {
-    /// Before anything is known of processes and groups.
+    /// The state before the first sample.
     pub(crate) fn new(comparison: Result<Comparison, String>) -> Self {
         let (now, comparison) = (Arc::new(Now::of(Vec::new())), comparison.map(Arc::new));
         let (groups, nothing) = (BTreeMap::new(), History::default());
@@ -107,23 +111,23 @@ impl Seen {
         }
     }
 
-    /// How far a group is.
+    /// The offsets and the members of a group.
     pub(crate) fn status(&self, group: &str) -> Option<&GroupStatus> {
         self.now.groups.as_ref().ok()?.get(self.groups.get(group)?.index?)
     }
 
-    /// How far a group was.
+    /// The lag history of a group.
     pub(crate) fn history(&self, group: &str) -> &History {
         self.groups.get(group).map_or(&self.nothing, |followed| &followed.history)
     }
 
-    /// Whether a group keeps up; not known of one that was not seen.
+    /// The status of a group; unknown if it is not in the latest sample.
     pub(crate) fn verdict(&self, group: &str) -> Verdict {
         let followed = self.groups.get(group).filter(|followed| followed.index.is_some() && self.now.groups.is_ok());
         followed.map_or(Verdict::Unknown, |followed| followed.verdict)
     }
 
-    /// How fast a topic that no group reads was written to in the last minute, for people; none before there is a second look.
+    /// The formatted produce rate of a topic that no group reads; `None` before the second sample.
     pub(crate) fn unread_rate(&self, topic: &str) -> Option<String> {
         let course = self.unread.get(topic)?;
         let (first, last) = course.first().zip(course.last()).filter(|(first, last)| first.at < last.at)?;
@@ -135,13 +139,13 @@ impl Seen {
         self.now.processes.iter().flat_map(|status| &status.processes).find(|process| process.record.name == name)
     }
 
-    /// Whether no broker answers, as far as that is known.
+    /// Whether every known broker is unresponsive.
     pub(crate) fn is_silent(&self) -> bool {
         let brokers = &self.pulse.brokers;
         !brokers.is_empty() && brokers.iter().all(|broker| broker.problem.is_some())
     }
 
-    /// Adds a moment of an earlier run; the oldest one comes first.
+    /// Restores a saved line of history. Lines must come oldest first.
     fn recall(&mut self, text: &str) {
         let Some(Moment { at, groups, series, events, .. }) =
             Moment::read(text).filter(|moment| moment.at + DAY_MS > now())
@@ -162,7 +166,7 @@ impl Seen {
         self.kept = at;
     }
 
-    /// Takes what is there now, and gives what later runs have to know of it, if it is time for that.
+    /// Takes a sample, and returns a line of history if one is due.
     pub(crate) fn see(&mut self, now: Now) -> Option<String> {
         let at = self::now();
         self.see_unread(at, &now.written);
@@ -189,7 +193,7 @@ impl Seen {
                 self.series.record(Key::new(Metric::TimeLag, &status.group), at, units::float(age) / 1000.0);
             }
         }
-        // Those of a broker that is away come back with it.
+        // The groups of an unavailable coordinator reappear with it.
         self.groups.retain(|_, followed| followed.index.is_some() || followed.history.is_of_today(at));
         if at < self.kept + SPARSE_MS {
             return None;
@@ -232,11 +236,11 @@ pub(crate) fn now() -> u64 {
     u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// A system, and what was seen of it.
+/// A system and its latest poll results.
 pub(crate) struct Watch {
     pub(crate) system: Box<dyn System>,
     seen: Mutex<Seen>,
-    /// When somebody asked last.
+    /// The time of the last request.
     asked: Mutex<Instant>,
 }
 
@@ -247,7 +251,7 @@ impl std::fmt::Debug for Watch {
 }
 
 impl Watch {
-    /// Looks once, and goes on in the background until nobody holds the watch any more.
+    /// Polls once, and then in the background until the watch is dropped.
     pub(crate) fn begin(system: Box<dyn System>) -> Arc<Self> {
         let mut seen = Seen::new(system.compare());
         system.recall(&mut |moment| seen.recall(moment));
@@ -273,7 +277,23 @@ impl Watch {
             watch.lock().dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
             begun.elapsed()
         });
+        repeat(&watch, APPLIES, Self::mark_applies);
         watch
+    }
+
+    fn mark_applies(&self) -> Duration {
+        let begun = Instant::now();
+        let applies = self.system.applies().unwrap_or_default();
+        let events = &mut self.lock().events;
+        for apply in applies.into_iter().filter(|apply| apply.at_ms + DAY_MS > now()) {
+            events.add(Event {
+                at_ms: apply.at_ms,
+                kind: EventKind::Apply,
+                subject: String::new(),
+                text: apply.summary,
+            });
+        }
+        begun.elapsed()
     }
 
     fn scrape(&self) -> Duration {
@@ -296,7 +316,7 @@ impl Watch {
         took
     }
 
-    /// What was seen last, for somebody who asks.
+    /// The polled state, for a request.
     pub(crate) fn seen(&self) -> MutexGuard<'_, Seen> {
         *self.asked.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
         self.lock()
@@ -313,14 +333,14 @@ impl Watch {
     }
 }
 
-/// Runs what blocks on a thread of its own, which nobody waits for when the console ends.
+/// Runs blocking work on a detached thread, so that it does not delay shutdown.
 pub(crate) async fn apart<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     let (done, finished) = oneshot::channel();
     thread::spawn(move || drop(done.send(work())));
     finished.await.expect("the thread sends what it has done, unless it panics")
 }
 
-/// Looks again and again. Each look says how long the cluster took for it, which the pause after it goes by.
+/// Repeats a poll. It returns how long the cluster took, which determines the next interval.
 fn repeat(watch: &Arc<Watch>, rhythm: Rhythm, look: fn(&Watch) -> Duration) {
     let watch = Arc::downgrade(watch);
     thread::spawn(move || {
@@ -344,7 +364,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_console_that_starts_anew_knows_what_was_before() {
+    fn a_restarted_console_restores_its_history() {
         let partition =
             PartitionLag { topic: "orders".to_owned(), partition: 0, committed: Some(5), end: Some(9), lag: Some(4) };
         let status = GroupStatus {

@@ -18,8 +18,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 pub use self::apply::Apply;
-pub use self::services::{EntityEvent, EntityHistory, InstanceReport, InstanceScrape};
 pub use self::schema_fields::{SchemaField, SchemaFields};
+pub use self::services::{EntityEvent, EntityHistory, InstanceReport, InstanceScrape};
 
 /// One sample of the processes, the consumer lag and the topic sizes.
 #[derive(Clone, Debug)]

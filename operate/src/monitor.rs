@@ -20,14 +20,14 @@ mod scrape;
 mod entity;
 
 pub use self::dead_letters::dead_letters;
-pub use self::error_groups::dead_letters_by_error;
 pub use self::entity::entity_history;
+pub use self::error_groups::dead_letters_by_error;
 pub use self::history::LagHistory;
 pub use self::instances::{Directory, ServiceAddress};
 pub use self::lag::observe_lag;
+pub use self::process::{process_details, process_log};
 pub use self::produce::{preview_record, produce_record, sample_record};
 pub use self::scan::scan;
-pub use self::process::{process_details, process_log};
 pub use self::search::search;
 pub use self::subjects::{schema_fields, subjects, versions};
 pub use self::tail::tail;

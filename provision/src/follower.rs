@@ -16,7 +16,7 @@ use crate::connection::Connection;
 use crate::desired::Desired;
 use crate::error::Error;
 use crate::observe::{observe_connected, observe_registry};
-use crate::observed::{Controllers, GroupStatus, Layout, Observed};
+use crate::observed::{Controllers, GroupStatus, Layout, Observed, ObservedTopic};
 use crate::status::hasty;
 
 /// Polls the resources of a cluster and the lag of its consumer groups.
@@ -77,6 +77,13 @@ impl Follower {
     /// loop.
     pub async fn layout(&self) -> Result<Layout, Error> {
         self.current().await?.layout().await
+    }
+
+    /// Fills in the configuration of a topic. [`Follower::observe`] does that only for declared topics.
+    pub async fn describe(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, Error> {
+        let mut topics = BTreeMap::from([(name.to_owned(), topic)]);
+        self.connected().await?.describe(&[name.to_owned()], &mut topics).await?;
+        Ok(topics.remove(name).unwrap_or_default())
     }
 
     /// The active controller and the quorum, or `None` if the cluster does not report them.

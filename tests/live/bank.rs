@@ -43,6 +43,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
         .map(|event| format!("{} {} {}", event["version"], event["name"], event["state"]["balance"]))
         .collect();
     assert_eq!(story, [r#"1 "Opened" 0"#, r#"2 "Deposited" 500"#, r#"3 "Sent" 380"#, r#"4 "Deposited" 500"#]);
+    crate::console::the_console_shows_the_bank(&mut bank);
     for at in ["2", events[1]["time"].as_str().expect("it has a time")] {
         let then = bank.run(&["history", "account", "eve", "--at", at]).expect_code(0).stdout;
         assert!(then.contains(r#""balance":500"#) && !then.contains("Sent"), "{at}: {then}");

@@ -1,45 +1,76 @@
-//! The console as people see it: in a browser, in light and dark, on a phone, and without its script.
+//! The console in a browser: in light and dark, on a phone, without JavaScript, and while the system has problems.
+
+mod trouble;
+
+use std::io::{BufRead as _, BufReader};
+use std::process::{Child, Stdio};
 
 use serde_json::json;
 use topology_tests::browser::{Browser, package};
-use topology_tests::poll;
+use topology_tests::{binary, poll};
 
+pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
 use crate::story::Story;
 
-/// A page of each kind.
-const PAGES: [&str; 14] = [
+/// The pages that every system has.
+const COMMON_PAGES: [&str; 12] = [
     "/",
     "/graph",
-    "/topics",
-    "/topics?search=order",
-    "/topics/orders",
-    "/groups",
-    "/groups/shop-billing",
     "/services",
-    "/services/billing",
-    "/services/report?stage=counts",
+    "/processors",
     "/dead-letters",
+    "/topics",
+    "/groups",
     "/schemas",
-    "/schemas/orders-value",
     "/brokers",
+    "/acls",
+    "/drift",
+    "/cost",
 ];
 
-/// What is wrong with a page for people who do not see, or do not use a mouse.
+/// One page of every other kind, for the shop.
+const SHOP_PAGES: [&str; 17] = [
+    "/search?q=order",
+    "/topics?search=order",
+    "/topics/orders",
+    "/topics/orders/overview",
+    "/topics/orders/partitions",
+    "/topics/orders/config",
+    "/follow?key=order-1&topic=orders",
+    "/groups/shop-billing",
+    "/services/billing",
+    "/services/billing?tab=instances",
+    "/services/billing?tab=logs",
+    "/services/billing?tab=metrics",
+    "/services/report",
+    "/services/report?stage=counts",
+    "/schemas/orders-value",
+    "/schemas/orders-value?tab=diff",
+    "/acls?topic=payments",
+];
+
+/// The pages that only a console with `--allow-writes` has.
+const ACTION_PAGES: [&str; 2] = ["/topics/orders/produce", "/actions/move?name=billing&to=earliest"];
+
+/// The accessibility violations of a page.
 const VIOLATIONS: &str = "axe.run({ resultTypes: ['violations'] }).then(({ violations }) =>
   violations.flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => [id, ...target, failureSummary].join(': '))))";
 
-/// Counts what is drawn anew in a picture, and what of it changes.
+/// Counts the elements of a diagram that are replaced, and those that are updated.
 const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
   new MutationObserver((records) => records.forEach(({ type }) => seen[type === 'childList' ? 'drawn' : 'changed']++))
     .observe(document.querySelector('.picture'), { subtree: true, childList: true, characterData: true, attributes: true });";
 
 pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
     let (console, mut browser) = (&address(story), Browser::start());
-    every_page_is_sound(&mut browser, console, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
+    let pages = [&COMMON_PAGES[..], &SHOP_PAGES, &ACTION_PAGES].concat();
+    are_sound(&mut browser, console, &pages, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
+    the_search_opens_with_a_slash(&mut browser, console);
+    the_graph_fits_and_zooms(&mut browser, console);
+    an_order_and_the_readers_of_payments_are_three_clicks_away(&mut browser, console);
     figures_change_without_a_new_picture(&mut browser, console);
     works_without_its_script(&mut browser, console);
     restarts_what_somebody_confirms(&mut browser, console);
-    says_which_broker_is_gone(story, &mut browser, console);
 }
 
 /// The pages over another cluster, whose overview says this of its controller. Colours and widths do not depend on the cluster.
@@ -51,8 +82,58 @@ pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
         if page.contains(&format!("<dt>Controller</dt><dd>{controller} ")) { Ok(()) } else { Err(page) }
     });
     if Browser::is_there() {
-        every_page_is_sound(&mut Browser::start(), &console, |_| Vec::new());
+        let pages = [&COMMON_PAGES[..], &["/topics/orders", "/topics/orders/config", "/groups/shop-billing"]].concat();
+        are_sound(&mut Browser::start(), &console, &pages, |_| Vec::new());
     }
+}
+
+/// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
+pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
+    let (console, mut browser) = (Standalone::start(bank), Browser::start());
+    let entity = "/services/account?tab=events&id=eve";
+    let pages = [&COMMON_PAGES[..], &["/topics/account-events", "/services/account", entity]].concat();
+    are_sound(&mut browser, &console.address, &pages, |_| Vec::new());
+    let balances = browser.evaluate(
+        "[...document.querySelectorAll('.entity-state')].map((state) => Number(state.innerText.match(/balance\\D*(\\d+)/)[1]))",
+    );
+    assert_eq!(balances, json!([500, 380, 500, 0]));
+}
+
+/// `topology console` for a running system.
+struct Standalone {
+    process: Child,
+    address: String,
+}
+
+impl Standalone {
+    fn start(story: &mut Story) -> Self {
+        let mut command = binary::command();
+        command.args(["console", "--port", "0"]).current_dir(story.shop()).stdout(Stdio::piped());
+        let mut process = command.stderr(Stdio::null()).spawn().expect("the binary starts");
+        let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
+        Self { address: lines.next().and_then(Result::ok).expect("it prints its address"), process }
+    }
+}
+
+impl Drop for Standalone {
+    fn drop(&mut self) {
+        drop(self.process.kill());
+        drop(self.process.wait());
+    }
+}
+
+/// Clicks the first element that matches a selector, once there is one.
+#[track_caller]
+fn click(browser: &mut Browser, selector: &str) {
+    let element = format!("document.querySelector({})", json!(selector));
+    browser.wait_until(&format!("{element} !== null"));
+    browser
+        .evaluate(&format!("{element}.dispatchEvent(new MouseEvent('click', {{ bubbles: true, cancelable: true }}))"));
+}
+
+#[track_caller]
+fn wait_for_text(browser: &mut Browser, text: &str) {
+    browser.wait_until(&format!("document.querySelector('main').innerText.includes({})", json!(text)));
 }
 
 fn address(story: &mut Story) -> String {
@@ -61,10 +142,10 @@ fn address(story: &mut Story) -> String {
     status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
 }
 
-/// No page breaks a rule, complains, or asks for anything elsewhere; and `more` finds nothing wrong with any.
-fn every_page_is_sound(browser: &mut Browser, console: &str, more: fn(&mut Browser) -> Vec<String>) {
+/// No page has an accessibility violation, logs an error or loads anything from elsewhere, and `more` finds nothing.
+fn are_sound(browser: &mut Browser, console: &str, pages: &[&str], more: fn(&mut Browser) -> Vec<String>) {
     let (rules, mut wrong) = (package("axe-core/axe.min.js"), Vec::new());
-    for page in PAGES {
+    for page in pages {
         browser.open(&format!("{console}{page}"));
         browser.evaluate(&rules);
         let found = [violations(browser, "light"), more(browser)].concat();
@@ -93,6 +174,49 @@ fn is_own(console: &str, address: &str) -> bool {
     address.starts_with(console) || address.starts_with("data:")
 }
 
+fn the_search_opens_with_a_slash(browser: &mut Browser, console: &str) {
+    browser.open(console);
+    browser.ask("Input.dispatchKeyEvent", &json!({ "type": "keyDown", "key": "/", "text": "/" }));
+    browser.ask("Input.insertText", &json!({ "text": "billi" }));
+    click(browser, "#suggestions a[href='/services/billing']");
+    browser.wait_until(
+        "document.querySelector('h1').innerText === 'billing' && !!document.querySelector('time-chart canvas')",
+    );
+}
+
+fn the_graph_fits_and_zooms(browser: &mut Browser, console: &str) {
+    let overflows = "(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)(document.querySelector('.picture'))";
+    let laptop = json!({ "width": 1280, "height": 800, "deviceScaleFactor": 1, "mobile": false });
+    browser.ask("Emulation.setDeviceMetricsOverride", &laptop);
+    browser.open(&format!("{console}/graph"));
+    assert_eq!(browser.evaluate(overflows), false);
+    click(browser, "[data-zoom='+']");
+    click(browser, "[data-zoom='+']");
+    browser.wait_until(overflows);
+    click(browser, "[data-zoom='0']");
+    browser.wait_until(&format!("!{overflows}"));
+}
+
+fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Browser, console: &str) {
+    let records = ureq::get(format!("{console}/api/topics/payments/records?from=earliest")).call();
+    let records: serde_json::Value = records.and_then(|mut page| page.body_mut().read_json()).expect("it is JSON");
+    let order = records["records"][0]["key"].as_str().expect("an order was paid");
+    browser.open(console);
+    click(browser, "#search input");
+    browser.evaluate("document.querySelector('#search input').focus()");
+    browser.ask("Input.insertText", &json!({ "text": order }));
+    click(browser, "#suggestions a[href^='/follow']");
+    browser.wait_until(
+        "['orders', 'payments'].every((topic) => [...document.querySelectorAll('.record summary')].some((line) => line.innerText.includes(topic)))",
+    );
+
+    browser.open(console);
+    click(browser, ".picture a[href^='/topics/payments']");
+    click(browser, ".tabs a[href^='/acls']");
+    browser.wait_until("location.search === '?topic=payments'");
+    wait_for_text(browser, "billing");
+}
+
 fn figures_change_without_a_new_picture(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/graph"));
     browser.evaluate(OBSERVE);
@@ -113,25 +237,15 @@ fn works_without_its_script(browser: &mut Browser, console: &str) {
     browser.evaluate("document.querySelector('nav a[href=\"/topics\"]').click()");
     browser.wait_until("document.querySelector('h1').innerText === 'Topics'");
     browser.evaluate("document.querySelector('[name=search]').value = 'payments'");
-    browser.evaluate("document.querySelector('form button').click()");
-    browser.wait_until("document.querySelector('main').innerText.includes('1 topic')");
+    browser.evaluate("document.querySelector('main form button').click()");
+    browser.wait_until("document.querySelectorAll('main tbody tr').length === 1");
 }
 
 /// Still without the script: a form is all that it takes.
 fn restarts_what_somebody_confirms(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/services"));
     browser.evaluate("document.querySelector('[aria-label=\"Restart report\"]').click()");
-    browser.wait_until("document.querySelector('main').innerText.includes('would restart report')");
-    browser.evaluate("document.querySelector('form button').click()");
-    browser.wait_until("document.querySelector('main').innerText.includes('Restarted report')");
-}
-
-/// The cluster itself counts the broker for some seconds more.
-fn says_which_broker_is_gone(story: &mut Story, browser: &mut Browser, console: &str) {
-    browser.ask("Emulation.setScriptExecutionDisabled", &json!({ "value": false }));
-    browser.open(console);
-    story.run(&["cluster", "fault", "stop", "3"]).expect_code(0);
-    browser.wait_until("document.querySelector('.reasons')?.innerText.includes('broker 3 at 127.0.0.1:')");
-    story.run(&["cluster", "fault", "start", "3"]).expect_code(0);
-    browser.wait_until("!document.querySelector('.reasons')?.innerText.includes('broker 3')");
+    wait_for_text(browser, "would restart report");
+    browser.evaluate("document.querySelector('main form button').click()");
+    wait_for_text(browser, "Restarted report");
 }

@@ -69,6 +69,7 @@ const CLAIMS: &[Claim] = &[
     ("a_processor_forgets_what_it_has_counted", processors::a_processor_forgets_what_it_has_counted_when_it_is_told_to),
     ("a_system_becomes_a_project_whose_plan_is_empty", operations::a_system_becomes_a_project_whose_plan_is_empty),
     ("dead_letters_go_back", operations::dead_letters_go_back_to_the_service_that_gave_them_up),
+    ("the_console_explains_a_system_in_trouble", console::the_console_explains_a_system_in_trouble),
     ("another_environment_is_refused_while_one_runs", changes::another_environment_is_refused_while_one_runs),
     ("poison_records_are_given_up_and_counted", faults::poison_records_are_given_up_and_counted),
     ("an_expression_that_panics_costs_one_record", faults::an_expression_that_panics_costs_one_record),

@@ -155,7 +155,7 @@ pub(crate) fn dead_letters_go_back_to_the_service_that_gave_them_up(story: &mut 
 }
 
 /// The dead letters of billing, once there are so many.
-fn letters_until(story: &mut Story, count: usize) -> Vec<Value> {
+pub(crate) fn letters_until(story: &mut Story, count: usize) -> Vec<Value> {
     poll::until("billing has given them up", 60, || {
         let listed = story.run(&["dlq", "list", "billing", "--format", "json"]);
         let letters: Vec<Value> = listed.stdout.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();

@@ -1,6 +1,7 @@
 //! `console`: what its pages and documents say, and whom it answers.
 
 mod acls;
+mod charts;
 mod manifest;
 mod messages;
 mod services;
@@ -103,7 +104,7 @@ fn the_console_says_which_groups_do_not_keep_up() {
     site.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
     let console = Console::start_with(&site, &["--allow-writes"], &[]);
     let (status, page) = console.get("/", None);
-    assert!(status == 200 && page.contains("<h1>No problems</h1>"), "{page}");
+    assert!(status == 200 && page.contains(">No problems<"), "{page}");
 
     site.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
     let system = console.billing_is("stopped");
@@ -195,10 +196,7 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
     new_records_come_by_themselves(&site, &console);
     console.says("/topics?search=orders", " B</td>");
     let page = console.get("/topics?search=note", None).1;
-    assert!(
-        page.contains("<p>1 topic</p>") && page.contains("<td>archive</td>") && page.contains("<td>web</td>"),
-        "{page}"
-    );
+    assert!([">1 topic<", ">archive</a></td>", ">web</a></td>"].iter().all(|text| page.contains(text)), "{page}");
     for (path, told) in [
         ("/topics/nots", "the cluster has no topic `nots`; did you mean `notes`?"),
         ("/topics/notes?from=soon", "`soon` is not a valid start position"),

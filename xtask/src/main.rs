@@ -5,6 +5,7 @@
 //! * [`macos`]: a type check for macOS.
 //! * [`mod@bench`]: the figures of `docs/reference/benchmarks.md`.
 //! * [`package`]: what can be installed.
+//! * [`screenshots`]: the pictures of the console in the README and the manual.
 //! * [`shell`]: running other programs, echoed and timed.
 #![expect(clippy::print_stderr, clippy::print_stdout, reason = "chores talk to the developer at the terminal")]
 #![expect(clippy::cast_precision_loss, reason = "figures are printed with three digits")]
@@ -14,11 +15,12 @@ mod guard;
 mod macos;
 mod bench;
 mod package;
+mod screenshots;
 mod shell;
 
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: cargo xtask test [quick [CRATE] | long | build | lint] | guard | macos | bench [NAME...] | package [--profile PROFILE]";
+const USAGE: &str = "usage: cargo xtask test [quick [CRATE] | long | build | lint] | guard | macos | bench [NAME...] | package [--profile PROFILE] | screenshots [URL]";
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -36,6 +38,8 @@ fn main() -> ExitCode {
         ["bench", names @ ..] => bench::run(names),
         ["package"] => package::run("release"),
         ["package", "--profile", profile] => package::run(profile),
+        ["screenshots"] => screenshots::run(None),
+        ["screenshots", url] => screenshots::run(Some(url)),
         ["measure", words @ ..] => bench::measured_child(words),
         _ => Err(USAGE.to_owned()),
     };

@@ -1,4 +1,4 @@
-//! The console as a process, with the day that an earlier run has left.
+//! The console as a process, with a day of saved history.
 
 use std::fs::{self, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -14,15 +14,19 @@ use topology_tests::binary::target;
 use crate::groups;
 
 /// What a browser loads with every page.
-pub(crate) const ASSETS: [&str; 4] = ["/console.css", "/graph.css", "/console.js", "/graph.js"];
+pub(crate) const ASSETS: [&str; 6] =
+    ["/console.css", "/graph.css", "/theme.js", "/uplot.js", "/console.js", "/graph.js"];
 
-/// How often a console keeps how far groups are, in milliseconds, and for how long.
+/// The interval and the span of the saved history, in milliseconds.
 const MOMENT: u64 = 180_000;
 const DAY: u64 = 86_400_000;
 
+/// The number of topics and consumers in the manifest.
+pub(crate) const GRAPH_NODES: usize = 200;
+
 pub(crate) struct Console {
     process: Child,
-    address: String,
+    pub(crate) address: String,
     _project: TempDir,
 }
 
@@ -30,13 +34,16 @@ impl Console {
     pub(crate) fn start(cluster: &Contender) -> Self {
         let project = tempfile::tempdir().expect("a temporary folder can be made");
         let servers: Vec<&str> = cluster.servers.split(',').collect();
-        let manifest = format!(
-            "topology: large\nversion: 1\ntopics: {{ team-0.orders-0: {{ value: string }} }}\n\
-             consumers: {{ reader: {{ topics: [team-0.orders-0] }} }}\n\
-             environments: {{ bench: {{ cluster: {{ provider: external, bootstrap_servers: {} }} }} }}\n",
-            json!(servers)
-        );
-        fs::write(project.path().join("topology.yaml"), manifest).expect("a temporary folder is writable");
+        let each = |entry: fn(usize) -> (String, Value)| (0..GRAPH_NODES / 2).map(entry).collect::<Map<_, _>>();
+        let manifest = json!({
+            "topology": "large",
+            "version": 1,
+            "topics": each(|number| (groups::topic(number), json!({ "value": "string", "partitions": 1, "replication_factor": 1 }))),
+            "consumers": each(|number| (format!("reader-{number}"), json!({ "topics": [groups::topic(number), groups::topic((number + 1) % (GRAPH_NODES / 2))] }))),
+            "environments": { "bench": { "cluster": { "provider": "external", "bootstrap_servers": servers } } },
+        });
+        fs::write(project.path().join("topology.yaml"), format!("{manifest:#}"))
+            .expect("a temporary folder is writable");
         write_day(&project.path().join(".topology/bench/lag"));
         let mut process = Command::new(Path::new(&target()).join("release/topology"))
             .args(["console", "--env", "bench", "--port", "0"])
@@ -69,13 +76,18 @@ impl Drop for Console {
     }
 }
 
-/// Where a group was that handles a thousand records a second, more or less.
+/// The offsets of a group that consumes about a thousand records per second.
 fn position(at: u64, group: usize) -> Value {
     let (end, group) = (at % (1000 * DAY), u64::try_from(group).expect("there are few groups"));
     json!([end - (at / MOMENT + group) * 7919 % 5_000, end])
 }
 
-/// Writes how far every group was in the last day, as the console itself does it.
+/// One varying sample for each of these subjects. A flat line would take no memory.
+fn samples(at: u64, subjects: impl Iterator<Item = String>) -> Map<String, Value> {
+    subjects.zip(0..).map(|(subject, number)| (subject, json!((at / MOMENT + number) * 7919 % 5_000))).collect()
+}
+
+/// Writes a day of history for every group and every active topic, in the console's format.
 fn write_day(folder: &Path) {
     fs::create_dir_all(folder).expect("a temporary folder is writable");
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("it is later than 1970");
@@ -84,7 +96,10 @@ fn write_day(folder: &Path) {
         let groups: Map<String, Value> =
             (0..groups::GROUPS).map(|number| (groups::group(number), position(at, number))).collect();
         let file = OpenOptions::new().create(true).append(true).open(folder.join(format!("{}.jsonl", at / DAY)));
-        let line = json!({ "version": 1, "at": at, "groups": groups });
+        let (topics, time_lag) =
+            (samples(at, groups::active_topics()), samples(at, (0..groups::GROUPS).map(groups::group)));
+        let series = json!({ "records_in": topics, "bytes_in": topics, "time_lag": time_lag });
+        let line = json!({ "version": 1, "at": at, "groups": groups, "series": series });
         writeln!(file.expect("a temporary folder is writable"), "{line}").expect("the disk has room");
     }
 }

@@ -39,6 +39,19 @@ pub(crate) fn topics_of(group: usize) -> impl Iterator<Item = usize> {
     group * each..(group + 1) * each
 }
 
+/// The topics that receive records while the console runs: one of each group.
+pub(crate) fn active_topics() -> impl Iterator<Item = String> {
+    (0..TOPICS).step_by(TOPICS / GROUPS).map(topic)
+}
+
+/// Writes one record to every active topic.
+pub(crate) fn touch(producer: &BaseProducer) {
+    for topic in active_topics() {
+        producer.send(BaseRecord::<(), str>::to(&topic).payload("an order")).expect("the queue has room");
+    }
+    producer.flush(PATIENCE).expect("the cluster takes them");
+}
+
 pub(crate) fn fill(cluster: &Contender) {
     create(cluster);
     produce(cluster);

@@ -1,25 +1,27 @@
-//! The console beside a large cluster: 10,000 topics, and 1,000 consumer groups with a day of history.
+//! The console on a large cluster: 10,000 topics, with a day of history for 1,000 consumer groups and 1,000 active topics.
 //!
-//! It is the program as people run it, for an environment of a manifest. The day is written to where a console that ran before
-//! would have kept it. There is no peer to run beside it: neither Kafbat UI nor AKHQ is to be had from Maven Central.
+//! It runs the released program for an environment of a manifest, and writes the history where a previous console would have
+//! saved it. There is no peer to run beside it: neither Kafbat UI nor AKHQ is on Maven Central.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod console;
+mod graph;
 mod groups;
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use console::Console;
+use rdkafka::producer::BaseProducer;
 use topology_bench::contender::{Contender, peak_megabytes, processor_seconds, resident_megabytes};
 
-/// How often a page is asked for.
+/// The number of requests for each page.
 const RUNS: usize = 21;
 
-/// For so long somebody looks at a page that keeps itself current, while what that costs is counted.
+/// How long a live page stays open while its cost is measured.
 const WATCHED: Duration = Duration::from_mins(1);
 
-/// How often such a page asks.
+/// The refresh interval of such a page.
 const RENEWAL: Duration = Duration::from_secs(3);
 
 fn main() {
@@ -42,14 +44,24 @@ fn main() {
     let before = processor_seconds(console.pid());
     let busy = share(&cluster, watched);
     let own = (processor_seconds(console.pid()) - before) / WATCHED.as_secs_f64();
-    println!("  processor of the brokers: {:.2} % of a core for its questions (goal: 1 %)", (busy - idle) * 100.0);
-    println!("  its own processor: {:.2} % of a core", own * 100.0);
+    println!("  CPU of the brokers: {:.2} % of a core for its polling (goal: 1 %)", (busy - idle) * 100.0);
+    println!("  its own CPU: {:.2} % of a core", own * 100.0);
+    // Records are written only now, so that the brokers' CPU time above is that of the polling alone.
+    let (producer, began): (BaseProducer, _) =
+        (cluster.client().create().expect("a client can be made"), Instant::now());
+    while began.elapsed() < WATCHED {
+        groups::touch(&producer);
+        console.get("/");
+        sleep(RENEWAL);
+    }
     let assets: usize = console::ASSETS.iter().map(|path| console.get(path).1).sum();
-    println!("  first page: {} kB, and {} kB of assets (goal: 60 kB)", bytes / 1000, assets / 1000);
+    println!("  first page: {} kB, and {} kB of assets (goal: 200 kB)", bytes / 1000, assets / 1000);
     for (what, paths, goal) in [
         ("first page with its assets", &[&["/"], &console::ASSETS[..]].concat()[..], "100 ms"),
         ("topics", &["/topics"], "300 ms"),
         ("topics, searched", &["/topics?search=999"], "300 ms"),
+        ("a day of charts", &["/?range=24h"], "none"),
+        ("graph", &["/graph"], "none"),
         ("groups", &["/groups"], "none"),
         ("metrics", &["/metrics"], "none"),
         ("everything as JSON", &["/api/system"], "none"),
@@ -58,10 +70,11 @@ fn main() {
         println!("  {what}: {milliseconds:.1} ms, {} kB (goal: {goal})", bytes / 1000);
     }
     let (resident, peak) = (resident_megabytes(console.pid()), peak_megabytes(console.pid()));
-    println!("  memory: {resident:.1} MB, at most {peak:.1} MB (goal: 60 MB)");
+    println!("  memory: {resident:.1} MB, at most {peak:.1} MB (goal: 100 MB)");
+    graph::measure(&console);
 }
 
-/// What part of a core the brokers use while something is done.
+/// The share of a core that the brokers use during `work`.
 fn share(cluster: &Contender, work: impl FnOnce()) -> f64 {
     let (began, before) = (Instant::now(), cluster.processor_seconds());
     work();

@@ -16,6 +16,7 @@ use console::{Actor, Coming, Comparison, Letters, Now, Question, Records, Subjec
 use launch::state::State;
 use launch::status::Status;
 use operate::monitor::{self, LagHistory};
+use provision::observed::ObservedTopic;
 use provision::{BrokerFollower, ClusterLiveness, Follower, Layout};
 use serde_json::Value;
 use tikv_jemalloc_ctl::{Access as _, AsName as _};
@@ -294,6 +295,12 @@ impl System for Backend {
     fn schema_fields(&self, subject: &str, version: u32) -> Result<console::SchemaFields, String> {
         monitor::schema_fields(&self.loaded().session.context.connection, subject, version)
             .map_err(|failure| failure.sentence())
+    }
+
+    fn describe_topic(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, String> {
+        let (follower, name) = (self.follower.clone(), name.to_owned());
+        let described = self.request(async move { follower.describe(&name, topic).await });
+        described.map_err(|error| Failure::from(error).sentence())
     }
 
     fn layout(&self) -> Result<Layout, String> {

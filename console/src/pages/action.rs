@@ -1,56 +1,62 @@
-//! One action: what it would do, and what it has done.
+//! The preview of an action, and its result.
 
+use axum::response::Html;
 use maud::{Markup, html};
 
-use super::{Place, Renewal, page};
 use crate::action::{Action, Asked};
+use crate::ui::{self, Page, Section, Tone, View};
 
-/// What would happen, with the command that does the same; or why it cannot be done.
+/// What an action would do, or why it is refused, with the equivalent command.
 pub(crate) struct Proposal {
     pub(crate) command: String,
     pub(crate) plan: Result<String, String>,
 }
 
-/// Asks for what is missing, and then whether to go on.
-pub(crate) fn proposed(place: &Place, action: &Action, asked: &Asked, proposal: Option<&Proposal>) -> Markup {
-    let content = html! {
+/// Asks for the parameters of an action, and then for confirmation.
+pub(crate) fn proposed(view: &View, action: &Action, asked: &Asked, proposal: Option<&Proposal>) -> Html<String> {
+    Page::new(view, section(action), title(action)).render(html! {
         @match action {
-            Action::Move { to, .. } => (destination(asked, to)),
-            Action::Reassign { .. } => (brokers(asked)),
+            Action::Move { to, .. } => div .card { (destination(asked, to)) },
+            Action::Reassign { .. } => div .card { (brokers(asked)) },
             _ => {},
         }
-        @if let Some(Proposal { command, plan }) = proposal {
-            @match plan {
-                Err(why) => pre .bad { (why) },
-                Ok(plan) => {
-                    h2 { "Preview" }
-                    pre .log tabindex="0" { (plan) }
-                    p { "Equivalent command: " code { (command) } }
-                    form method="post" action=[matches!(action, Action::Replay { .. }).then_some("/actions/replay")] {
-                        @for (name, value) in [
-                            ("name", &asked.name), ("to", &asked.to), ("letter", &asked.letter), ("brokers", &asked.brokers),
-                            ("throttle", &asked.throttle), ("token", &asked.token),
-                        ] {
-                            input type="hidden" name=(name) value=(value);
-                        }
-                        button { (title(action)) }
+        @match proposal {
+            None => {},
+            Some(Proposal { plan: Err(why), .. }) => (ui::notice(Tone::Bad, html! { pre { (why) } })),
+            Some(Proposal { plan: Ok(plan), command }) => (ui::card("Preview", html! {
+                pre .log tabindex="0" { (plan) }
+                p { "Equivalent command: " code { (command) } }
+                form method="post" action=[matches!(action, Action::Replay { .. }).then_some("/actions/replay")] {
+                    @for (name, value) in [
+                        ("name", &asked.name), ("to", &asked.to), ("letter", &asked.letter), ("brokers", &asked.brokers),
+                        ("throttle", &asked.throttle), ("token", &asked.token),
+                    ] {
+                        input type="hidden" name=(name) value=(value);
                     }
-                },
-            }
+                    button .primary { (title(action)) }
+                }
+            })),
         }
-    };
-    page(place, "", &title(action), Renewal::OnRequest, &content)
+    })
 }
 
-/// What was done; or why it was not.
-pub(crate) fn done(place: &Place, action: &Action, done: &Result<String, String>) -> Markup {
-    let content = html! {
-        @match done {
-            Ok(done) => { h2 { "Done" } pre .log tabindex="0" { (done) } },
-            Err(why) => { h2 { "Failed" } pre .bad tabindex="0" { (why) } },
-        }
+/// The output of an action, or its error.
+pub(crate) fn done(view: &View, action: &Action, done: &Result<String, String>) -> Html<String> {
+    let (badge, output) = match done {
+        Ok(output) => (ui::badge(Tone::Good, "Done"), output),
+        Err(why) => (ui::badge(Tone::Bad, "Failed"), why),
     };
-    page(place, "", &title(action), Renewal::OnRequest, &content)
+    let content = ui::card("Result", html! { pre .log tabindex="0" { (output) } });
+    Page::new(view, section(action), title(action)).badge(badge).render(content)
+}
+
+fn section(action: &Action) -> Section {
+    match action {
+        Action::Move { .. } => Section::Groups,
+        Action::Restart { .. } => Section::Services,
+        Action::Replay { .. } => Section::DeadLetters,
+        Action::Elect { .. } | Action::Reassign { .. } | Action::Cancel { .. } => Section::Brokers,
+    }
 }
 
 fn title(action: &Action) -> String {
@@ -70,12 +76,12 @@ fn title(action: &Action) -> String {
 
 fn destination(asked: &Asked, to: &str) -> Markup {
     html! {
-        form {
+        form .toolbar {
             input type="hidden" name="name" value=(asked.name);
             label { "To " input name="to" value=(to) placeholder="earliest" autocomplete="off" required; }
             " " button { "Preview" }
         }
-        p {
+        p .muted {
             "“To” is " code { "earliest" } ", " code { "latest" } ", " code { "-50" } " or " code { "+50" }
             " relative to the committed offset, " code { "10m" } " for that long ago, or a time such as " code { "2026-03-01T09:30:00Z" } "."
         }
@@ -84,13 +90,13 @@ fn destination(asked: &Asked, to: &str) -> Markup {
 
 fn brokers(asked: &Asked) -> Markup {
     html! {
-        form {
+        form .toolbar {
             input type="hidden" name="name" value=(asked.name);
             label { "Brokers " input name="brokers" value=(asked.brokers) placeholder="all" autocomplete="off"; }
             " " label { "Throttle " input name="throttle" value=(asked.throttle) placeholder="50MB" size="8" autocomplete="off"; " per second" }
             " " button { "Preview" }
         }
-        p {
+        p .muted {
             "Replicas are spread evenly across the brokers. If you list brokers, such as " code { "1,2,3" }
             ", all others are drained. Without a throttle, replication can saturate the network."
         }

@@ -1,16 +1,13 @@
 //! The configuration of one topic beside what the manifest declares, in readable units.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use maud::{Markup, html};
 use provision::desired::DesiredTopic;
 use provision::observed::ObservedTopic;
 use provision::plan::KEPT_CONFIG;
 use provision::setting::same_value;
-use topology::name::TopicName;
 
-use crate::system::Comparison;
 use crate::ui::{self, Table, Tone, View, units};
 
 /// The defaults that are listed although neither the topic nor the manifest overrides them.
@@ -23,6 +20,9 @@ const ALWAYS_LISTED: [&str; 7] = [
     "retention.ms",
     "segment.bytes",
 ];
+
+/// A topic with its configuration; `None` if the cluster had no such topic at the last poll.
+pub(crate) type Described = Result<Option<ObservedTopic>, String>;
 
 struct Setting<'a> {
     name: &'a str,
@@ -44,12 +44,12 @@ impl Setting<'_> {
     }
 }
 
-pub(crate) fn config(view: &View, comparison: &Result<Arc<Comparison>, String>, name: &str) -> Markup {
-    let comparison = match comparison {
-        Ok(comparison) => comparison,
+pub(crate) fn config(view: &View, topic: &Described, declared: Option<&DesiredTopic>) -> Markup {
+    let topic = match topic {
+        Ok(topic) => topic,
         Err(why) => return ui::unavailable("The topic's configuration", why),
     };
-    let Some(topic) = comparison.observed.topics.get(name) else {
+    let Some(topic) = topic else {
         return ui::empty(
             "The cluster had no such topic at the last poll.",
             "It may be new, or hidden from this principal.",
@@ -61,7 +61,6 @@ pub(crate) fn config(view: &View, comparison: &Result<Arc<Comparison>, String>, 
             "this principal lacks the DescribeConfigs ACL on the topic",
         );
     }
-    let declared = name.parse().ok().and_then(|name: TopicName| comparison.desired.topics.get(&name));
     let mut table = Table::<Setting<'_>>::new("Configuration", "setting")
         .searchable(|setting| setting.name)
         .text("Setting", |setting| html! { (setting.name) })

@@ -180,8 +180,3 @@ fn next_page(view: &View, scan: &Snapshot, cursor: &str) -> Markup {
         }
     }
 }
-
-/// A string as it is, and anything else as indented JSON.
-pub(super) fn text(value: &serde_json::Value) -> String {
-    value.as_str().map_or_else(|| format!("{value:#}"), str::to_owned)
-}

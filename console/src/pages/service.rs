@@ -2,13 +2,14 @@
 //!
 //! * `snapshot`: the current status and figures of a service.
 //! * `diagnosis`: why it is behind or failing.
-//! * `overview`: tiles and charts; `flow`: the stages of a processor.
+//! * `overview`: tiles and charts; `diagram` and `flow`: the stages of a processor.
 //! * `state`: interactive queries; `entity`: the events of one entity of an aggregate.
 //! * `instances`: its instances and partitions; `output`: their logs and raw metrics.
 
 mod snapshot;
 mod diagnosis;
 mod overview;
+mod diagram;
 mod flow;
 mod state;
 mod entity;

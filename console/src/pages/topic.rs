@@ -54,15 +54,16 @@ pub(crate) fn overview(
     seen: &Seen,
     layout: Option<&Layout>,
     name: &str,
+    described: &config::Described,
 ) -> Markup {
-    let topic = seen.comparison.as_ref().ok().and_then(|comparison| comparison.observed.topics.get(name));
+    let topic = described.as_ref().ok().and_then(Option::as_ref);
     let users = topology.map(topics::users).unwrap_or_default().remove(name).unwrap_or_default();
     let chart = |title, unit, metric| {
         let chart = Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&users.writers);
         chart.when_empty("The console has seen no new records in this time range.").render(view, seen)
     };
     html! {
-        @if let Err(why) = &seen.comparison { (ui::unavailable("The topic's configuration", why)) }
+        @if let Err(why) = described { (ui::unavailable("The topic's configuration", why)) }
         (ui::tiles([
             Tile::optional("Records in", seen.throughput.rate(name, now()).map(units::rate)),
             Tile::optional("Size", layout.and_then(|layout| topics::size(layout, name)).map(units::bytes)).detail("with all replicas"),

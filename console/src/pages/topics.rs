@@ -114,13 +114,14 @@ fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&
         .value("Partitions", |row| Some(row.topic?.partitions), units::count)
         .value("Replicas", |row| Some(row.topic?.replication_factor), units::count)
         .value("Records in", move |row| seen.throughput.rate(row.name, now_ms), units::rate)
-        .value("Size", |row| size(layout?, row.name), units::bytes)
-        .text(
-            "Retention",
-            |row| html! { (row.topic.and_then(config::retention).as_deref().unwrap_or(units::UNKNOWN)) },
-        );
+        .value("Size", |row| size(layout?, row.name), units::bytes);
+    // The poll reads the configuration only of the topics of a manifest.
     if topology.is_some() {
         table = table
+            .text(
+                "Retention",
+                |row| html! { (row.topic.and_then(config::retention).as_deref().unwrap_or(units::UNKNOWN)) },
+            )
             .text("Producers", |row| services(row, |users| &users.writers))
             .text("Consumers", |row| services(row, |users| &users.readers))
             .text("Manifest", |row| row.origin.badge())

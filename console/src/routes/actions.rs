@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Form;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 
 use super::{Console, Routes, Shared, not_found};
@@ -47,10 +47,10 @@ pub(super) async fn preview(console: &Console, view: &View, what: &str, mut aske
     } else {
         None
     };
-    Html(pages::action::proposed(view, &action, &asked, proposal.as_ref()).into_string()).into_response()
+    pages::action::proposed(view, &action, &asked, proposal.as_ref()).into_response()
 }
 
-/// Does what somebody has confirmed.
+/// Performs a confirmed action.
 async fn done(
     State(console): Shared,
     view: View,
@@ -65,7 +65,7 @@ async fn done(
     let asked = action.clone();
     let done = console.act(move |actor| actor.act(&asked)).await;
     let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
-    (status, Html(pages::action::done(&view, &action, &done).into_string())).into_response()
+    (status, pages::action::done(&view, &action, &done)).into_response()
 }
 
 /// The response to a POST that does not come from a form of this console.
@@ -77,7 +77,7 @@ pub(super) fn refusal(console: &Console, headers: &HeaderMap, token: &str) -> Op
 }
 
 impl Console {
-    /// Has the actor do something, which may take long.
+    /// Runs a blocking action on its own thread.
     pub(crate) async fn act<T: Send + 'static>(&self, work: impl FnOnce(&dyn Actor) -> T + Send + 'static) -> T {
         let watch = Arc::clone(&self.watch);
         apart(move || work(watch.system.actor().expect("there is one where actions are routed"))).await

@@ -3,9 +3,11 @@
 use axum::extract::{Path, State};
 use axum::response::Html;
 use axum::routing::get;
+use topology::name::TopicName;
 
-use super::{Routes, Shared};
+use super::{Console, Routes, Shared};
 use crate::pages;
+use crate::pages::config::Described;
 use crate::pages::topic::{self, Tab};
 use crate::ui::View;
 
@@ -25,9 +27,10 @@ async fn topics(State(console): Shared, view: View) -> Html<String> {
 
 async fn overview(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
     let (topology, layout) = (console.watch.system.topology(), console.layouts.at_hand().await);
+    let described = described(&console, &name).await;
     let (layout, seen) = (layout.as_deref().and_then(|layout| layout.as_ref().ok()), console.watch.seen());
     let page = topic::page(&view, topology.as_deref(), &seen, &name, Tab::Overview);
-    page.with_charts().live().render(topic::overview(&view, topology.as_deref(), &seen, layout, &name))
+    page.with_charts().live().render(topic::overview(&view, topology.as_deref(), &seen, layout, &name, &described))
 }
 
 async fn partitions(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
@@ -37,7 +40,23 @@ async fn partitions(State(console): Shared, view: View, Path(name): Path<String>
 }
 
 async fn config(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
+    let described = described(&console, &name).await;
     let (topology, seen) = (console.watch.system.topology(), console.watch.seen());
+    let declared = seen.comparison.as_ref().ok().zip(name.parse::<TopicName>().ok());
+    let declared = declared.and_then(|(comparison, name)| comparison.desired.topics.get(&name));
     let page = topic::page(&view, topology.as_deref(), &seen, &name, Tab::Configuration);
-    page.live().render(pages::config::config(&view, &seen.comparison, &name))
+    page.live().render(pages::config::config(&view, &described, declared))
+}
+
+/// A topic with its configuration. The poll reads that only for the topics of the manifest.
+async fn described(console: &Console, name: &str) -> Described {
+    let comparison = console.watch.seen().comparison.clone()?;
+    let Some(topic) = comparison.observed.topics.get(name).cloned() else { return Ok(None) };
+    let desired = &comparison.desired;
+    if desired.external.has_topic(name) || name.parse().is_ok_and(|name: TopicName| desired.topics.contains_key(&name))
+    {
+        return Ok(Some(topic));
+    }
+    let name = name.to_owned();
+    console.ask(move |system| system.describe_topic(&name, topic)).await.map(Some)
 }

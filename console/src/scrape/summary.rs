@@ -47,6 +47,12 @@ pub(crate) struct StageSummary {
     pub(crate) keys: Option<f64>,
 }
 
+impl StageSummary {
+    pub(crate) fn watermark_ms(&self) -> Option<u64> {
+        std::time::Duration::try_from_secs_f64(self.watermark_seconds?).ok()?.as_millis().try_into().ok()
+    }
+}
+
 impl Summary {
     pub(crate) fn of(topology: &Topology, service: &Service, instances: &[Instance], period: Period) -> Self {
         let measured: Vec<Counts> = instances.iter().filter_map(|instance| instance.rates(period)).collect();

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use topology::Topology;
 use topology::ir::{Service, Side};
 
-use super::decoding;
+use super::decoding::RecordDecoder;
 use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
@@ -119,9 +119,9 @@ impl Entity<'_> {
         history.events_problem = (!is_complete).then(|| {
             format!("the scan stopped after {} s, at offset {offset} of partition {partition}", READ_TIMEOUT.as_secs())
         });
-        let mut decoder = decoding::decoder(context)?;
+        let mut decoder = RecordDecoder::new(context)?;
         for record in &records {
-            history.events.push(stored(record, decoding::decode(context, &mut decoder, record)?.1));
+            history.events.push(stored(record, decoder.document(record)?));
         }
         Ok(history)
     }

@@ -69,8 +69,8 @@ fn follows_the_manifest(site: &Site, console: &Console) {
         ("partitions: 2", "partitions: 3"),
         ("web: { topics: [", "web: { topics: [large, "),
     ]);
-    let page = console.says("/topics?search=large", "<td>declared</td>");
-    assert!(page.contains("<td>web</td>") && !page.contains("Differences from the manifest"), "{page}");
+    let page = console.says("/topics?search=large", ">Declared<");
+    assert!(page.contains(">web</a></td>") && !page.contains("differs from the manifest"), "{page}");
 }
 
 fn names_of_others_stay_texts(site: &Site, console: &Console) {
@@ -85,7 +85,7 @@ fn names_of_others_stay_texts(site: &Site, console: &Console) {
     for list in ["/groups", "/schemas"] {
         for path in [list.to_owned(), format!("{list}/{IN_ADDRESS}")] {
             let page = console.says(&path, ESCAPED);
-            assert!(!page.contains(MARKUP) && !page.contains("Unavailable"), "{page}");
+            assert!(!page.contains(MARKUP) && !page.contains("unavailable"), "{page}");
         }
     }
     console.says("/schemas", "<td>FORWARD</td>");

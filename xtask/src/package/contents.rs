@@ -39,6 +39,8 @@ pub(super) fn tree(binary: &Path) -> Result<Vec<File>, String> {
     for name in ["LICENSE-MIT", "LICENSE-APACHE"] {
         files.push(File::text(format!("share/doc/topology/{name}"), read(&shell::root().join(name))?));
     }
+    let uplot = read(&shell::root().join("console/src/assets/uplot/LICENSE"))?;
+    files.push(File::text("share/doc/topology/LICENSE-uPlot".to_owned(), uplot));
     files.push(File::text("share/doc/topology/copyright".to_owned(), COPYRIGHT.into()));
     files.sort_by(|one, other| one.path.cmp(&other.path));
     Ok(files)
@@ -53,6 +55,11 @@ Files: *
 Copyright: 2026 The topology contributors
 License: MIT or Apache-2.0
  The texts are in LICENSE-MIT and LICENSE-APACHE beside this file.
+
+Files: console/src/assets/uplot/*
+Copyright: 2022 Leon Sorokin
+License: MIT
+ The text is in LICENSE-uPlot beside this file.
 ";
 
 /// A page for every command, written by the binary itself.

@@ -1,23 +1,12 @@
-//! The stages of a processor: as a diagram, as a table, and in charts.
+//! The stages of a processor: as a table and in charts.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Markup, html};
 
 use super::{Snapshot, Tab};
 use crate::scrape::StageSummary;
 use crate::series::{Key, Metric};
 use crate::ui::chart::{Chart, Unit};
 use crate::ui::{self, Table, Tile, View, units};
-
-/// The flow with the figures of each stage; empty for other services.
-pub(super) fn diagram(snapshot: &Snapshot<'_>) -> Markup {
-    let Some(graph) = topology::graph::flow(snapshot.topology, snapshot.service, |_| String::new()) else {
-        return html! {};
-    };
-    ui::card(
-        "Flow",
-        html! { div .scroll tabindex="0" role="region" aria-label="Flow diagram" { (PreEscaped(graph.svg())) } },
-    )
-}
 
 /// The tile of the stage whose watermark is furthest behind, if any stage has a watermark.
 pub(super) fn watermark_tile(snapshot: &Snapshot<'_>) -> Option<Tile> {
@@ -65,17 +54,13 @@ pub(super) fn stages(view: &View, snapshot: &Snapshot<'_>) -> Markup {
         .text("Operation", |stage| html! { (stage.operation) })
         .number("Records in", |stage| cell(stage.rate, units::rate))
         .sorted_by(|stage| stage.rate)
-        .value("Watermark (UTC)", |stage| watermark_ms(stage), units::timestamp)
+        .value("Watermark (UTC)", |stage| stage.watermark_ms(), units::timestamp)
         .number("Delay", |stage| cell(stage.watermark_delay_seconds, units::seconds))
         .text("Held back by", |stage| html! { (holder(snapshot, stage).unwrap_or(units::UNKNOWN)) })
         .number("Late records", |stage| cell(stage.late_records, units::number))
         .number("State keys", |stage| cell(stage.keys, units::number))
         .sorted_by(|stage| stage.keys);
     html! { @if !snapshot.summary.stages.is_empty() { (ui::card("Stages", table.render(view, &snapshot.summary.stages))) } }
-}
-
-fn watermark_ms(stage: &StageSummary) -> Option<u64> {
-    std::time::Duration::try_from_secs_f64(stage.watermark_seconds?).ok()?.as_millis().try_into().ok()
 }
 
 /// The input partition that holds back the lowest watermark of a stage. A partition without a watermark is lowest.

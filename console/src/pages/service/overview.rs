@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::diagnosis::diagnosis;
+use super::diagram::diagram;
 use super::{Log, Snapshot, Tab, flow};
 use crate::pages::services::no_addresses;
 use crate::scrape::{Counter, topics};
@@ -17,7 +18,7 @@ pub(super) fn overview(view: &View, snapshot: &Snapshot<'_>, logs: &[Log]) -> Ma
         (diagnosis(snapshot, logs))
         (coverage(snapshot))
         (ui::tiles(tiles(snapshot)))
-        (flow::diagram(snapshot))
+        (diagram(snapshot))
         div .columns { @for chart in charts { (chart.events_of(&subjects).render(view, snapshot.seen)) } }
         (flow::stages(view, snapshot))
         (event_list(view, snapshot.seen, Some(&subjects)))

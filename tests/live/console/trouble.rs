@@ -1,0 +1,48 @@
+//! The console in a browser, with a stalled consumer, a dead broker and dead letters at once.
+
+use rustix::process::Signal;
+use topology_tests::browser::Browser;
+
+use super::{COMMON_PAGES, SHOP_PAGES, Standalone, are_sound, click, wait_for_text};
+use crate::audit::python;
+use crate::operations::letters_until;
+use crate::story::{Story, send};
+
+/// Suspends a process until it is dropped, so that a failed test does not leave it suspended.
+struct Suspended(u32);
+
+impl Drop for Suspended {
+    fn drop(&mut self) {
+        // The supervisor may have replaced it.
+        if std::fs::exists(format!("/proc/{}", self.0)).unwrap_or_default() {
+            send(self.0, Signal::CONT);
+        }
+    }
+}
+
+pub(crate) fn the_console_explains_a_system_in_trouble(story: &mut Story) {
+    story.up();
+    let (console, browser) = (Standalone::start(story), &mut Browser::start());
+    python(story, "poison.py", &["payments"]);
+    letters_until(story, 3);
+    browser.open(&console.address);
+    let billing = Suspended(story.pid("billing"));
+    send(billing.0, Signal::STOP);
+    story.run(&["cluster", "fault", "stop", "3"]).expect_code(0);
+    browser.wait_until("document.querySelector('.reasons')?.innerText.includes('broker 3 at 127.0.0.1:')");
+    are_sound(browser, &console.address, &[&COMMON_PAGES[..], &SHOP_PAGES].concat(), |_| Vec::new());
+
+    // The reason why billing is behind is one click from the overview.
+    browser.open(&console.address);
+    click(browser, ".reasons a[href='/services/billing']");
+    wait_for_text(browser, "is unreachable");
+    wait_for_text(browser, "payments receives");
+    click(browser, ".diagnosis a[href^='/dead-letters']");
+    browser.wait_until("document.querySelectorAll('.error-group .record').length === 3");
+
+    drop(billing);
+    story.run(&["cluster", "fault", "start", "3"]).expect_code(0);
+    story.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
+    browser.open(&console.address);
+    browser.wait_until("!document.querySelector('.reasons')?.innerText.includes('broker 3')");
+}
