@@ -254,8 +254,8 @@ fn position(partition: &PartitionLag) -> Option<i64> {
 /// `120/s`; what is slower than one in a second, by the minute.
 pub(crate) fn per_second(records: u64, milliseconds: u64) -> String {
     match records * 1000 / milliseconds {
-        0 => format!("{}/min", records * 60_000 / milliseconds),
-        rate => format!("{rate}/s"),
+        0 => format!("{}/min", (records * 60_000 + milliseconds / 2) / milliseconds),
+        _ => format!("{}/s", (records * 1000 + milliseconds / 2) / milliseconds),
     }
 }
 

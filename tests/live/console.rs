@@ -97,6 +97,9 @@ pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
         "[...document.querySelectorAll('.entity-state')].map((state) => Number(state.innerText.match(/balance\\D*(\\d+)/)[1]))",
     );
     assert_eq!(balances, json!([500, 380, 500, 0]));
+    browser.open(&format!("{}/groups/bank-wages.outbox", console.address));
+    wait_for_text(&mut browser, "Empty");
+    assert_eq!(browser.evaluate("document.querySelector('.heading .badge').innerText"), "Unknown");
 }
 
 /// `topology console` for a running system.

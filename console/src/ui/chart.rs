@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{View, card, units};
 use crate::events::Event;
-use crate::series::{self, Key, Point};
+use crate::series::{self, Key, Metric, Point};
 use crate::watch::{Seen, now};
 
 /// The number of line colours in the style sheet. Further series are omitted.
@@ -105,6 +105,9 @@ impl<'a> Chart<'a> {
                         b { @match seen.series.latest(key, now_ms) { Some(value) => (self.unit.format(value)), None => (units::UNKNOWN) } }
                         span .muted { " max " (self.unit.format(peak)) }
                     }
+                }
+                @if lines.iter().any(|(_, key, _)| key.metric == Metric::RecordsIn) {
+                    li .muted { "Topic rates count transaction markers too" }
                 }
                 @if omitted > 0 { li .muted { (omitted) " more not shown" } }
             }

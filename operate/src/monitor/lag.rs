@@ -6,18 +6,32 @@ use std::time::Instant;
 use monitoring::Sample;
 use provision::{Follower, GroupStatus};
 use topology::Topology;
-use topology::ir::{FailureRole, Service};
+use topology::ir::{FailureRole, Service, ServiceKind};
 
 /// Takes one sample. The caller adds the processes and any failed action.
 pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sample {
     let readings = topology.into_iter().flat_map(|topology| &topology.services).filter_map(Service::reading);
     let declared: Vec<_> = readings.map(|reading| (reading.group.clone(), reading.start)).collect();
     let start = Instant::now();
-    let groups = follower.look(&declared).await.map_err(|error| error.to_string());
+    let mut groups = follower.look(&declared).await.map_err(|error| error.to_string());
+    if let Some((topology, groups)) = topology.zip(groups.as_mut().ok()) {
+        clear_outbox_lag(topology, groups);
+    }
     let unread = groups.as_ref().map(|groups| unread(topology, groups)).unwrap_or_default();
     let written = follower.written(&unread).await;
     let (took, delayed) = (start.elapsed(), topology.map(delayed).unwrap_or_default());
     Sample { processes: None, groups, written, delayed, took, failure: None }
+}
+
+/// The group of an outbox relay only stores its progress. It consumes nothing, so it has no lag.
+fn clear_outbox_lag(topology: &Topology, groups: &mut [GroupStatus]) {
+    let has_outbox =
+        |service: &&Service| matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox.is_some());
+    let relays: Vec<String> =
+        topology.services.iter().filter(has_outbox).map(|service| topology.outbox_name(service)).collect();
+    for status in groups.iter_mut().filter(|status| relays.contains(&status.group)) {
+        (status.lag, status.partitions) = (None, Vec::new());
+    }
 }
 
 /// The declared topics whose end offsets no consumer group reports.
