@@ -104,7 +104,11 @@ impl FromRequestParts<Arc<Console>> for View {
     async fn from_request_parts(parts: &mut Parts, console: &Arc<Console>) -> Result<Self, Self::Rejection> {
         let Query(query) = Query::try_from_uri(&parts.uri)?;
         let seen = console.watch.seen();
-        let alerts = Alerts { problems: attention::reasons(&seen).len(), dead_letters: seen.dead_letters.unwrap_or(0) };
+        let alerts = Alerts {
+            problems: attention::reasons(&seen).len(),
+            dead_letters: seen.dead_letters.unwrap_or(0),
+            is_manifest_stale: seen.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
+        };
         // Links start with this path, and two leading slashes would make it a host name.
         let path = format!("/{}", parts.uri.path().trim_start_matches(['/', '\\']));
         Ok(Self { site: Arc::clone(&console.site), alerts, path, query })

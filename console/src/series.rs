@@ -232,7 +232,7 @@ impl Tier {
             self.points.remove(length - 2);
         }
         if self.points.len() == self.points.capacity() {
-            // A tier stops growing once it covers its span, so doubling would waste up to half of it for good.
+            // A tier stops growing once it covers its span, so doubling would waste up to half of it permanently.
             self.points.reserve_exact(4 + length / 8);
         }
         self.points.push_back(point);

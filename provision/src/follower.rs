@@ -40,9 +40,19 @@ impl Follower {
     ///
     /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
     pub async fn look(&self, first: &[(GroupId, Start)]) -> Result<Vec<GroupStatus>, Error> {
+        self.look_with_subscriptions(first, &BTreeMap::new()).await
+    }
+
+    /// Like [`Follower::look`], with the topics that each group subscribes to. The cluster does not report their
+    /// partitions while they have neither a member nor a committed offset.
+    pub async fn look_with_subscriptions(
+        &self,
+        first: &[(GroupId, Start)],
+        subscriptions: &BTreeMap<String, Vec<String>>,
+    ) -> Result<Vec<GroupStatus>, Error> {
         let cluster = self.connected().await?;
         let names: Vec<&str> = first.iter().map(|(group, _)| group.as_str()).collect();
-        let followed = cluster.follow(&names, &mut *self.members.lock().await).await;
+        let followed = cluster.follow(&names, subscriptions, &mut *self.members.lock().await).await;
         if followed.is_err() {
             self.cluster.lock().await.take();
         }

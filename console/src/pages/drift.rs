@@ -44,9 +44,6 @@ pub(crate) fn drift(view: &View, changes: &Changes, polled: Option<&Comparison>)
     let drift_card = drift.as_ref().map_or_else(|why| ui::unavailable("Drift", why), |drift| drifted(view, drift));
     let reload = html! { a .button href=(view.with(&[])) { "Check again" } };
     Page::new(view, Section::Drift, TITLE).badge(status(changes)).actions(reload).render(html! {
-        @if let Some(why) = polled.and_then(|polled| polled.manifest_problem.as_ref()) {
-            (ui::notice(Tone::Warning, html! { strong { "This page uses an earlier version of the manifest: " } (with_code(why)) }))
-        }
         (summary(changes))
         (ui::card_with("Pending changes", html! { code { "topology plan" } }, plan_card))
         (ui::card_with("Changed on the cluster since it was applied", html! { code { "topology drift" } }, drift_card))

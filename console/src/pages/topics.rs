@@ -76,9 +76,6 @@ pub(crate) fn topics(view: &View, topology: Option<&Topology>, seen: &Seen, layo
     let content = match &seen.comparison {
         Err(why) => ui::unavailable("Topics", why),
         Ok(comparison) => html! {
-            @if let Some(why) = &comparison.manifest_problem {
-                (ui::notice(Tone::Warning, html! { "Showing the previous version of the manifest: " (why) }))
-            }
             @if !comparison.plan.steps.is_empty() {
                 @let changes = units::plural(comparison.plan.steps.len(), "change");
                 (ui::notice(Tone::Warning, html! { "The cluster differs from the manifest by " a href="/drift" { (changes) } "." }))

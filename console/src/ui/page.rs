@@ -132,7 +132,13 @@ impl<'a> Page<'a> {
             (sidebar(self.view, self.section))
             div .workspace {
                 (self.top_bar())
-                main #content data-live[self.is_live] { (self.heading()) (content) }
+                main #content data-live[self.is_live] {
+                    (self.heading())
+                    @if self.view.alerts.is_manifest_stale {
+                        (super::notice(super::Tone::Warning, "The manifest cannot be reloaded, so the console uses its previous version."))
+                    }
+                    (content)
+                }
             }
         };
         document(&format!("{} · {}", self.title, self.view.site.name), &body)

@@ -16,11 +16,13 @@ pub(crate) struct Site {
     pub(crate) allows_writes: bool,
 }
 
-/// The counts that the sidebar shows.
+/// What every page shows of the system's problems.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Alerts {
     pub(crate) problems: usize,
     pub(crate) dead_letters: usize,
+    /// Whether the manifest has errors, so that its previous version is in use.
+    pub(crate) is_manifest_stale: bool,
 }
 
 /// One request for a page. Handlers receive it as an extractor.

@@ -48,10 +48,16 @@ impl Listed {
 
 impl Cluster {
     /// How far the groups `first` are, and then every other one that the cluster has.
-    pub(crate) async fn follow(&self, first: &[&str], members: &mut Members) -> Result<Vec<GroupStatus>, Error> {
+    pub(crate) async fn follow(
+        &self,
+        first: &[&str],
+        subscriptions: &BTreeMap<String, Vec<String>>,
+        members: &mut Members,
+    ) -> Result<Vec<GroupStatus>, Error> {
         let (listed, problem) = self.listed().await?;
         self.describe_members(&listed, members).await?;
         let mut positions = self.positions(&listed).await;
+        self.add_subscriptions(&mut positions, subscriptions);
         let committed = positions.values().flatten().flat_map(BTreeMap::keys);
         let assigned = members.known.values().flatten().flat_map(|described| &described.assigned);
         let wanted: BTreeSet<(String, i32)> = committed.chain(assigned).cloned().collect();
@@ -66,6 +72,26 @@ impl Cluster {
             status(name, described, positions.remove(name).unwrap_or_else(|| Err(silent())), &ends)
         };
         Ok(first.iter().copied().chain(others).map(status).collect())
+    }
+
+    /// Adds the subscribed partitions without a committed offset, for each group that has committed any.
+    fn add_subscriptions(
+        &self,
+        positions: &mut HashMap<String, Result<Positions, KrafkaError>>,
+        subscriptions: &BTreeMap<String, Vec<String>>,
+    ) {
+        let metadata = krafka::__private::kafka_metadata(&self.kafka);
+        for (group, topics) in subscriptions {
+            let Some(Ok(positions)) = positions.get_mut(group) else { continue };
+            if positions.is_empty() {
+                continue;
+            }
+            for topic in topics.iter().filter_map(|name| metadata.topic_arc(name)) {
+                for info in topic.partitions_iter() {
+                    positions.entry((topic.name.clone(), info.partition)).or_default();
+                }
+            }
+        }
     }
 
     /// Gives partitions on which these groups have committed nothing all their records as lag.

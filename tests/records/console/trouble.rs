@@ -36,6 +36,10 @@ fn the_console_says_what_is_wrong() {
     let page = console.says("/", "the schemas cannot be compared with the manifest");
     assert!(page.contains("not responding") && page.contains("<dt>Topics</dt>"), "{page}");
     console.says("/", "the previous version of the manifest: it has errors now");
+    console.says("/cost", "uses its previous version");
+    assert!(
+        console.document("/api/plan")["error"].as_str().is_some_and(|why| why.contains("cannot reload the manifest"))
+    );
     let metrics = console.says("/metrics", "\ntopology_registry_up 0\n");
     assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
     console.says("/topics/orders", "cannot be decoded");
@@ -43,6 +47,18 @@ fn the_console_says_what_is_wrong() {
     let system = console.billing_is("stalled");
     let mut reasons = system["attention"].as_array().into_iter().flatten();
     assert!(reasons.any(|reason| reason["what"] == "group shop-billing: stalled, lag 20"), "{system:#}");
+}
+
+#[test]
+fn the_lag_of_a_stopped_service_includes_partitions_without_a_committed_offset() {
+    let site = Site::start();
+    site.run(&["topic", "produce", "orders", "--sample", "40"]).expect_code(0);
+    let consumer: BaseConsumer = client(&site).set("group.id", "shop-billing").create().expect("a client can be made");
+    let mut positions = TopicPartitionList::new();
+    positions.add_partition_offset("orders", 0, Offset::Offset(1)).expect("the offset is one");
+    consumer.commit(&positions, CommitMode::Sync).expect("the cluster remembers it");
+    let system = Console::start(&site, &[]).billing_is("stopped");
+    assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 39");
 }
 
 fn client(site: &Site) -> ClientConfig {

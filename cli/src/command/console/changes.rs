@@ -30,7 +30,7 @@ pub(super) struct CachedApplies {
 impl Backend {
     /// The plan of `topology apply`. Unlike the periodic comparison, it includes ACLs, users, quotas and ownership.
     pub(super) fn full_plan(&self) -> Result<Plan, Failure> {
-        let loaded = self.latest();
+        let loaded = self.latest()?;
         let (project, topology, environment) = manifest(&loaded)?;
         let goal = planning::goal(project, topology, environment, None);
         let comparison = planning::compare(topology, goal, &loaded.session.context.connection);
@@ -39,7 +39,7 @@ impl Backend {
 
     /// What has changed on the cluster since it was applied.
     pub(super) fn detect_drift(&self) -> Result<Drift, Failure> {
-        let loaded = self.latest();
+        let loaded = self.latest()?;
         let (project, topology, environment) = manifest(&loaded)?;
         let desired = planning::desired(project, topology, environment).claimed_by(topology);
         Ok(self.client_runtime.block_on(provision::drift(&loaded.session.context.connection, &desired))?)
@@ -65,10 +65,11 @@ impl Backend {
         Ok(applies)
     }
 
-    /// The manifest as it is on disk now, or its last valid version. The periodic comparison reports its errors.
-    fn latest(&self) -> Arc<Loaded> {
-        drop(self.reload());
-        self.loaded()
+    /// The manifest as it is on disk now. A plan for an earlier version would be wrong, so errors are not skipped.
+    fn latest(&self) -> Result<Arc<Loaded>, Failure> {
+        let reloaded = self.reload();
+        reloaded.map_err(|failure| Failure::findings(format!("cannot reload the manifest: {}", failure.sentence())))?;
+        Ok(self.loaded())
     }
 }
 

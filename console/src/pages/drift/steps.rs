@@ -65,7 +65,10 @@ fn table<'a, R>(step: impl Fn(&R) -> Step + Copy + 'a) -> Table<'a, R> {
 
 pub(super) fn planned(view: &View, plan: &Plan) -> Markup {
     let risks = |step: &Step| {
-        let risks = StepText::of(step.clone()).risks;
+        let mut risks = StepText::of(step.clone()).risks;
+        if step.irreversible && risks.is_empty() {
+            risks.push("Irreversible".to_owned());
+        }
         html! {
             @if risks.is_empty() { span .muted { "None" } }
             @else { ul .plain .prose { @for risk in &risks { li { span .warning { (with_code(risk)) } } } } }
