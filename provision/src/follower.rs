@@ -18,6 +18,7 @@ use crate::error::Error;
 use crate::observe::{observe_connected, observe_registry};
 use crate::observed::{Controllers, GroupStatus, Layout, Observed, ObservedTopic};
 use crate::status::hasty;
+use crate::subscription::Subscription;
 
 /// Polls the resources of a cluster and the lag of its consumer groups.
 ///
@@ -40,26 +41,23 @@ impl Follower {
     ///
     /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
     pub async fn look(&self, first: &[(GroupId, Start)]) -> Result<Vec<GroupStatus>, Error> {
-        self.look_with_subscriptions(first, &BTreeMap::new()).await
+        let without_topics = |(group, start): &(GroupId, Start)| Subscription {
+            group: group.clone(),
+            start: *start,
+            topics: Vec::new(),
+        };
+        self.poll_groups(&first.iter().map(without_topics).collect::<Vec<_>>()).await
     }
 
-    /// Like [`Follower::look`], with the topics that each group subscribes to. The cluster does not report their
-    /// partitions while they have neither a member nor a committed offset.
-    pub async fn look_with_subscriptions(
-        &self,
-        first: &[(GroupId, Start)],
-        subscriptions: &BTreeMap<String, Vec<String>>,
-    ) -> Result<Vec<GroupStatus>, Error> {
+    /// Like [`Follower::look`], but includes the subscribed partitions that have neither a member nor a committed offset.
+    pub async fn poll_groups(&self, first: &[Subscription]) -> Result<Vec<GroupStatus>, Error> {
         let cluster = self.connected().await?;
-        let names: Vec<&str> = first.iter().map(|(group, _)| group.as_str()).collect();
-        let followed = cluster.follow(&names, subscriptions, &mut *self.members.lock().await).await;
+        let followed = cluster.follow(first, &mut *self.members.lock().await).await;
         if followed.is_err() {
             self.cluster.lock().await.take();
         }
         let mut groups = followed?;
-        let beginners = groups.iter_mut().zip(first).filter(|(_, (_, start))| *start == Start::Earliest);
-        let beginners = beginners.map(|(status, _)| status).collect();
-        cluster.count_from_the_beginning(beginners).await;
+        cluster.count_from_the_beginning(&mut groups, first).await;
         Ok(groups)
     }
 

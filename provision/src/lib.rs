@@ -46,6 +46,7 @@ pub mod render;
 pub mod apply;
 mod recreate;
 pub mod status;
+mod subscription;
 pub mod follower;
 pub mod liveness;
 pub mod error;
@@ -65,7 +66,8 @@ pub use passwords::Passwords;
 pub use plan::{Plan, plan, plan_with_claims};
 pub use recreate::recreate_topics;
 pub use runs::{Invocation, Outcome, Purpose, RunId, runs};
-pub use status::{group_lag, groups, logs, probe, reach, silent};
+pub use status::{group_lag, groups, logs, probe, reach, silent, subscription_lag};
+pub use subscription::Subscription;
 pub use target::{Target, cluster_id};
 
 #[doc(hidden)]

@@ -13,6 +13,7 @@ use crate::cluster::Cluster;
 use crate::connection::{Connection, Timeouts};
 use crate::error::Error;
 use crate::observed::{GroupStatus, TopicLog};
+use crate::subscription::Subscription;
 
 pub use crate::cluster::SilentBroker;
 
@@ -30,7 +31,19 @@ pub async fn group_lag(connection: &Connection, groups: &[GroupId]) -> Result<Ve
     self::groups(&hasty(connection), groups).await
 }
 
-/// The connection with little patience.
+/// Like [`group_lag`], but includes the subscribed partitions without a committed offset.
+pub async fn subscription_lag(
+    connection: &Connection,
+    subscriptions: &[Subscription],
+) -> Result<Vec<GroupStatus>, Error> {
+    let cluster = Cluster::connect(&hasty(connection)).await?;
+    let names: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
+    let mut groups = cluster.groups(&names, subscriptions).await?;
+    cluster.count_from_the_beginning(&mut groups, subscriptions).await;
+    Ok(groups)
+}
+
+/// The connection with its timeouts limited to [`LAG_TIMEOUTS`].
 pub(crate) fn hasty(connection: &Connection) -> Connection {
     let Timeouts { request, call } = connection.timeouts;
     let timeouts = Timeouts { request: request.min(LAG_TIMEOUTS.request), call: call.min(LAG_TIMEOUTS.call) };
@@ -41,7 +54,7 @@ pub(crate) fn hasty(connection: &Connection) -> Connection {
 pub async fn groups(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
     let cluster = Cluster::connect(connection).await?;
     let names: Vec<&str> = groups.iter().map(GroupId::as_str).collect();
-    cluster.groups(&names).await
+    cluster.groups(&names, &[]).await
 }
 
 /// Reads the sizes of these topics. Topics that do not exist are omitted.

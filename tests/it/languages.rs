@@ -144,6 +144,25 @@ fn waiting_fails_with_the_reason() {
 }
 
 #[test]
+fn status_counts_the_lag_of_partitions_without_a_committed_offset() {
+    let desk = Detached(project::manifest(
+        "topology: desk\nversion: 1\n\
+         environments: { local: { cluster: { provider: embedded, brokers: 1, ephemeral: true } } }\n\
+         topics: { notes: { key: string, value: string, partitions: 3, replication_factor: 1 } }\n\
+         consumers: { reader: { topics: [notes], command: [sleep, '600'] } }\n",
+    ));
+    desk.stdout(&UP);
+    desk.stdout(&["topic", "produce", "notes", "--sample", "60"]);
+    let script = "import sys, confluent_kafka as kafka\n\
+                  config = dict(line.split('=', 1) for line in sys.argv[1].splitlines() if line[0] != '#')\n\
+                  kafka.Consumer(config).commit(offsets=[kafka.TopicPartition('notes', 0, 1)], asynchronous=False)";
+    let properties = desk.stdout(&["env", "reader"]);
+    let output = Command::new(python()).args(["-c", script, &properties]).output().expect("Python starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_eq!(desk.json(&["status"])["groups"][0]["lag"], 59);
+}
+
+#[test]
 fn client_settings_refer_to_secrets_by_name() {
     let fraud = Detached::fraud();
     assert_has(&fraud.run(&["env", "scorer"]).expect_code(3).stderr, &["not running"]);

@@ -4,9 +4,8 @@ mod verdicts;
 
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
-use provision::GroupStatus;
+use provision::{GroupStatus, Subscription};
 use serde_json::{Value, json};
-use topology::name::GroupId;
 
 use crate::args::{Format, StatusArgs};
 use crate::command::Scope;
@@ -53,7 +52,7 @@ async fn observe(project: &Project, state: State) -> (Status, Groups) {
     let Some(topology) = &project.topology else {
         return (Status::observe(state).await, Err("the manifest cannot be read".to_owned()));
     };
-    let groups: Vec<GroupId> = topology.services.iter().filter_map(|service| service.group().cloned()).collect();
+    let subscriptions = Subscription::all(topology);
     let environment = topology.environment(Some(&state.environment));
     let connection = match (Endpoints::from_record(&state.endpoints), environment) {
         (Some(endpoints), Some(environment)) => connect::external(project, environment, &endpoints)
@@ -61,7 +60,8 @@ async fn observe(project: &Project, state: State) -> (Status, Groups) {
             .map_err(|failure| failure.sentence()),
         _ => Err("the cluster is not running yet".to_owned()),
     };
-    let lag = async { provision::group_lag(&connection?, &groups).await.map_err(|error| error.to_string()) };
+    let lag =
+        async { provision::subscription_lag(&connection?, &subscriptions).await.map_err(|error| error.to_string()) };
     tokio::join!(Status::observe(state), lag)
 }
 

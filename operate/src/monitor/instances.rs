@@ -116,7 +116,8 @@ fn resolve_all(addresses: &[&ServiceAddress]) -> Vec<Target> {
         thread::spawn(move || drop(sender.send(resolve(&authority))));
         receiver
     };
-    let (lookups, deadline) = (Vec::from_iter(addresses.iter().map(start)), Instant::now() + RESOLVE_TIMEOUT);
+    let lookups: Vec<_> = addresses.iter().map(start).collect();
+    let deadline = Instant::now() + RESOLVE_TIMEOUT;
     let mut targets = Vec::new();
     for (ServiceAddress { service, authority }, lookup) in addresses.iter().copied().zip(lookups) {
         let target = |address: String, problem| Target {

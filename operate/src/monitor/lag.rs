@@ -1,21 +1,18 @@
 //! Samples the lag of consumer groups and the size of topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use monitoring::Sample;
-use provision::{Follower, GroupStatus};
+use provision::{Follower, GroupStatus, Subscription};
 use topology::Topology;
 use topology::ir::{FailureRole, Service, ServiceKind};
 
 /// Takes one sample. The caller adds the processes and any failed action.
 pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sample {
-    let readings = topology.into_iter().flat_map(|topology| &topology.services).filter_map(Service::reading);
-    let declared: Vec<_> = readings.map(|reading| (reading.group.clone(), reading.start)).collect();
-    let subscriptions = topology.map(subscriptions).unwrap_or_default();
+    let subscriptions = topology.map(Subscription::all).unwrap_or_default();
     let start = Instant::now();
-    let mut groups =
-        follower.look_with_subscriptions(&declared, &subscriptions).await.map_err(|error| error.to_string());
+    let mut groups = follower.poll_groups(&subscriptions).await.map_err(|error| error.to_string());
     if let Some((topology, groups)) = topology.zip(groups.as_mut().ok()) {
         clear_outbox_lag(topology, groups);
     }
@@ -23,15 +20,6 @@ pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sa
     let written = follower.written(&unread).await;
     let (took, delayed) = (start.elapsed(), topology.map(delayed).unwrap_or_default());
     Sample { processes: None, groups, written, delayed, took, failure: None }
-}
-
-/// The declared topics of each consumer group.
-fn subscriptions(topology: &Topology) -> BTreeMap<String, Vec<String>> {
-    let of = |service: &Service| {
-        let topics = service.reads_as_group().map(|topic| topology[topic.value].name.to_string());
-        Some((service.group()?.to_string(), topics.collect()))
-    };
-    topology.services.iter().filter_map(of).collect()
 }
 
 /// The group of an outbox relay only stores its progress. It consumes nothing, so it has no lag.

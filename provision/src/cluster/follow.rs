@@ -12,12 +12,14 @@ use krafka::BrokerId;
 use krafka::admin::{DescribeConsumerGroupsOptions, ListConsumerGroupsOptions, OffsetSpec};
 use krafka::error::{ErrorCode, KrafkaError};
 use tokio::time::timeout;
+use topology::ir::Start;
 
 use super::groups::{Described, each_positions, silent, status};
 use super::positions::{self, Positions};
 use super::{Cluster, failed};
 use crate::error::Error;
 use crate::observed::{GroupStatus, PartitionLag};
+use crate::subscription::Subscription;
 
 /// So many groups are in one question for positions, so that the answer stays small.
 const GROUPS_PER_REQUEST: usize = 500;
@@ -47,13 +49,13 @@ impl Listed {
 }
 
 impl Cluster {
-    /// How far the groups `first` are, and then every other one that the cluster has.
+    /// The status of the groups with these subscriptions, followed by all other groups.
     pub(crate) async fn follow(
         &self,
-        first: &[&str],
-        subscriptions: &BTreeMap<String, Vec<String>>,
+        subscriptions: &[Subscription],
         members: &mut Members,
     ) -> Result<Vec<GroupStatus>, Error> {
+        let first: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
         let (listed, problem) = self.listed().await?;
         self.describe_members(&listed, members).await?;
         let mut positions = self.positions(&listed).await;
@@ -75,14 +77,14 @@ impl Cluster {
     }
 
     /// Adds the subscribed partitions without a committed offset, for each group that has committed any.
-    fn add_subscriptions(
+    pub(super) fn add_subscriptions(
         &self,
         positions: &mut HashMap<String, Result<Positions, KrafkaError>>,
-        subscriptions: &BTreeMap<String, Vec<String>>,
+        subscriptions: &[Subscription],
     ) {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
-        for (group, topics) in subscriptions {
-            let Some(Ok(positions)) = positions.get_mut(group) else { continue };
+        for Subscription { group, topics, .. } in subscriptions {
+            let Some(Ok(positions)) = positions.get_mut(group.as_str()) else { continue };
             if positions.is_empty() {
                 continue;
             }
@@ -94,8 +96,12 @@ impl Cluster {
         }
     }
 
-    /// Gives partitions on which these groups have committed nothing all their records as lag.
-    pub(crate) async fn count_from_the_beginning(&self, groups: Vec<&mut GroupStatus>) {
+    /// Counts all records of a partition without a committed offset as lag, if its group starts at the earliest offset.
+    /// `groups` begins with the groups of `subscriptions`, in their order.
+    pub(crate) async fn count_from_the_beginning(&self, groups: &mut [GroupStatus], subscriptions: &[Subscription]) {
+        let groups =
+            groups.iter_mut().zip(subscriptions).filter(|(_, subscription)| subscription.start == Start::Earliest);
+        let groups: Vec<&mut GroupStatus> = groups.map(|(status, _)| status).collect();
         let is_new = |partition: &PartitionLag| partition.committed.is_none() && partition.end > Some(0);
         let mut places = BTreeMap::new();
         for partition in groups.iter().flat_map(|group| &group.partitions).filter(|partition| is_new(partition)) {

@@ -15,18 +15,24 @@ use super::{Cluster, answer::reason, failed};
 use crate::desired::DesiredReader;
 use crate::error::Error;
 use crate::observed::{GroupMember, GroupStatus, ObservedGroup, PartitionLag};
+use crate::subscription::Subscription;
 
 type Committed = HashMap<TopicPartition, Result<GroupOffset, KrafkaError>>;
 
 impl Cluster {
     /// How far these groups are, in the given order: one request for all descriptions of a coordinator, one for each
     /// group's offsets, one for the ends of a leader's partitions.
-    pub(crate) async fn groups(&self, names: &[&str]) -> Result<Vec<GroupStatus>, Error> {
+    pub(crate) async fn groups(
+        &self,
+        names: &[&str],
+        subscriptions: &[Subscription],
+    ) -> Result<Vec<GroupStatus>, Error> {
         let described = self.admin.describe_consumer_groups(names, DescribeConsumerGroupsOptions::default());
         let (described, mut positions) = tokio::join!(described, each_positions(&self.admin, names));
         let described = described.map_err(|error| failed("describe its consumer groups", error))?;
         let mut described: HashMap<String, Result<Described, KrafkaError>> =
             described.into_iter().map(|(name, described)| (name, described.map(Described::from))).collect();
+        self.add_subscriptions(&mut positions, subscriptions);
         let committed = positions.values().flatten().flat_map(BTreeMap::keys);
         let assigned = described.values().flatten().flat_map(|described| &described.assigned);
         let wanted: BTreeSet<(String, i32)> = committed.chain(assigned).cloned().collect();

@@ -1,0 +1,31 @@
+//! The consumer groups that a manifest declares.
+
+use topology::Topology;
+use topology::ir::{Service, Start};
+use topology::name::GroupId;
+
+/// What the lag of a consumer group depends on, and the cluster does not report.
+///
+/// The cluster knows only the partitions that have a member or a committed offset, so a stopped service would seem to
+/// have no lag on the others.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Subscription {
+    /// The consumer group.
+    pub group: GroupId,
+    /// Where it starts on a partition without a committed offset.
+    pub start: Start,
+    /// The topics that it consumes.
+    pub topics: Vec<String>,
+}
+
+impl Subscription {
+    /// The subscriptions of all consumers and processors, in manifest order.
+    pub fn all(topology: &Topology) -> Vec<Self> {
+        let of = |service: &Service| {
+            let reading = service.reading()?;
+            let topics = service.reads_as_group().map(|topic| topology[topic.value].name.to_string());
+            Some(Self { group: reading.group.clone(), start: reading.start, topics: topics.collect() })
+        };
+        topology.services.iter().filter_map(of).collect()
+    }
+}
