@@ -233,7 +233,12 @@ pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up(
 }
 
 pub(crate) fn make_topics(cluster: &dyn admin::Servers) {
-    for topic in ["orders", COMMANDS.name(), EVENTS.name()] {
+    admin::create(cluster, "orders", PARTITIONS, &[]);
+    create_aggregate_topics(cluster);
+}
+
+pub(crate) fn create_aggregate_topics(cluster: &dyn admin::Servers) {
+    for topic in [COMMANDS.name(), EVENTS.name()] {
         admin::create(cluster, topic, PARTITIONS, &[]);
     }
     admin::create(cluster, CHANGELOG, PARTITIONS, &[("cleanup.policy", "compact")]);

@@ -16,8 +16,8 @@ use topology_tests::binary::{self, Outcome};
 use topology_tests::kafka::Kafka;
 use topology_tests::{poll, ports};
 
-use crate::process::Service;
-use crate::{admin, counts};
+use crate::process::{ROLE, Service};
+use crate::{accounts, admin, counts};
 
 /// The key password and the client secret, with characters that must be escaped.
 const SECRET: &str = "hunter2 &=+%:";
@@ -94,12 +94,24 @@ impl Project {
             ("apply --yes", "notes"),
             ("drift --detailed-exitcode", ""),
             ("runs", "desk"),
-            ("topic produce notes --key a hello", "notes"),
+            ("topic produce notes --key a --partition 1 hello", "notes"),
             ("topic tail notes --from earliest --until-end", "hello"),
             ("topic reassignments", ""),
+            ("topic elect --yes", ""),
+            ("topic reassign --dry-run", ""),
             ("offsets reset clerk --to latest", "notes"),
+            (&format!("offsets export --file {}", self.path("offsets.json")), ""),
+            ("replay clerk --from earliest --to 0s", ""),
+            ("replay clerk --from earliest", "notes"),
+            (&format!("offsets import --file {}", self.path("offsets.json")), "notes"),
+            ("offsets reset clerk --to earliest", "notes"),
+            ("offsets skip clerk notes:1:0", "notes"),
             ("offsets show clerk", "notes"),
             ("dlq list clerk", ""),
+            ("dlq replay clerk", ""),
+            ("dlq purge clerk --yes", ""),
+            ("release notes --yes", "notes"),
+            ("adopt notes --yes", "notes"),
             ("access who-can read notes", ""),
             (&format!("import {}", self.path("imported")), ""),
         ] {
@@ -218,6 +230,26 @@ impl Counters {
         for instance in self.instances {
             has_no_secret(&instance.end_well());
         }
+    }
+}
+
+/// The commands that a service binary runs itself. `topology history` and `topology aggregates` start it for them.
+fn run_admin_commands(kafka: &Kafka, variables: &[(&str, &str)]) {
+    accounts::create_aggregate_topics(kafka);
+    let server = &kafka.sasl_addresses()[0];
+    let account = Service::start("account", server, variables);
+    account.wait_ready();
+    assert_eq!(account.post("/commands?key=ada", &"deposit 7".into()).1["version"], 1);
+    has_no_secret(&account.end_well());
+    for (line, expected) in
+        [("history ada", "7"), ("rebuild", "rebuilt 1 aggregates from 1 events"), ("verify", "matches")]
+    {
+        let mut command = Command::new(std::env::current_exe().expect("it has a path"));
+        command.arg("admin").args(line.split(' '));
+        let mut process = Service::start_command(&mut command, server, &[&[(ROLE, "account")], variables].concat());
+        let (code, output) = (process.wait_end(), process.last_words());
+        assert!(code == 0 && output.contains(expected), "`admin {line}` exited with {code}:\n{output}");
+        has_no_secret(&output);
     }
 }
 

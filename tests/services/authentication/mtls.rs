@@ -4,7 +4,7 @@ use topology_tests::kafka::Kafka;
 use topology_tests::{binary, poll};
 
 use super::pki::Authority;
-use super::{CLOSED, Counters, Project, SECRET, service_reports};
+use super::{CLOSED, Counters, Project, SECRET, run_admin_commands, service_reports};
 use crate::process::Service;
 
 pub(crate) fn client_certificates_work_and_rotate() {
@@ -35,6 +35,7 @@ pub(crate) fn client_certificates_work_and_rotate() {
     doctor_prints_the_missing_acls(&project, &server);
     project.declare(&server, &security("deployer", "deployer"), "none");
     project.run_commands();
+    with_variables(&project, "deployer", |variables| run_admin_commands(&kafka, variables));
     let console = project.console();
     let mut counters = with_variables(&project, "counter", |variables| Counters::start(&kafka, variables));
     counters.count_each_record_once(&kafka);

@@ -6,7 +6,7 @@ use topology_tests::kafka::Kafka;
 use topology_tests::{binary, poll, ports};
 
 use super::pki::Authority;
-use super::{CLOSED, Counters, Project, SECRET, Server, get, service_reports};
+use super::{CLOSED, Counters, Project, SECRET, Server, get, run_admin_commands, service_reports};
 
 pub(crate) fn tokens_outlast_an_outage() {
     let (project, authority) = (Project::new(), Authority::new("shop"));
@@ -49,6 +49,7 @@ pub(crate) fn tokens_outlast_an_outage() {
     project.prints("plan", 3, "invalid_client");
     declare(&token("kafka"), &token("registry"));
     project.run_commands();
+    run_admin_commands(&kafka, &variables(&endpoint, "deployer", "kafka"));
     project.prints("topic produce scans --key a {\"id\":4711}", 0, "scans");
 
     let console = project.console();
