@@ -1,5 +1,6 @@
 //! OpenTelemetry traces, as an OTLP receiver sees them.
 
+mod jaeger;
 mod receiver;
 pub(crate) mod services;
 

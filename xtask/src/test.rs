@@ -60,11 +60,12 @@ pub(crate) fn run() -> Result<(), String> {
     run_with(Vec::new())
 }
 
-/// Runs everything with many seeds and kills, and with a Kubernetes API server. A variable that is already set keeps its value.
+/// Runs everything with many seeds and kills, a Kubernetes API server and Jaeger. A variable that is already set keeps its value.
 pub(crate) fn run_long() -> Result<(), String> {
     let mut variables =
         Vec::from(LONG.map(|(name, value)| (name, std::env::var_os(name).unwrap_or_else(|| value.into()))));
     variables.extend(tools::kubernetes()?.map(|home| ("TOPOLOGY_TEST_KUBERNETES", home.into())));
+    variables.extend(tools::jaeger()?.map(|program| ("TOPOLOGY_TEST_JAEGER", program.into())));
     run_with(variables)
 }
 

@@ -1,4 +1,6 @@
 //! An OTLP/HTTP receiver that decodes requests with the official Protobuf definitions.
+//!
+//! If `TOPOLOGY_TEST_JAEGER` names a Jaeger binary, services export to Jaeger, which forwards what it accepts.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -11,10 +13,13 @@ use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message as _;
 use tokio::runtime::Runtime;
 
+use super::jaeger::Jaeger;
+
 /// Listens until it is dropped.
 pub(super) struct Receiver {
     pub(super) url: String,
     spans: Arc<Mutex<Vec<Span>>>,
+    _jaeger: Option<Jaeger>,
     _runtime: Runtime,
 }
 
@@ -33,7 +38,9 @@ impl Receiver {
             }
         };
         runtime.spawn(axum::serve(listener, Router::new().route("/v1/traces", routing::post(receive))).into_future());
-        Self { url, spans, _runtime: runtime }
+        let jaeger = std::env::var_os("TOPOLOGY_TEST_JAEGER").map(|program| Jaeger::start(&program, &url));
+        let url = jaeger.as_ref().map_or(url, |jaeger| format!("http://{}", jaeger.address));
+        Self { url, spans, _jaeger: jaeger, _runtime: runtime }
     }
 
     /// The received spans, each with the attributes of its resource.

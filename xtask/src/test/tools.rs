@@ -128,6 +128,26 @@ pub(super) fn kubernetes() -> Result<Option<PathBuf>, String> {
     Ok(Some(home))
 }
 
+/// Builds Jaeger in the target directory. `None` without Go.
+pub(super) fn jaeger() -> Result<Option<PathBuf>, String> {
+    const PACKAGE: &str = "github.com/jaegertracing/jaeger/cmd/jaeger";
+    let home = shell::target().join("jaeger");
+    let program = home.join("jaeger");
+    if program.exists() {
+        return Ok(Some(program));
+    }
+    if !is_there("go", "version") {
+        eprintln!("skipped: exporting traces through Jaeger, because Go is not installed");
+        return Ok(None);
+    }
+    let module = std::fs::create_dir_all(&home).and_then(|()| std::fs::write(home.join("go.mod"), "module tools\n"));
+    module.map_err(|error| format!("`{}` cannot be written: {error}", home.display()))?;
+    for arguments in [["get", "-tool", &format!("{PACKAGE}@v1.75.0")], ["build", "-o=jaeger", PACKAGE]] {
+        shell::step("jaeger", Command::new("go").args(arguments).current_dir(&home))?;
+    }
+    Ok(Some(program))
+}
+
 /// Whether a program answers a question.
 fn is_there(program: &str, question: &str) -> bool {
     let mut command = Command::new(program);

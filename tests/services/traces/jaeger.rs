@@ -1,0 +1,38 @@
+//! Jaeger, a distribution of the OpenTelemetry Collector, as an OTLP/HTTP proxy.
+
+use std::ffi::OsStr;
+use std::net::{SocketAddr, TcpStream};
+use std::process::{Child, Command, Stdio};
+
+use topology_tests::{poll, ports};
+
+/// Listens until it is dropped.
+pub(super) struct Jaeger {
+    pub(super) address: SocketAddr,
+    process: Child,
+}
+
+impl Jaeger {
+    /// It has no queue, so it acknowledges a request only after `target` has.
+    pub(super) fn start(program: &OsStr, target: &str) -> Self {
+        let address = ports::free_address();
+        let config = format!(
+            "yaml:\n\
+             receivers: {{ otlp: {{ protocols: {{ http: {{ endpoint: '{address}' }} }} }} }}\n\
+             exporters: {{ otlphttp: {{ endpoint: '{target}', compression: none, sending_queue: {{ enabled: false }} }} }}\n\
+             service:\n  \
+               telemetry: {{ metrics: {{ level: none }}, logs: {{ level: warn }} }}\n  \
+               pipelines: {{ traces: {{ receivers: [otlp], exporters: [otlphttp] }} }}\n"
+        );
+        let process = Command::new(program).args(["--config", &config]).stdin(Stdio::null()).spawn();
+        let jaeger = Self { address, process: process.expect("Jaeger starts") };
+        poll::until("Jaeger listens", 60, || TcpStream::connect(address).map_err(|error| error.to_string()));
+        jaeger
+    }
+}
+
+impl Drop for Jaeger {
+    fn drop(&mut self) {
+        drop(self.process.kill().and_then(|()| self.process.wait()));
+    }
+}
