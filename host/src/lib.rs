@@ -44,6 +44,11 @@ pub trait Host: Sync {
     /// The working directory of a process.
     fn working_directory(&self, pid: u32) -> Option<PathBuf>;
 
+    /// A path to the code that a process runs, even if its file has been replaced. Only Linux has one.
+    fn running_executable(&self, _pid: u32) -> Option<PathBuf> {
+        None
+    }
+
     /// The process that listens on a TCP port.
     fn listener(&self, port: u16) -> Option<u32>;
 

@@ -53,6 +53,10 @@ impl Host for Linux {
         fs::read_link(format!("/proc/{pid}/cwd")).ok()
     }
 
+    fn running_executable(&self, pid: u32) -> Option<PathBuf> {
+        Some(PathBuf::from(format!("/proc/{pid}/exe"))).filter(|path| path.exists())
+    }
+
     fn listener(&self, port: u16) -> Option<u32> {
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| fs::read_to_string(table).unwrap_or_default());
         let rows = tables.iter().flat_map(|table| table.lines().skip(1));

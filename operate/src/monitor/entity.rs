@@ -4,7 +4,6 @@
 //! instance that `topology up` has started. Without one, it reads the events alone.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -68,9 +67,10 @@ impl Entity<'_> {
         let absent =
             || Failure::world("only the service's code can compute them, and it does not run under `topology up` here");
         let state = state.ok_or_else(absent)?;
-        let executable = &running_executable(state, service).ok_or_else(absent)?;
+        let pid = running_instance(state, service).ok_or_else(absent)?;
+        let executable = &host::current().running_executable(pid).ok_or_else(absent)?;
         let environment = topology.environments.iter().find(|known| known.name.as_str() == state.environment);
-        let root = &std::fs::read_link(executable.with_file_name("cwd")).map_err(|_| absent())?;
+        let root = &host::current().working_directory(pid).ok_or_else(absent)?;
         let run = &RunId::new().map_err(|error| Failure::world("cannot start a replay").because(&error))?;
         let program =
             ServiceProgram { executable, root, topology, service, environment: environment.ok_or_else(absent)?, run };
@@ -127,13 +127,12 @@ impl Entity<'_> {
     }
 }
 
-/// The executable of a running instance. The link leads to the code that runs, even if a build has replaced the file.
-fn running_executable(state: &State, service: &Service) -> Option<PathBuf> {
+/// The process id of a running instance of generated code.
+fn running_instance(state: &State, service: &Service) -> Option<u32> {
     let instances =
         state.processes.values().filter(|process| process.service.as_deref() == Some(service.name.as_str()));
     let running = instances.filter_map(|process| process.identity).find(|identity| identity.is_alive())?;
-    Some(PathBuf::from(format!("/proc/{}/exe", running.pid)))
-        .filter(|path| service.command().is_none() && path.exists())
+    service.command().is_none().then_some(running.pid)
 }
 
 fn replayed(TimelineEvent { metadata, event, state }: TimelineEvent) -> EntityEvent {
