@@ -9,7 +9,7 @@ use records::letters::Letter;
 use records::mailbox::{Mailbox, delete_before};
 use records::partitions::PartitionId;
 use records::read::Range;
-use records::{Place, Reader, Record, moment};
+use records::{Partitions, Place, Reader, Record, moment};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
@@ -84,7 +84,15 @@ impl<'c> DeadLetterQueue<'c> {
     }
 
     pub(crate) fn existing(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
-        context.owners().into_iter().filter_map(|owner| Self::find(context, owner).transpose()).collect()
+        // Each queue has its own client, so one shared client first skips the services that have none.
+        let client = Partitions::connect(&context.cluster, None)?;
+        let mut queues = Vec::new();
+        for owner in context.owners() {
+            if client.of(&owner.dead_letter_topic())?.is_some() {
+                queues.extend(Self::find(context, owner)?);
+            }
+        }
+        Ok(queues)
     }
 
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
