@@ -162,7 +162,9 @@ impl Seen {
                 self.series.record_sparse(Key::new(metric, &subject), at, value.into());
             }
         }
-        events.into_iter().for_each(|event| self.events.add(event));
+        for event in events {
+            self.events.add(event);
+        }
         self.kept = at;
     }
 

@@ -183,7 +183,7 @@ fn the_search_opens_with_a_slash(browser: &mut Browser, console: &str) {
     browser.ask("Input.insertText", &json!({ "text": "billi" }));
     click(browser, "#suggestions a[href='/services/billing']");
     browser.wait_until(
-        "document.querySelector('h1').innerText === 'billing' && !!document.querySelector('time-chart canvas')",
+        "document.querySelector('h1').innerText === 'billing' && !!document.querySelector('time-chart')?.shadowRoot?.querySelector('canvas')",
     );
 }
 

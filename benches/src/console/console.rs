@@ -4,7 +4,7 @@ use std::fs::{self, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
@@ -27,6 +27,8 @@ pub(crate) const GRAPH_NODES: usize = 200;
 pub(crate) struct Console {
     process: Child,
     pub(crate) address: String,
+    /// When the process was started.
+    pub(crate) started: Instant,
     _project: TempDir,
 }
 
@@ -45,6 +47,7 @@ impl Console {
         fs::write(project.path().join("topology.yaml"), format!("{manifest:#}"))
             .expect("a temporary folder is writable");
         write_day(&project.path().join(".topology/bench/lag"));
+        let started = Instant::now();
         let mut process = Command::new(Path::new(&target()).join("release/topology"))
             .args(["console", "--env", "bench", "--port", "0"])
             .current_dir(project.path())
@@ -54,7 +57,7 @@ impl Console {
             .expect("the release build is there");
         let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
         let address = lines.next().and_then(Result::ok).expect("it prints its address");
-        Self { process, address, _project: project }
+        Self { process, address, started, _project: project }
     }
 
     pub(crate) fn pid(&self) -> u32 {

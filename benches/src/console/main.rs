@@ -30,10 +30,9 @@ fn main() {
     groups::fill(&cluster);
     println!("\n{} topics and {} groups on {}", groups::TOPICS, groups::GROUPS, cluster.name);
     let idle = share(&cluster, || sleep(WATCHED / 2));
-    let began = Instant::now();
     let console = Console::start(&cluster);
     let (_, bytes) = console.get("/");
-    println!("  start to first page: {:.2} s", began.elapsed().as_secs_f64());
+    println!("  start to first page: {:.2} s", console.started.elapsed().as_secs_f64());
     let watched = || {
         let began = Instant::now();
         while began.elapsed() < WATCHED {

@@ -83,7 +83,7 @@ fn the_acl_page_decides_as_the_authorizer_does() {
     for text in ["only from 10.0.0.7", "except from 127.0.0.1", "User:&lt;img src=x&gt;", "super.users", "Undeclared"] {
         assert!(page.contains(text) && !page.contains("<img"), "{text}: {page}");
     }
-    assert!(page.contains("Any unauthenticated client"), "User:ANONYMOUS is a super user: {page}");
+    assert!(page.contains("Anyone without a login"), "User:ANONYMOUS is a super user: {page}");
     let missing = console.get("/acls?view=all&status=Missing", None).1;
     assert!(missing.contains("consumes the topic (line 6)") && !missing.contains("User:alice"), "{missing}");
     let access = console.document("/api/acls?topic=payments");

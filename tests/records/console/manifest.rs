@@ -7,6 +7,14 @@ use super::Console;
 use crate::site::Site;
 
 #[test]
+fn the_drift_page_shows_the_warnings_of_a_schema_change() {
+    let site = Site::start();
+    edit(&site.path().join("schemas/order.avsc"), r#""default": 1"#, r#""default": 2"#);
+    assert!(site.run(&["plan"]).stderr.contains("DEFAULT_CHANGED"));
+    Console::start(&site, &[]).says("/drift", "DEFAULT_CHANGED");
+}
+
+#[test]
 fn the_drift_page_shows_the_plan_the_drift_and_the_runs() {
     let mut site = Site::start();
     let console = Console::start(&site, &[]);

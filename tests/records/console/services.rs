@@ -132,7 +132,7 @@ fn the_events_of_an_entity_are_listed_without_the_code_of_the_aggregate() {
     let listed: Vec<_> = events.map(|event| (event["offset"].clone(), event["event"].clone())).collect();
     let records = site.lines(&["topic", "tail", "events", "--from", "earliest", "--until-end"]);
     let own = records.iter().filter(|record| record["key"] == "ada");
-    assert_eq!(listed, Vec::from_iter(own.map(|record| (record["offset"].clone(), record["value"].clone()))));
+    assert_eq!(listed, own.map(|record| (record["offset"].clone(), record["value"].clone())).collect::<Vec<_>>());
     assert_eq!(listed.len(), 2, "{history:#}");
     console.says("/services/account?id=ada", "topology history account ada");
     console.says("/services/account?id=%3Cb%3E", "No events.");

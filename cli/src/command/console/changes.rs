@@ -1,5 +1,6 @@
 //! Reads the plan, the drift and the run history for the console, as `plan`, `drift` and `runs` do.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,7 +14,7 @@ use topology::ir::Environment;
 use super::manifest::Loaded;
 use super::{Backend, lock};
 use crate::failure::Failure;
-use crate::planning;
+use crate::planning::{self, Compared};
 use crate::project::Project;
 
 /// How long the list of applies is reused while the end offset of the history topic is unknown.
@@ -34,7 +35,9 @@ impl Backend {
         let (project, topology, environment) = manifest(&loaded)?;
         let goal = planning::goal(project, topology, environment, None);
         let comparison = planning::compare(topology, goal, &loaded.session.context.connection);
-        Ok(self.client_runtime.block_on(comparison)?.0)
+        let (mut plan, compared) = self.client_runtime.block_on(comparison)?;
+        add_schema_warnings(&mut plan, &compared);
+        Ok(plan)
     }
 
     /// What has changed on the cluster since it was applied.
@@ -70,6 +73,18 @@ impl Backend {
         let reloaded = self.reload();
         reloaded.map_err(|failure| Failure::findings(format!("cannot reload the manifest: {}", failure.sentence())))?;
         Ok(self.loaded())
+    }
+}
+
+/// Adds the warnings that `topology plan` prints with the lines of a schema file to the risks of the schema's step.
+fn add_schema_warnings(plan: &mut Plan, Compared { desired, observed }: &Compared) {
+    for (subject, report) in provision::contracts::check(desired, observed) {
+        let id = format!("subject/{subject}/schema");
+        let Some(step) = plan.steps.iter_mut().find(|step| step.id == id) else { continue };
+        let differences = report.warnings.iter().flat_map(|warning| &warning.differences);
+        let risks: BTreeSet<String> =
+            differences.map(|found| format!("{}: {}. {}", found.rule.name, found.what, found.rule.why)).collect();
+        step.risks.extend(risks);
     }
 }
 

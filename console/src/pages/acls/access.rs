@@ -66,7 +66,7 @@ fn summary(report: &AclReport, rows: &[PrincipalAccess<'_>], operation: Operatio
             } else {
                 format!("and {}", listed(&names))
             };
-            Tile::new(label, "Any unauthenticated client").tone(Tone::Warning).detail(detail)
+            Tile::new(label, "Anyone without a login").tone(Tone::Warning).detail(detail)
         }
         _ if may_be_open => Tile::new(label, "Possibly anyone").tone(Tone::Warning),
         _ if names.is_empty() => Tile::new(label, "Super users only"),

@@ -37,7 +37,7 @@ pub(super) fn state(view: &View, snapshot: &Snapshot<'_>, fetched: &Fetched) -> 
         })
         .value("Keys", |store| Some(store.keys), units::count)
         .value("Partitions", |store| Some(store.partitions), units::count)
-        .text("Instances", |store| html! { (Vec::from_iter(store.instances.iter().copied()).join(", ")) });
+        .text("Instances", |store| html! { (store.instances.iter().copied().collect::<Vec<_>>().join(", ")) });
     html! {
         (ui::card("State stores", table.render(view, &stores)))
         @if let Some(response) = &fetched.rows {
