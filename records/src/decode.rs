@@ -111,7 +111,7 @@ impl<S: Schemas> Decoder<S> {
                 avro::read(self.avro.entry(frame.schema).or_insert_with(|| avro::codec(document)), frame.payload)
             }
             Ok(Document::Protobuf(document)) => protobuf::read(document, frame.payload),
-            Ok(Document::Json(_)) => serde_json::from_slice(frame.payload)
+            Ok(Document::Json(_)) => crate::precision::parse(frame.payload)
                 .map_err(|error| ValidationError::new(format!("not valid JSON: {error}"))),
             Err(reason) => Err(ValidationError::new(reason.as_str())),
         })

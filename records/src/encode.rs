@@ -57,6 +57,11 @@ impl Encoder {
         }
     }
 
+    /// Whether it writes JSON, whose numbers have no limit on their precision.
+    pub fn is_json(&self) -> bool {
+        matches!(self.form, Form::Json { .. })
+    }
+
     /// Serializes a value.
     ///
     /// # Errors

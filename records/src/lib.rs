@@ -4,7 +4,7 @@
 //! * [`point`]: a position in a partition, as given on the command line; [`moment`]: timestamps.
 //! * [`validation`]: validation errors.
 //! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
-//!   that are known only at run time.
+//!   that are known only at run time. [`precision`]: JSON numbers that would be rounded.
 //! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: sample values; [`partial`]: partial values in
 //!   tests.
 //! * [`filter`]: record filters.
@@ -27,6 +27,7 @@ pub mod plain;
 mod avro;
 mod protobuf;
 mod json_schema;
+pub mod precision;
 pub mod decode;
 pub mod encode;
 pub mod sample;

@@ -93,8 +93,17 @@ impl Encoders {
     pub fn parse(&self, text: &str) -> Result<Value, ValidationError> {
         match self.payload() {
             Some(Payload::String | Payload::Unknown | Payload::Bytes) => Ok(text.into()),
-            _ => serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}"))),
+            _ => {
+                self.require_exact_numbers(text)?;
+                serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
+            }
         }
+    }
+
+    /// Refuses a JSON text with a number that would be rounded, if it may be written with a JSON Schema.
+    pub(crate) fn require_exact_numbers(&self, text: &str) -> Result<(), ValidationError> {
+        let is_json = self.choices.iter().any(|choice| choice.encoder.is_json());
+        if is_json { records::precision::require_exact(text) } else { Ok(()) }
     }
 
     /// Splits a value of the form `{"Deposit": {...}}` into its type name and content, if the topic has several types.

@@ -81,6 +81,7 @@ impl<'a> TopicProducer<'a> {
 
     /// Parses a complete record in the format of `topology topic tail --format json`.
     pub fn parse_record(&self, text: &str) -> Result<Draft, ValidationError> {
+        self.keys.require_exact_numbers(text).and(self.values.require_exact_numbers(text))?;
         let record: Value =
             serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))?;
         if record.get("unreadable").is_some() {
