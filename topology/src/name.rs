@@ -66,6 +66,14 @@ name! {
     /// and match group ids do not.
     GroupId, kafka_name
 }
+
+impl GroupId {
+    /// The id of a group that another application has created, which may have any characters that clients can send.
+    pub fn existing(id: &str) -> Option<Self> {
+        (!id.is_empty() && !id.contains('\0')).then(|| Self(id.into()))
+    }
+}
+
 name! {
     /// The name of a topology: 1 to 64 characters, a lower-case letter, then `[a-z0-9-]`; it prefixes crates and groups.
     TopologyName, crate_name

@@ -98,7 +98,7 @@ impl ClusterContext {
         if self.services().iter().any(|service| service.name.as_str() == name) {
             return Err(Failure::usage(format!("`{name}` is a producer, so it has no consumer group")));
         }
-        let group = name.parse().map_err(|_| self.unknown(name))?;
+        let group = GroupId::existing(name).ok_or_else(|| self.unknown(name))?;
         Ok(Owner { service: None, group })
     }
 
