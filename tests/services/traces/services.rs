@@ -148,7 +148,10 @@ impl SpanExporter for Exporter {
         let resource = Resource::builder_empty().with_service_name("web").build();
         let resource_spans = group_spans_by_resource_and_scope(spans, &(&resource).into());
         let url = std::env::var(super::ENDPOINT).expect("the test sets it") + "/v1/traces";
-        ureq::post(url).send(ExportTraceServiceRequest { resource_spans }.encode_to_vec()).expect("it listens");
+        ureq::post(url)
+            .content_type("application/x-protobuf")
+            .send(ExportTraceServiceRequest { resource_spans }.encode_to_vec())
+            .expect("it listens");
         Ok(())
     }
 }
