@@ -311,8 +311,8 @@ pub(crate) struct UpArgs {
     /// Do not start the web console.
     #[arg(long, env = "TOPOLOGY_NO_CONSOLE", value_parser = clap::builder::FalseyValueParser::new())]
     pub(crate) no_console: bool,
-    /// Allow the console to reset offsets, reassign partitions, restart services, replay DLQ records and elect leaders.
-    /// By default it is read-only.
+    /// Allow the console to reset offsets, reassign partitions, restart services, produce records, replay DLQ records and
+    /// elect leaders. By default it is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
     /// Run in the background until `topology down`.

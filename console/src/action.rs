@@ -90,6 +90,8 @@ pub(crate) struct Asked {
     pub(crate) throttle: String,
     /// What only forms of this console have.
     pub(crate) token: String,
+    /// The id of the preview that is confirmed.
+    pub(crate) preview: String,
 }
 
 impl Asked {

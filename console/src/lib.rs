@@ -7,7 +7,7 @@
 //! | history | `course`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `moment` is the saved form |
 //! | analysis | `attention` lists problems; `live` and `picture` draw the data flow; `scrape` and `figures` read the metrics of services; `acls`; `cost`; `lineage` |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
-//! | HTTP | `routes` and `server` |
+//! | HTTP | `routes` and `server`; `confirmations` runs a confirmed write once |
 //!
 //! History, analysis and output do no I/O.
 
@@ -16,6 +16,7 @@ pub mod action;
 pub mod access;
 mod watch;
 mod layouts;
+mod confirmations;
 mod tail;
 mod scans;
 mod course;

@@ -27,6 +27,7 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
+use crate::confirmations::Confirmations;
 use crate::layouts::Layouts;
 use crate::picture::Picture;
 use crate::scans::Scans;
@@ -45,6 +46,7 @@ struct Console {
     site: Arc<Site>,
     /// The CSRF token of this console's forms.
     token: String,
+    confirmations: Confirmations,
     readers: Semaphore,
     tails: Tails,
     scans: Scans,
@@ -81,6 +83,7 @@ pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
         token,
         layouts: Layouts::start(&watch),
         watch,
+        confirmations: Confirmations::default(),
         readers: Semaphore::new(READERS),
         tails: Tails::default(),
         scans: Scans::default(),

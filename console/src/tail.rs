@@ -14,7 +14,7 @@ use monitoring::{RecordQuery, SearchResult, TailEvent};
 use serde_json::Value;
 
 use crate::ui::units;
-use crate::watch::Watch;
+use crate::watch::{Watch, now};
 
 /// The maximum size of a buffer, unless it has a single record.
 const MAX_BYTES: usize = 16_000_000;
@@ -33,6 +33,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug, Default)]
 pub(crate) struct Tails(Mutex<Vec<Arc<Mutex<Tail>>>>);
 
+/// The newest records of a tail.
+#[derive(Debug)]
+pub(crate) struct TailSnapshot {
+    pub(crate) result: SearchResult,
+    /// When its consumer started, in milliseconds since 1970. If this changes, a page may have missed records.
+    pub(crate) started_at: u64,
+}
+
 /// The buffer of one tail.
 #[derive(Debug)]
 struct Tail {
@@ -40,6 +48,7 @@ struct Tail {
     /// The records with their sizes, newest first.
     records: VecDeque<(usize, Arc<Value>)>,
     count: u64,
+    started_at: u64,
     /// Whether the records that existed at the start have arrived.
     is_started: bool,
     /// Whether the consumer has run for one interval.
@@ -52,7 +61,7 @@ struct Tail {
 
 impl Tails {
     /// The newest records of the request's topic. The first call starts the tail.
-    pub(crate) async fn records(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<SearchResult, String> {
+    pub(crate) async fn records(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<TailSnapshot, String> {
         let tail = self.find_or_start(watch, request)?;
         let start = Instant::now();
         while !lock(&tail).is_started && start.elapsed() < STARTUP_TIMEOUT {
@@ -90,7 +99,17 @@ impl Tail {
     fn new(request: ScanRequest) -> Self {
         let (records, requested) = (VecDeque::new(), Instant::now());
         let (is_started, has_ticked, has_gaps) = (false, false, false);
-        Self { request, records, count: 0, is_started, has_ticked, has_gaps, result: None, requested }
+        Self {
+            request,
+            records,
+            count: 0,
+            started_at: now(),
+            is_started,
+            has_ticked,
+            has_gaps,
+            result: None,
+            requested,
+        }
     }
 
     /// Whether no page is open, or the tail has ended and the next request should start a new one.
@@ -132,19 +151,20 @@ impl Tail {
         self.records.iter().map(|(bytes, _)| bytes).sum()
     }
 
-    fn snapshot(&self) -> Result<SearchResult, String> {
+    fn snapshot(&self) -> Result<TailSnapshot, String> {
         if let Some(Err(why)) = &self.result {
             return Err(why.clone());
         }
         let gaps =
             if self.has_gaps { " Some records were skipped, because they arrive too fast to display." } else { "" };
         let note = format!(
-            "{} so far. Showing the last {}, newest first.{gaps}",
+            "Started at {} UTC; {} so far. Showing the last {}, newest first.{gaps}",
+            units::clock(self.started_at),
             units::count(self.count),
             self.records.len()
         );
         let records = self.records.iter().map(|(_, record)| Arc::clone(record)).collect();
-        Ok(SearchResult { records, note: Some(note) })
+        Ok(TailSnapshot { result: SearchResult { records, note: Some(note) }, started_at: self.started_at })
     }
 }
 

@@ -69,6 +69,7 @@ pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
     the_graph_fits_and_zooms(&mut browser, console);
     an_order_and_the_readers_of_payments_are_three_clicks_away(&mut browser, console);
     figures_change_without_a_new_picture(&mut browser, console);
+    a_tail_survives_a_pause_and_reports_an_interruption(&mut browser, console);
     works_without_its_script(&mut browser, console);
     restarts_what_somebody_confirms(&mut browser, console);
 }
@@ -231,6 +232,24 @@ fn figures_change_without_a_new_picture(browser: &mut Browser, console: &str) {
         }
         if seen["drawn"] == 0 && seen["changed"] != 0 { Ok(()) } else { Err(seen.to_string()) }
     });
+}
+
+/// The console stops a tail after 15 s without a request.
+fn a_tail_survives_a_pause_and_reports_an_interruption(browser: &mut Browser, console: &str) {
+    browser.open(&format!("{console}/topics/orders?live=yes"));
+    browser.evaluate("document.addEventListener('refreshed', () => (globalThis.refreshed = true))");
+    for is_offline in [false, true] {
+        click(browser, "#tail-pause");
+        browser.evaluate("globalThis.paused = Date.now(); globalThis.online ??= fetch");
+        if is_offline {
+            browser.evaluate("void (globalThis.fetch = () => Promise.reject())");
+        }
+        browser.wait_until("Date.now() > paused + 17000");
+        browser.evaluate("globalThis.fetch = online; globalThis.refreshed = false");
+        click(browser, "#tail-pause");
+        browser.wait_until("refreshed");
+        assert_eq!(browser.evaluate("document.getElementById('tail-restarted').hidden"), !is_offline);
+    }
 }
 
 fn works_without_its_script(browser: &mut Browser, console: &str) {

@@ -25,8 +25,8 @@ pub(crate) struct ConsoleArgs {
     /// Private key of the certificate (PEM).
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub(crate) tls_key: Option<PathBuf>,
-    /// Allow console users to reset offsets, reassign partitions, restart services, replay DLQ records and elect
-    /// leaders. By default the console is read-only.
+    /// Allow console users to reset offsets, reassign partitions, restart services, produce records, replay DLQ
+    /// records and elect leaders. By default the console is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
     /// Connect with the `TOPOLOGY_*` variables of a service instead of the environment's addresses and credentials.

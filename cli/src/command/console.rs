@@ -74,6 +74,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             service_addresses,
             allows_writes,
             client_runtime,
+            replay: Mutex::default(),
             reassignment: Mutex::default(),
             applies: Mutex::default(),
             actions: Arc::clone(&actions),
@@ -122,6 +123,8 @@ struct Backend {
     allows_writes: bool,
     /// Each running action holds this for reading.
     actions: Arc<RwLock<()>>,
+    /// Replays run one at a time, because each skips only the dead letters that earlier ones have recorded.
+    replay: Mutex<()>,
     client_runtime: &'static Runtime,
     follower: Arc<Follower>,
     brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,

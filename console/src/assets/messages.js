@@ -1,6 +1,7 @@
 // The message browser: follows the progress of a scan, pauses a live tail, and copies records.
 {
   const KEEP_ALIVE_MS = 20_000;
+  const TAIL_KEEP_ALIVE_MS = 5000;
   const FEEDBACK_MS = 1500;
   const main = document.querySelector(".workspace main");
   const pollUrl = () => document.getElementById("scan")?.dataset.poll;
@@ -17,6 +18,18 @@
 
   // A hidden tab is not refreshed, and the server stops a scan that no page asks about.
   if (pollUrl()) setInterval(() => pollUrl() && fetch(pollUrl(), { method: "HEAD" }).catch(() => {}), KEEP_ALIVE_MS);
+
+  // The server also stops a tail that no page asks about, and then starts a new one from the newest records.
+  const tailStart = () => document.getElementById("scan-results")?.dataset.tailStart;
+  if (document.getElementById("tail-restarted")) {
+    let firstStart = tailStart();
+    document.addEventListener("refreshed", () => {
+      firstStart ??= tailStart();
+      if (tailStart() && tailStart() !== firstStart) document.getElementById("tail-restarted").hidden = false;
+    });
+    const isRefreshed = () => !document.hidden && !main.hasAttribute("data-paused") && getSelection().isCollapsed;
+    setInterval(() => isRefreshed() || fetch(location.href, { method: "HEAD" }).catch(() => {}), TAIL_KEEP_ALIVE_MS);
+  }
 
   /** @param {boolean} isPaused */
   const pause = (isPaused) => {

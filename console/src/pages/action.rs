@@ -29,7 +29,7 @@ pub(crate) fn proposed(view: &View, action: &Action, asked: &Asked, proposal: Op
                 form method="post" action=[matches!(action, Action::Replay { .. }).then_some("/actions/replay")] {
                     @for (name, value) in [
                         ("name", &asked.name), ("to", &asked.to), ("letter", &asked.letter), ("brokers", &asked.brokers),
-                        ("throttle", &asked.throttle), ("token", &asked.token),
+                        ("throttle", &asked.throttle), ("token", &asked.token), ("preview", &asked.preview),
                     ] {
                         input type="hidden" name=(name) value=(value);
                     }

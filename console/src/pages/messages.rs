@@ -14,6 +14,7 @@ use self::progress::scan_error;
 use self::record::Fold;
 use crate::scans::{ScanStatus, Snapshot};
 use crate::system::Records;
+use crate::tail::TailSnapshot;
 use crate::ui::{self, Tone, View, badge, empty, notice, units};
 
 /// The page sizes. The first is the default.
@@ -35,13 +36,17 @@ pub(crate) fn scanned(view: &View, topic: &str, scan: &Result<Snapshot, String>)
 }
 
 /// The tab with the newest records of a live tail.
-pub(crate) fn live(view: &View, topic: &str, records: &Result<Records, String>) -> Markup {
+pub(crate) fn live(view: &View, topic: &str, tail: &Result<TailSnapshot, String>) -> Markup {
+    let restarted =
+        "The tail was interrupted and has started again. Records that were produced in between may be missing.";
     html! {
         (form(view, topic))
+        div #tail-restarted hidden { (notice(Tone::Warning, restarted)) }
         div #scan {
-            @match records {
+            @match tail {
                 Err(why) => (scan_error(why)),
-                Ok(Records { records, note }) => section #scan-results .card .records-card aria-label="Live tail" {
+                Ok(TailSnapshot { result: Records { records, note }, started_at }) => section #scan-results .card .records-card
+                    aria-label="Live tail" data-tail-start=(started_at) {
                     div #scan-summary .records-bar {
                         p {
                             span .tail-live { (badge(Tone::Good, "Live")) } span .tail-paused { (badge(Tone::Warning, "Paused")) }

@@ -11,10 +11,10 @@ use axum::routing::{any, get};
 use super::{Console, Routes, Shared, not_found};
 use crate::access::{Access, is_same};
 use crate::action::{Action, Actor, Asked};
-use crate::pages;
 use crate::pages::action::Proposal;
 use crate::ui::{Site, View};
 use crate::watch::apart;
+use crate::{confirmations, pages};
 
 /// The response to an action in a read-only console.
 pub(super) const READ_ONLY: &str = "This console is read-only. Start `topology console` or `topology up` with `--allow-writes` to reset offsets, \
@@ -40,6 +40,7 @@ async fn proposed(
 pub(super) async fn preview(console: &Console, view: &View, what: &str, mut asked: Asked) -> Response {
     let Some(action) = asked.action(what) else { return not_found(view) };
     asked.token.clone_from(&console.token);
+    asked.preview = confirmations::new_id();
     let is_whole = !matches!(&action, Action::Move { to, .. } if to.is_empty());
     let proposal = if is_whole {
         let action = action.clone();
@@ -62,10 +63,14 @@ async fn done(
         return refusal;
     }
     let Some(action) = asked.action(&what) else { return not_found(&view) };
-    let asked = action.clone();
-    let done = console.act(move |actor| actor.act(&asked)).await;
-    let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
-    (status, pages::action::done(&view, &action, &done)).into_response()
+    let writer = Arc::clone(&console);
+    let write = async move {
+        let confirmed = action.clone();
+        let done = writer.act(move |actor| actor.act(&confirmed)).await;
+        let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
+        (status, pages::action::done(&view, &action, &done))
+    };
+    console.confirmations.once(&asked.preview, write).await.into_response()
 }
 
 /// The response to a POST that does not come from a form of this console.

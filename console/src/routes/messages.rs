@@ -15,7 +15,8 @@ use crate::lineage::{LineageTopic, lineage};
 use crate::pages::messages::{self, LIMITS};
 use crate::pages::topic::{self, Tab};
 use crate::scans::{ScanStatus, Snapshot};
-use crate::system::{Records, Wanted};
+use crate::system::Wanted;
+use crate::tail::TailSnapshot;
 use crate::ui::View;
 use crate::{csv, document};
 
@@ -82,7 +83,7 @@ async fn follow_download(State(console): Shared, view: View) -> Response {
 
 async fn records_document(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
     let records = if !view.get("live").is_empty() {
-        console.tail(&view, &name).await
+        console.tail(&view, &name).await.map(|snapshot| snapshot.result)
     } else if let Err(why) = console.require_brokers() {
         Err(why)
     } else {
@@ -205,7 +206,7 @@ impl Console {
         Ok(scan.wait(if wait == Duration::MAX { wait } else { Duration::ZERO }).await)
     }
 
-    async fn tail(&self, view: &View, topic: &str) -> Result<Records, String> {
+    async fn tail(&self, view: &View, topic: &str) -> Result<TailSnapshot, String> {
         self.require_brokers()?;
         self.tails.records(&self.watch, topic_request(view, topic)?).await
     }

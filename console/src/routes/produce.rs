@@ -1,5 +1,7 @@
 //! Producing a record: the form for GET, and a preview or the write itself for POST.
 
+use std::sync::Arc;
+
 use axum::Form;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -8,7 +10,7 @@ use axum::routing::{any, get};
 use serde_json::Value;
 
 use super::actions::{READ_ONLY, refusal};
-use super::{Routes, Shared};
+use super::{Console, Routes, Shared};
 use crate::pages::messages::produce::{self, ProduceForm, Step};
 use crate::ui::{Site, View};
 
@@ -44,6 +46,12 @@ async fn submit(
     if let Some(refusal) = refusal(&console, &headers, &form.token) {
         return refusal;
     }
+    let id = form.preview.clone();
+    console.confirmations.once(&id, respond(Arc::clone(&console), view, name, form)).await.into_response()
+}
+
+/// Previews the record, or produces it if the form confirms a preview.
+async fn respond(console: Arc<Console>, view: View, name: String, form: ProduceForm) -> (StatusCode, Html<String>) {
     let (request, is_confirmed) = (form.request(&name), !form.confirm.is_empty());
     let step = console.act(move |actor| {
         if is_confirmed {
@@ -54,5 +62,5 @@ async fn submit(
     });
     let step = step.await;
     let status = if step.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
-    (status, produce::page(&view, &name, &form, &step.unwrap_or_else(Step::Rejected))).into_response()
+    (status, produce::page(&view, &name, &form, &step.unwrap_or_else(Step::Rejected)))
 }

@@ -13,8 +13,8 @@ pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sa
     let subscriptions = topology.map(Subscription::all).unwrap_or_default();
     let start = Instant::now();
     let mut groups = follower.poll_groups(&subscriptions).await.map_err(|error| error.to_string());
-    if let Some((topology, groups)) = topology.zip(groups.as_mut().ok()) {
-        clear_outbox_lag(topology, groups);
+    if let Ok(groups) = &mut groups {
+        clear_progress_groups(topology, groups);
     }
     let unread = groups.as_ref().map(|groups| unread(topology, groups)).unwrap_or_default();
     let written = follower.written(&unread).await;
@@ -22,15 +22,23 @@ pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sa
     Sample { processes: None, groups, written, delayed, took, failure: None }
 }
 
-/// The group of an outbox relay only stores its progress. It consumes nothing, so it has no lag.
-fn clear_outbox_lag(topology: &Topology, groups: &mut [GroupStatus]) {
-    let has_outbox =
-        |service: &&Service| matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox.is_some());
-    let relays: Vec<String> =
-        topology.services.iter().filter(has_outbox).map(|service| topology.outbox_name(service)).collect();
-    for status in groups.iter_mut().filter(|status| relays.contains(&status.group)) {
+/// The groups of outbox relays and of dead-letter replays only store progress. They consume nothing, so they have no lag.
+fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus]) {
+    let relays: Vec<String> = topology.map(outbox_groups).unwrap_or_default();
+    let dead_letters = FailureRole::DeadLetters.suffix();
+    let is_replay = |status: &GroupStatus| {
+        let topic = status.group.strip_suffix("-replay").filter(|topic| topic.ends_with(&dead_letters));
+        topic.is_some_and(|topic| status.members == 0 && status.partitions.iter().all(|found| found.topic == topic))
+    };
+    for status in groups.iter_mut().filter(|status| relays.contains(&status.group) || is_replay(status)) {
         (status.lag, status.partitions) = (None, Vec::new());
     }
+}
+
+fn outbox_groups(topology: &Topology) -> Vec<String> {
+    let has_outbox =
+        |service: &&Service| matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox.is_some());
+    topology.services.iter().filter(has_outbox).map(|service| topology.outbox_name(service)).collect()
 }
 
 /// The declared topics whose end offsets no consumer group reports.

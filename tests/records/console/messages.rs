@@ -1,7 +1,10 @@
 //! The message browser, producing a record, following a key, and dead letters, compared with the command line.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
+use rdkafka::ClientConfig;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
 use topology_tests::poll;
 
@@ -49,7 +52,7 @@ fn produce(site: &Site, topic: &str, options: &[&str], records: impl IntoIterato
     site.feed(&[&["topic", "produce", topic, "--records"], options].concat(), &lines).expect_code(0);
 }
 
-fn input<'a>(page: &'a str, name: &str) -> &'a str {
+pub(super) fn input<'a>(page: &'a str, name: &str) -> &'a str {
     let value = page.split(&format!("name=\"{name}\" value=\"")).nth(1).and_then(|rest| rest.split('"').next());
     value.unwrap_or_else(|| panic!("the page has no input `{name}`: {page}"))
 }
@@ -142,10 +145,31 @@ fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
     assert!(!page.contains("<b>"), "{page}");
     assert!(site.lines(&["topic", "tail", "orders", "--until-end"]).is_empty());
 
-    assert_eq!(post(own, token, valid, "yes").0, 200);
+    let fields = [("key", "k"), ("value", valid), ("headers", "a=b=c"), ("token", token), ("confirm", "yes")];
+    let fields = [&fields[..], &[("preview", input(&page, "preview"))]].concat();
+    let confirm = || console.post("/topics/orders/produce", own, &fields);
+    let double_click = std::thread::scope(|scope| [scope.spawn(confirm), scope.spawn(confirm)].map(|one| one.join()));
+    let reload = confirm();
+    assert!(reload.0 == 200 && double_click.iter().all(|response| response.as_ref().is_ok_and(|it| *it == reload)));
     let written = site.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!((written.len(), &written[0]["headers"]), (1, &json!({ "a": "b=c" })));
     assert_eq!(written[0]["value"], json!({ "id": "<b>", "amount": 2.5, "lines": [] }));
+}
+
+#[test]
+fn a_json_number_is_never_rounded() {
+    let (site, number) = (Site::start(), "123456789012345678901234567890");
+    let value = format!(r#"{{"page":"home","seconds":{number}}}"#);
+    let refused = site.run(&["topic", "produce", "visits", &value]).expect_code(1);
+    assert!(refused.stderr.contains("would be rounded"), "{}", refused.stderr);
+    let id = ureq::get(format!("{}/subjects/visits-value/versions/1", site.registry)).call();
+    let id: Value = id.and_then(|mut response| response.body_mut().read_json()).expect("it is registered");
+    let id = u32::try_from(id["id"].as_u64().expect("it has an id")).expect("it is small");
+    let producer: BaseProducer = ClientConfig::new().set("bootstrap.servers", &site.servers).create().expect("valid");
+    let bytes = [&[0][..], &id.to_be_bytes(), value.as_bytes()].concat();
+    producer.send(BaseRecord::<(), _>::to("visits").payload(&bytes)).expect("there is room");
+    producer.flush(Duration::from_secs(30)).expect("it is written");
+    assert_eq!(records(&scan(&Console::start(&site, &[]), "/api/topics/visits/scan?"))[0]["value"]["seconds"], number);
 }
 
 fn dead_letter(offset: u32, error: &str) -> Value {
@@ -216,7 +240,18 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert_eq!(confirm(" ", input(&preview, "token")), 409);
     assert!(replayed().is_empty());
     produce(&site, DEAD_LETTERS, &[], [dead_letter(4, "order o-4 timed out after 30 s")]);
-    assert_eq!(confirm(input(&preview, "letter"), input(&preview, "token")), 200);
+    std::thread::scope(|scope| {
+        for _ in 0..2 {
+            scope.spawn(|| assert_eq!(confirm(input(&preview, "letter"), input(&preview, "token")), 200));
+        }
+    });
+    assert_eq!(site.lines(&["topic", "tail", "shop-billing-retry", "--from", "earliest", "--until-end"]).len(), 2);
+    let group = poll::until("the group of the replay is listed", 30, || {
+        let groups = console.document("/api/groups")["groups"].take();
+        let found = groups.as_array().into_iter().flatten().find(|it| it["group"] == format!("{DEAD_LETTERS}-replay"));
+        found.cloned().ok_or_else(|| groups.to_string())
+    });
+    assert!(group["lag"].is_null(), "{group}");
     assert_eq!(replayed(), ["orders:0:0", "orders:0:2"].map(str::to_owned).into());
 
     let selection = "/dead-letters/replay?service=billing&letter=orders:0:1&letter=orders:0:3";

@@ -61,6 +61,23 @@ fn the_lag_of_a_stopped_service_includes_partitions_without_a_committed_offset()
     assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 39");
 }
 
+#[test]
+fn a_group_with_any_name_is_reset_once() {
+    let (site, group) = (Site::start(), "café app:v1");
+    site.run(&["topic", "produce", "notes", "--sample", "9"]).expect_code(0);
+    let consumer: BaseConsumer = client(&site).set("group.id", group).create().expect("a client can be made");
+    let mut positions = TopicPartitionList::new();
+    positions.add_partition_offset("notes", 0, Offset::Offset(4)).expect("the offset is one");
+    consumer.commit(&positions, CommitMode::Sync).expect("the cluster remembers it");
+    let console = Console::start_with(&site, &["--allow-writes"], &[]);
+    let preview = console.get("/actions/move?name=caf%C3%A9+app:v1&to=%2B2", None).1;
+    let [token, id] = ["token", "preview"].map(|name| (name, super::messages::input(&preview, name)));
+    for _ in 0..2 {
+        assert_eq!(console.post("/actions/move", &console.address, &[("name", group), ("to", "+2"), token, id]).0, 200);
+    }
+    assert_eq!(site.positions(group), [6]);
+}
+
 fn client(site: &Site) -> ClientConfig {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", &site.servers);

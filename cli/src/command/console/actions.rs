@@ -111,6 +111,7 @@ impl Backend {
                 // A blank selection fails to parse; an empty list would select every dead letter.
                 let places = letter.iter().flat_map(|places| places.split(' '));
                 let records: Vec<Place> = places.map(|place| parse("record", place)).collect::<Result<_, _>>()?;
+                let _turn = (!dry_run).then(|| lock(&self.replay));
                 let filter = DlqFilter { records: &records, kinds: &[] };
                 let options = DlqReplayOptions { filter, again: false, dry_run };
                 return Ok(reports::dlq_replay(&DeadLetterQueue::open(context, service)?.replay(options, transcript)?));

@@ -6,6 +6,7 @@ use monitoring::messages::{ProducePreview, ProduceRequest};
 use serde::Deserialize;
 
 use super::record;
+use crate::confirmations;
 use crate::ui::{Page, Section, Tone, View, card, json, notice, topic_link};
 
 /// The fields of the form.
@@ -20,6 +21,8 @@ pub(crate) struct ProduceForm {
     /// Empty for a preview.
     pub(crate) confirm: String,
     pub(crate) token: String,
+    /// The id of the preview that is confirmed.
+    pub(crate) preview: String,
 }
 
 /// What the page shows beside the form.
@@ -104,6 +107,7 @@ fn confirmation(topic: &str, form: &ProduceForm, preview: &ProducePreview) -> Ma
         ("partition", partition),
         ("tombstone", tombstone),
         ("token", token),
+        ("preview", &confirmations::new_id()),
     ];
     html! {
         @for warning in &preview.warnings { (notice(Tone::Warning, warning)) }

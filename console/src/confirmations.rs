@@ -1,0 +1,72 @@
+//! Runs each confirmed write once, however often its form is submitted.
+//!
+//! Every preview puts a random id into its form. A double click or a reload repeats that id, and gets the response of
+//! the first submission.
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, PoisonError};
+
+use axum::http::StatusCode;
+use axum::response::Html;
+use launch::proc::identity::RunId;
+use tokio::sync::watch;
+
+/// How many responses are retained, and how many ids. The form of an id without a response is refused.
+const MAX_RESPONSES: usize = 16;
+const MAX_IDS: usize = 10_000;
+
+/// The longest id that is accepted.
+const MAX_ID_BYTES: usize = 64;
+
+type Response = (StatusCode, Html<String>);
+
+/// The ids that have been submitted, newest first.
+#[derive(Debug, Default)]
+pub(crate) struct Confirmations(Mutex<VecDeque<Submission>>);
+
+#[derive(Debug)]
+struct Submission {
+    id: String,
+    response: Option<watch::Receiver<Option<Response>>>,
+}
+
+/// The id for the form of a new preview.
+pub(crate) fn new_id() -> String {
+    RunId::new().expect("the console has already generated its token").as_str().to_owned()
+}
+
+impl Confirmations {
+    /// Runs `write` unless `id` has been submitted before. A request without an id, as a script sends it, always runs.
+    pub(crate) async fn once(&self, id: &str, write: impl Future<Output = Response> + Send + 'static) -> Response {
+        if id.is_empty() || id.len() > MAX_ID_BYTES {
+            return write.await;
+        }
+        if let Some(mut response) = self.find_or_start(id, write)
+            && let Ok(response) = response.wait_for(Option::is_some).await
+            && let Some(response) = response.clone()
+        {
+            return response;
+        }
+        (StatusCode::CONFLICT, Html("This form has already been submitted. Nothing more was done.".to_owned()))
+    }
+
+    fn find_or_start(
+        &self,
+        id: &str,
+        write: impl Future<Output = Response> + Send + 'static,
+    ) -> Option<watch::Receiver<Option<Response>>> {
+        let mut submissions = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = submissions.iter().find(|known| known.id == id) {
+            return known.response.clone();
+        }
+        let (sender, receiver) = watch::channel(None);
+        // A second click aborts the first request, so the write must not depend on it.
+        tokio::spawn(async move { sender.send_replace(Some(write.await)) });
+        submissions.push_front(Submission { id: id.to_owned(), response: Some(receiver.clone()) });
+        submissions.truncate(MAX_IDS);
+        if let Some(old) = submissions.get_mut(MAX_RESPONSES) {
+            old.response = None;
+        }
+        Some(receiver)
+    }
+}
