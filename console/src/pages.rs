@@ -6,6 +6,7 @@ pub(crate) mod brokers;
 pub(crate) mod config;
 pub(crate) mod cost;
 pub(crate) mod dead_letters;
+mod size;
 pub(crate) mod drift;
 pub(crate) mod graph;
 pub(crate) mod group;

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use monitoring::messages::{ScanRequest, is_key};
+use monitoring::messages::{DETAILS, ScanRequest, is_key};
 use monitoring::{RecordQuery, SearchResult, TailEvent};
 use serde_json::Value;
 
@@ -132,7 +132,10 @@ impl Tail {
     /// A key that cannot be decoded might be the selected one, so its record is shown.
     fn is_selected(&self, record: &Value) -> bool {
         let ScanRequest { key, partitions, .. } = &self.request;
-        (key.is_empty() || is_key(&record["key"], key) || record["unreadable"].get("key").is_some())
+        (key.is_empty()
+            || is_key(&record["key"], key)
+            || record[DETAILS]["key_alias"] == *key
+            || record["unreadable"].get("key").is_some())
             && (partitions.is_empty() || partitions.iter().any(|partition| record["partition"] == *partition))
     }
 

@@ -72,6 +72,8 @@ pub(crate) struct Seen {
     pub(crate) throughput: Throughput,
     /// The number of dead letters that have not been replayed, if it is known.
     pub(crate) dead_letters: Option<usize>,
+    /// Whether that number is too low, because a queue was not read to its end.
+    pub(crate) has_more_dead_letters: bool,
     groups: BTreeMap<String, Followed>,
     /// The ends of the topics that no group reads, in the last minute.
     unread: BTreeMap<String, Course>,
@@ -104,6 +106,7 @@ impl Seen {
             instances: Instances::default(),
             throughput: Throughput::default(),
             dead_letters: None,
+            has_more_dead_letters: false,
             groups,
             unread: BTreeMap::new(),
             nothing,
@@ -276,7 +279,9 @@ impl Watch {
         repeat(&watch, DEAD_LETTERS, |watch| {
             let begun = Instant::now();
             let queues = watch.system.dead_letters().ok();
-            watch.lock().dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
+            let mut seen = watch.lock();
+            seen.has_more_dead_letters = queues.iter().flatten().any(|queue| !queue.is_whole);
+            seen.dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
             begun.elapsed()
         });
         repeat(&watch, APPLIES, Self::mark_applies);

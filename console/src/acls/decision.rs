@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use topology::access::{Acl, Operation, Resource, Right};
+use topology::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::AclEntry;
 
@@ -81,6 +81,19 @@ pub(crate) fn decide<'e, 'a: 'e>(
     } else {
         Decision::AllowedExcept(Vec::from_iter(denied))
     }
+}
+
+/// Whether a DENY overrides an ALLOW for at least one principal, operation and resource name. Hosts are ignored.
+pub(crate) fn overrides(deny: &Acl, allow: &Acl) -> bool {
+    let (one, other) = (&deny.right, &allow.right);
+    let covers = |wide: &Right, narrow: &Right| match wide.pattern {
+        Pattern::Literal => wide.name == "*" || wide.name == narrow.name,
+        Pattern::Prefixed => narrow.name.starts_with(&wide.name),
+    };
+    (deny.is_about(&allow.principal) || allow.is_about(&deny.principal))
+        && (one.operation == other.operation || [one.operation, other.operation].contains(&Operation::All))
+        && one.resource == other.resource
+        && (covers(one, other) || covers(other, one))
 }
 
 /// The operations that brokers check on a resource type.

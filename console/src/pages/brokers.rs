@@ -8,6 +8,7 @@ use provision::observed::{Broker, BrokerLiveness, Controllers, Folder, Partition
 use provision::render::ids;
 use provision::{ClusterLiveness, Layout};
 
+use super::size::Size;
 use super::{partitions, reassignments};
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
@@ -83,7 +84,7 @@ fn summary(liveness: &ClusterLiveness, layout: &Layout, rows: &[Row<'_>]) -> Mar
         counter("Partitions", Tone::Neutral, |_| true),
         counter("Under-replicated", Tone::Warning, |partition| partition.in_sync.len() < partition.replicas.len()),
         counter("Offline", Tone::Bad, |partition| partition.leader.is_none()),
-        Tile::new("Size", units::bytes(layout.partitions().map(|partition| partition.bytes).sum())),
+        Tile::new("Size", Size::of(layout, layout.partitions()).to_string()),
     ])
 }
 

@@ -116,6 +116,7 @@ fn tiles(topology: Option<&Topology>, seen: &Seen, rates: &[(&str, f64)]) -> Mar
         let changes = comparison.map(|found| found.plan.steps.len());
         let drift = changes.map(|count| if count == 0 { "None".to_owned() } else { units::plural(count, "change") });
         let dead_letters = Tile::optional("Dead letters", seen.dead_letters.map(units::count));
+        let dead_letters = if seen.has_more_dead_letters { dead_letters.detail("or more") } else { dead_letters };
         tiles.push(alarm(dead_letters, Tone::Bad, seen.dead_letters > Some(0)).link("/dead-letters"));
         let drift = alarm(Tile::optional("Drift", drift), Tone::Warning, changes > Some(0)).link("/drift");
         let is_partial = comparison.is_some_and(|found| found.registry_problem.is_some());

@@ -5,13 +5,16 @@ use provision::Layout;
 use provision::observed::Partition;
 use provision::render::ids;
 
+use super::size::Size;
 use crate::ui::{self, Table, Tone, View, units};
 
 pub(crate) fn partitions(view: &View, layout: &Result<Layout, String>, topic: &str) -> Markup {
-    let partitions = match layout.as_ref().map(|layout| layout.topics.get(topic)) {
+    let layout = match layout {
+        Ok(layout) => layout,
         Err(why) => return ui::unavailable("Partitions", why),
-        Ok(None) => return ui::empty("The cluster has no such topic.", "It may be hidden from this principal."),
-        Ok(Some(partitions)) => partitions,
+    };
+    let Some(partitions) = layout.topics.get(topic) else {
+        return ui::empty("The cluster has no such topic.", "It may be hidden from this principal.");
     };
     let table = Table::<&Partition>::new("Partitions", "partition")
         .text("Partition", |partition| html! { (partition.number) })
@@ -23,8 +26,8 @@ pub(crate) fn partitions(view: &View, layout: &Result<Layout, String>, topic: &s
         .text("ISR", |partition| html! { (ids(&partition.in_sync)) })
         .value("Log start offset", |partition| partition.first, units::count)
         .value("End offset", |partition| partition.end, units::count)
-        .value("Size", |partition| Some(partition.bytes), units::bytes);
-    let size = units::bytes(partitions.iter().map(|partition| partition.bytes).sum());
+        .value("Size", |partition| Some(Size::of(layout, [*partition])), |size| size.to_string());
+    let size = Size::of(layout, partitions);
     let summary = html! { span .muted { (size) " with all replicas" } };
     ui::card_with(units::plural(partitions.len(), "partition"), summary, table.render(view, partitions))
 }

@@ -5,6 +5,7 @@ use provision::{GroupStatus, Layout};
 use topology::Topology;
 use topology::ir::Side;
 
+use super::size::Size;
 use super::topics::{self, Origin};
 use super::{config, groups};
 use crate::series::{Key, Metric};
@@ -66,7 +67,7 @@ pub(crate) fn overview(
         @if let Err(why) = described { (ui::unavailable("The topic's configuration", why)) }
         (ui::tiles([
             Tile::optional("Records in", seen.throughput.rate(name, now()).map(units::rate)),
-            Tile::optional("Size", layout.and_then(|layout| topics::size(layout, name)).map(units::bytes)).detail("with all replicas"),
+            Tile::optional("Size", layout.and_then(|layout| Size::of_topic(layout, name)).map(|size| size.to_string())).detail("with all replicas"),
             Tile::optional("Partitions", topic.map(|topic| units::count(topic.partitions))),
             Tile::optional("Replication factor", topic.map(|topic| units::count(topic.replication_factor))),
             Tile::optional("Retention", topic.and_then(config::retention)),

@@ -9,6 +9,7 @@ use provision::observed::ObservedTopic;
 use topology::Topology;
 use topology::name::TopicName;
 
+use super::size::Size;
 use super::{config, topics_of};
 use crate::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
@@ -111,7 +112,7 @@ fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&
         .value("Partitions", |row| Some(row.topic?.partitions), units::count)
         .value("Replicas", |row| Some(row.topic?.replication_factor), units::count)
         .value("Records in", move |row| seen.throughput.rate(row.name, now_ms), units::rate)
-        .value("Size", |row| size(layout?, row.name), units::bytes);
+        .value("Size", |row| Size::of_topic(layout?, row.name), |size| size.to_string());
     // The poll reads the configuration only of the topics of a manifest.
     if topology.is_some() {
         table = table
@@ -125,11 +126,6 @@ fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&
             .sorted_by(|row| row.origin);
     }
     table.render(view, rows)
-}
-
-/// The size of a topic with all its replicas.
-pub(super) fn size(layout: &Layout, topic: &str) -> Option<u64> {
-    Some(layout.topics.get(topic)?.iter().map(|partition| partition.bytes).sum())
 }
 
 pub(super) fn users(topology: &Topology) -> BTreeMap<&str, Users<'_>> {

@@ -79,6 +79,11 @@ pub(crate) fn seconds(seconds: f64) -> String {
     }
 }
 
+/// A quantile of the handler latency. The last bucket of the histogram has no upper bound, and starts at one minute.
+pub(crate) fn latency(value: f64) -> String {
+    format!("{}{}", if value >= 60.0 { "≥ " } else { "" }, seconds(value))
+}
+
 /// A time in milliseconds since 1970: `2026-03-01 09:30:00`.
 pub(crate) fn timestamp(milliseconds: u64) -> String {
     let time = UNIX_EPOCH + Duration::from_millis(milliseconds.min(LAST_TIME_MS));

@@ -91,13 +91,11 @@ impl Encoders {
 
     /// Parses a command-line argument or a line of a file.
     pub fn parse(&self, text: &str) -> Result<Value, ValidationError> {
-        match self.payload() {
-            Some(Payload::String | Payload::Unknown | Payload::Bytes) => Ok(text.into()),
-            _ => {
-                self.require_exact_numbers(text)?;
-                serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
-            }
+        if matches!(self.payload(), Some(Payload::String | Payload::Unknown | Payload::Bytes)) {
+            return Ok(text.into());
         }
+        self.require_exact_numbers(text)?;
+        serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
     }
 
     /// Refuses a JSON text with a number that would be rounded, if it may be written with a JSON Schema.

@@ -76,6 +76,9 @@ impl<'a> RecordDecoder<'a> {
         if let Some(name) = value.and_then(|bytes| self.decoder.type_name(bytes)) {
             details["type"] = name.into();
         }
+        if let Some(alias) = self.key_alias(record, &document) {
+            details["key_alias"] = alias.into();
+        }
         let topic = Letter::of(record).map_or_else(|| record.place.topic.clone(), |letter| letter.origin.topic);
         for (field, side) in [("key_schema", Side::Key), ("value_schema", Side::Value)] {
             let id = document[field].as_u64();
@@ -85,6 +88,17 @@ impl<'a> RecordDecoder<'a> {
         }
         document[DETAILS] = details;
         Ok(document)
+    }
+
+    /// Another text by which a search finds a key without a schema: its number, or its bytes if they are shown encoded.
+    fn key_alias(&self, record: &Record, document: &Value) -> Option<String> {
+        let bytes = record.key.as_deref().filter(|_| document.get("key_schema").is_none())?;
+        let integer = match (bytes.try_into(), bytes.try_into()) {
+            (Ok(int), _) => Some(i64::from(i32::from_be_bytes(int))),
+            (_, long) => long.ok().map(i64::from_be_bytes),
+        };
+        let text = str::from_utf8(bytes).ok().filter(|text| document["key"] != *text && !text.contains('\0'));
+        text.map(str::to_owned).or(integer.filter(|_| !self.knows_key_type(record)).map(|number| number.to_string()))
     }
 }
 

@@ -41,13 +41,14 @@ fn encode<'a>(
     request: &'a ProduceRequest,
 ) -> Result<(TopicProducer<'a>, NewRecord), Failure> {
     let ProduceRequest { topic, key, value, headers, partition } = request;
-    if key.is_none() && value.is_none() {
-        return Err(Failure::usage("a tombstone needs a key"));
-    }
     let options = ProduceOptions { topic, partition: *partition, key: key.as_deref(), timestamp: None, headers };
     let producer = TopicProducer::new(context, options)?;
     let record = producer.parse_value(value.as_deref()).and_then(|draft| producer.encode(&draft)).map_err(|error| {
         Failure::findings(format!("this is not a valid record for `{topic}`; nothing was written")).because(&error)
     })?;
-    Ok((producer, record))
+    match (&record.key, &record.value, value) {
+        (_, None, Some(_)) => Err(Failure::usage("a null value is a tombstone").help("select Tombstone to write one")),
+        (None, None, None) => Err(Failure::usage("a tombstone needs a key")),
+        _ => Ok((producer, record)),
+    }
 }

@@ -79,6 +79,10 @@ fn the_acl_page_decides_as_the_authorizer_does() {
             }
         }
     }
+    // The DENY rules of `User:*` override none of her ALLOW rules.
+    console.says("/acls?principal-search=alice", "1 DENY");
+    // His three, and both of `User:*`.
+    console.says("/acls?principal-search=bob", "5 DENY");
     let page = console.get("/acls?topic=payments", None).1;
     for text in ["only from 10.0.0.7", "except from 127.0.0.1", "User:&lt;img src=x&gt;", "super.users", "Undeclared"] {
         assert!(page.contains(text) && !page.contains("<img"), "{text}: {page}");

@@ -140,6 +140,7 @@ fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
     assert_eq!(post(own, "guessed", valid, "yes").0, 403);
     let (status, page) = post(own, token, r#"{"id":"o","amount":"much"}"#, "yes");
     assert!(status == 409 && page.contains("not a valid record"), "{page}");
+    assert!(post(own, token, "null", "yes").1.contains("a null value is a tombstone"));
     let (status, page) = post(own, token, valid, "");
     assert!(status == 200 && page.contains("topology topic produce --key=k --header=a=b=c"), "{page}");
     assert!(!page.contains("<b>"), "{page}");
@@ -148,7 +149,9 @@ fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
     let fields = [("key", "k"), ("value", valid), ("headers", "a=b=c"), ("token", token), ("confirm", "yes")];
     let fields = [&fields[..], &[("preview", input(&page, "preview"))]].concat();
     let confirm = || console.post("/topics/orders/produce", own, &fields);
-    let double_click = std::thread::scope(|scope| [scope.spawn(confirm), scope.spawn(confirm)].map(|one| one.join()));
+    let double_click = std::thread::scope(|scope| {
+        [scope.spawn(confirm), scope.spawn(confirm)].map(std::thread::ScopedJoinHandle::join)
+    });
     let reload = confirm();
     assert!(reload.0 == 200 && double_click.iter().all(|response| response.as_ref().is_ok_and(|it| *it == reload)));
     let written = site.lines(&["topic", "tail", "orders", "--until-end"]);
@@ -170,6 +173,16 @@ fn a_json_number_is_never_rounded() {
     producer.send(BaseRecord::<(), _>::to("visits").payload(&bytes)).expect("there is room");
     producer.flush(Duration::from_secs(30)).expect("it is written");
     assert_eq!(records(&scan(&Console::start(&site, &[]), "/api/topics/visits/scan?"))[0]["value"]["seconds"], number);
+}
+
+#[test]
+fn a_live_tail_finds_an_integer_key_without_a_manifest() {
+    let site = Site::start();
+    site.run(&["topic", "produce", "refunds", "--key", "42", r#"{"order":"found"}"#]).expect_code(0);
+    let elsewhere = tempfile::tempdir().expect("a temporary directory can be created");
+    let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &site.servers], &[]);
+    assert_eq!(records(&scan(&console, "/api/topics/refunds/scan?key=42")).len(), 1);
+    console.says("/topics/refunds?live=yes&key=42", "1 so far");
 }
 
 fn dead_letter(offset: u32, error: &str) -> Value {

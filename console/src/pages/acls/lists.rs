@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use topology::access::{Acl, Operation, Resource};
 
 use super::labels::{self, ResourcePattern};
-use crate::acls::decision::{Decision, decide};
+use crate::acls::decision::{Decision, decide, overrides};
 use crate::acls::{AclEntry, AclStatus};
 use crate::ui::{self, Table, Tone, View, units};
 
@@ -41,11 +41,12 @@ impl<'a, K> Bucket<'a, K> {
         self.entries.iter().map(|entry| entry.status).min()
     }
 
-    /// Counts the DENY rules and the differences from the manifest.
-    fn status(&self) -> Markup {
+    /// Counts the differences from the manifest, and the DENY rules that it has or that override its ALLOW rules.
+    fn status(&self, all: &[AclEntry<'_>]) -> Markup {
         let count = |status| self.entries.iter().filter(|entry| entry.status == status).count();
         let (missing, undeclared) = (count(AclStatus::Missing), count(AclStatus::Undeclared));
-        let denials = self.acls().filter(|acl| acl.is_denial).count();
+        let applies = |deny: &&Acl| self.acls().any(|own| own == *deny || (!own.is_denial && overrides(deny, own)));
+        let denials = denials(all).filter(applies).count();
         let counts =
             [(missing, "missing", Tone::Bad), (undeclared, "undeclared", Tone::Warning), (denials, "DENY", Tone::Bad)];
         html! {
@@ -67,11 +68,11 @@ pub(super) fn principals<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
         .searchable(|row| row.key)
         .text("Principal", |row| labels::principal(row.key))
         .sorted_by(|row| row.key)
-        .text("Read on topics", |row| patterns(row, Resource::Topic, Operation::Read))
-        .text("Write on topics", |row| patterns(row, Resource::Topic, Operation::Write))
-        .text("Read on groups", |row| patterns(row, Resource::Group, Operation::Read))
+        .text("Allow Read on topics", |row| patterns(row, Resource::Topic, Operation::Read))
+        .text("Allow Write on topics", |row| patterns(row, Resource::Topic, Operation::Write))
+        .text("Allow Read on groups", |row| patterns(row, Resource::Group, Operation::Read))
         .value("ACLs", |row| Some(row.entries.len()), units::count)
-        .text("Status", Bucket::status)
+        .text("Status", |row| row.status(entries))
         .sorted_by(Bucket::worst_status)
         .render(view, buckets(entries, |acl| acl.principal.as_str()))
 }
@@ -90,7 +91,7 @@ pub(super) fn resources<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
         .text("Allow Read", |row| principals(row, Operation::Read))
         .text("Allow Write", |row| principals(row, Operation::Write))
         .value("ACLs", |row| Some(row.entries.len()), units::count)
-        .text("Status", Bucket::status)
+        .text("Status", |row| row.status(entries))
         .sorted_by(Bucket::worst_status)
         .render(view, buckets(entries, labels::pattern_of))
 }
@@ -133,10 +134,17 @@ fn effect(entry: &AclEntry<'_>, entries: &[AclEntry<'_>]) -> Markup {
         return html! {};
     }
     match decide(entries, &entry.acl.principal, &entry.acl.right) {
-        Decision::Denied => html! { " " span .bad { "A DENY overrides all or part of it." } },
+        _ if denials(entries).any(|deny| overrides(deny, entry.acl)) => {
+            html! { " " span .bad { "A DENY overrides all or part of it." } }
+        }
         Decision::Allowed if !entry.is_evaluated() => html! { " " span .muted { "A broader ACL allows it." } },
         _ => html! {},
     }
+}
+
+/// The DENY rules that take effect.
+fn denials<'a>(entries: &[AclEntry<'a>]) -> impl Iterator<Item = &'a Acl> {
+    entries.iter().filter(|entry| entry.is_evaluated() && entry.acl.is_denial).map(|entry| entry.acl)
 }
 
 fn first_few<T: Copy>(names: &BTreeSet<T>, render: impl Fn(T) -> Markup) -> Markup {

@@ -38,7 +38,11 @@ pub(super) fn difference(dollars: Option<f64>) -> String {
 
 /// A quantity that is never rounded to zero.
 pub(super) fn quantity(value: f64) -> String {
-    if value > 0.0 && value < 0.01 { format!("{value:.4}") } else { units::number(value) }
+    match value {
+        f64::MIN_POSITIVE..0.0001 => "under 0.0001".to_owned(),
+        0.0001..0.01 => format!("{value:.4}"),
+        _ => units::number(value),
+    }
 }
 
 fn whole(dollars: f64) -> String {

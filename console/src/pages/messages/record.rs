@@ -98,7 +98,7 @@ fn schema(id: u64, version: &Value) -> Markup {
     html! {
         @match version["subject"].as_str() {
             Some(subject) => {
-                a href={ (ui::path("/schemas", subject)) "?new=" (version["version"]) } {
+                a href={ (ui::path("/schemas", subject)) "?version=" (version["version"]) } {
                     (subject) ", version " (version["version"])
                 }
                 " (id " (id) ")"
@@ -124,7 +124,7 @@ fn preview(record: &Value, side: &str) -> Markup {
         Value::Null if record["unreadable"].get(side).is_some() => badge(Tone::Bad, "cannot be decoded"),
         Value::Null if side == "key" => html! { span .muted { "null" } },
         Value::Null if is_omitted(record) => html! { span .muted { "too large for this page" } },
-        Value::Null => badge(Tone::Neutral, "tombstone"),
+        Value::Null if record["value_schema"].is_null() => badge(Tone::Neutral, "tombstone"),
         Value::String(text) => html! { (text.chars().take(PREVIEW_BYTES).collect::<String>()) },
         value => html! { (bounded_json(value, PREVIEW_BYTES).unwrap_or_else(|start| start + "…")) },
     }

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use super::subject::{MAX_LINES, truncated};
+use crate::pages::drift::with_code;
 use crate::system::Versions;
 use crate::ui::{self, Tile, Tone, units};
 
@@ -91,11 +92,6 @@ fn changes(differences: &Value) -> Markup {
         }
     };
     ui::card("Changes", body)
-}
-
-/// Renders the parts of a message that are in backticks as code.
-fn with_code(message: &str) -> Markup {
-    html! { @for (index, part) in message.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 
 /// Pairs the removed and the added lines of a unified diff. The old text has `old_lines` lines.

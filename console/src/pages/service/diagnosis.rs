@@ -157,7 +157,7 @@ fn latency(snapshot: &Snapshot<'_>) -> Option<String> {
     let summary = &snapshot.summary;
     let is_busy = summary.rates.sum(Counter::HandlerSeconds, |_| true) >= 0.5 && snapshot.verdict() != Verdict::Stopped;
     let (median, tail) = summary.latency_p50_seconds.zip(summary.latency_p99_seconds).filter(|_| is_busy)?;
-    let (median, tail) = (units::seconds(median), units::seconds(tail));
+    let (median, tail) = (units::latency(median), units::latency(tail));
     Some(format!("Its handler is busy: one attempt takes about {median} at the median, and {tail} at p99."))
 }
 

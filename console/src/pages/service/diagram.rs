@@ -7,8 +7,10 @@ use topology::graph::{self, Edge, EdgeKind, Group, Health, NodeKind, Overlay};
 use topology::ir::{Processor, Stage, StageId};
 
 use super::{Snapshot, Tab};
+use crate::history::DAY_MS;
 use crate::scrape::StageSummary;
 use crate::ui::{self, units};
+use crate::watch::now;
 
 /// The diagram in a card; empty unless the service is a processor.
 pub(super) fn diagram(snapshot: &Snapshot<'_>) -> Markup {
@@ -59,7 +61,9 @@ fn detail(snapshot: &Snapshot<'_>, processor: &Processor, id: StageId) -> String
 }
 
 fn footnote(snapshot: &Snapshot<'_>, figures: &StageSummary) -> String {
-    let watermark = figures.watermark_ms().map(|at_ms| format!("watermark {}", units::clock(at_ms)));
+    let time =
+        |at_ms: u64| if at_ms / DAY_MS == now() / DAY_MS { units::clock(at_ms) } else { units::timestamp(at_ms) };
+    let watermark = figures.watermark_ms().map(|at_ms| format!("watermark {}", time(at_ms)));
     let late = snapshot.figure(figures.late_records, units::number).map(|late| format!("{late} late"));
     watermark.into_iter().chain(late).collect::<Vec<_>>().join(" · ")
 }

@@ -44,7 +44,7 @@ fn scraped(view: &View, snapshot: &Snapshot<'_>) -> Markup {
         .value("Partitions", |(instance, _)| Some(instance.metrics()?.lag.len()), units::count)
         .value("Rate", |(_, summary)| summary.input_rate.or(summary.output_rate), units::rate)
         .value("Errors", |(_, summary)| summary.error_rate, units::rate)
-        .value("Latency p99", |(_, summary)| summary.latency_p99_seconds, units::seconds)
+        .value("Latency p99", |(_, summary)| summary.latency_p99_seconds, units::latency)
         .text("Detail", |(instance, _)| detail(instance))
         .render(view, rows)
 }

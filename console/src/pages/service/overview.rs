@@ -64,7 +64,7 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
         return vec![ready, output, errors.detail(since_start(Counter::ProduceErrors, "failed"))];
     };
     let output = snapshot.figure(summary.output_rate, units::rate).map(|rate| format!("output {rate}"));
-    let median = summary.latency_p50_seconds.map(|median| format!("median {}", units::seconds(median)));
+    let median = summary.latency_p50_seconds.map(|median| format!("median {}", units::latency(median)));
     let mut tiles = vec![
         ready.detail(snapshot.group.map(|group| units::plural(group.members, "group member")).unwrap_or_default()),
         rate("Input", summary.input_rate).detail(output.unwrap_or_else(|| "in the last minute".to_owned())),
@@ -73,7 +73,7 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
             .tone(warning(snapshot.verdict().needs_attention()))
             .link(ui::path("/groups", group.as_str())),
         errors.detail(since_start(Counter::Failed, "failed")),
-        Tile::optional("Latency p99", summary.latency_p99_seconds.map(units::seconds))
+        Tile::optional("Latency p99", summary.latency_p99_seconds.map(units::latency))
             .detail(median.unwrap_or_default()),
     ];
     if snapshot.service.is_aggregate() {

@@ -2,6 +2,8 @@
 //!
 //! A property that several subschemas describe has a row for each. The conditions of `if` and `not` are not listed.
 
+use std::collections::BTreeSet;
+
 use monitoring::SchemaFields;
 use schema::json::{Json, JsonKind};
 use schema::json_schema::{Document, Node};
@@ -115,14 +117,10 @@ impl<'d> Walk<'_, 'd> {
                 let mut row = field(path, &format!("{delimiter}{}{delimiter}", member.key), self.type_name(&parts, 1));
                 row.default = certain(&parts, "default").map(ToString::to_string);
                 text(&parts, "description").unwrap_or_default().clone_into(&mut row.doc);
-                let values = parts.iter().flat_map(|part| {
-                    part.node.get("enum").and_then(Json::as_array).into_iter().flatten().chain(part.node.get("const"))
-                });
-                row.symbols = values.map(ToString::to_string).collect();
+                row.symbols = symbols(&parts);
                 row.notes.extend(required.contains(&member.key.as_str()).then(|| "required".to_owned()));
                 row.notes.extend((!part.is_certain).then(|| "in one alternative".to_owned()));
-                row.notes
-                    .extend(CONSTRAINTS.iter().filter_map(|name| Some(format!("{name} {}", certain(&parts, name)?))));
+                row.notes.extend(constraints(&parts));
                 let path = row.path.clone();
                 let Some(index) = push(self.schema, row, self.depth) else { return };
                 self.expand(&parts, &path, Some(index));
@@ -136,6 +134,9 @@ impl<'d> Walk<'_, 'd> {
         let mut names: Vec<String> = Vec::new();
         for Part { node, .. } in parts.iter().filter(|part| part.is_certain || !has_certain_type) {
             for name in node.get("type").into_iter().flat_map(one_or_many).filter_map(Json::as_str) {
+                if !allows_type(parts, name) {
+                    continue;
+                }
                 let items = node.get("items").filter(|items| levels > 0 && items.as_array().is_none());
                 let name = match (name, items, node.get("format").and_then(Json::as_str)) {
                     ("array", Some(items), _) => {
@@ -160,6 +161,38 @@ impl<'d> Walk<'_, 'd> {
             names => names.join(" | "),
         }
     }
+}
+
+/// Whether every part that always applies allows values of a type.
+fn allows_type(parts: &[Part<'_>], name: &str) -> bool {
+    let covers = |other: &str| other == name || (other, name) == ("number", "integer");
+    let mut types = parts.iter().filter(|part| part.is_certain).filter_map(|part| part.node.get("type"));
+    types.all(|types| one_or_many(types).iter().filter_map(Json::as_str).any(covers))
+}
+
+/// The values of `enum` and `const` that every part which always applies allows.
+fn symbols(parts: &[Part<'_>]) -> Vec<String> {
+    let lists = |part: &Part<'_>| -> Vec<Vec<String>> {
+        let lists = [part.node.get("enum").and_then(Json::as_array), part.node.get("const").map(std::slice::from_ref)];
+        lists.into_iter().flatten().map(|list| list.iter().map(ToString::to_string).collect()).collect()
+    };
+    let binding: Vec<Vec<String>> = parts.iter().filter(|part| part.is_certain).flat_map(lists).collect();
+    let binding: Vec<BTreeSet<&String>> = binding.iter().map(|list| list.iter().collect()).collect();
+    let (mut symbols, mut known): (Vec<String>, _) =
+        (parts.iter().flat_map(lists).flatten().collect(), BTreeSet::new());
+    symbols.retain(|symbol| binding.iter().all(|list| list.contains(symbol)) && known.insert(symbol.clone()));
+    symbols
+}
+
+/// The constraints of all parts that always apply.
+fn constraints(parts: &[Part<'_>]) -> Vec<String> {
+    let of = |name: &'static &str| {
+        let values = parts.iter().filter(|part| part.is_certain).filter_map(|part| part.node.get(name));
+        values.map(move |value| format!("{name} {value}"))
+    };
+    let mut constraints: Vec<String> = CONSTRAINTS.iter().flat_map(of).collect();
+    constraints.dedup();
+    constraints
 }
 
 /// The schema or the list of schemas that a keyword has as its value.

@@ -81,6 +81,15 @@ fn json_schema_references_and_alternatives_are_followed() {
 }
 
 #[test]
+fn every_part_of_all_of_restricts_a_field() {
+    let schema = r#"{ "properties": {
+        "size": { "allOf": [{ "type": "number", "maximum": 100 }, { "type": "integer", "maximum": 10 }] },
+        "kind": { "allOf": [{ "enum": ["a", "b"] }], "const": "a" }
+    } }"#;
+    assert_eq!(rows(Format::Json, schema), ["size: integer; maximum 100, maximum 10", "kind: enum; \"a\""]);
+}
+
+#[test]
 fn exponentially_many_paths_are_truncated() {
     let mut schema = json!({ "type": "record", "name": "R0", "fields": [] });
     for level in 1..25 {
