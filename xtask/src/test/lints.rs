@@ -5,7 +5,8 @@
 //! wrapper, which prints the command line of each of the repository's crates instead of compiling it. Those command lines are
 //! then run with `clippy-driver` and `rustdoc`, without cargo.
 //!
-//! Cargo hashes the workspace wrapper into file names, so the artifacts of the real build are not touched.
+//! Cargo hashes the workspace wrapper into file names, so the artifacts of the real build are not touched. The metadata that clippy
+//! writes goes into a directory of its own: tests run `topology build` meanwhile, which can run `cargo clean` for an example's crates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -54,14 +55,17 @@ impl Lints {
         if let Some(root) = documented.iter().find(|root| !units.iter().any(|unit| unit.builds(root))) {
             return Err(format!("cargo did not plan to compile `{}`, so it would not be linted", root.display()));
         }
+        let metadata = metadata_directory();
+        std::fs::create_dir_all(&metadata).map_err(|error| format!("creating {}: {error}", metadata.display()))?;
         Ok(Self { units, documented })
     }
 
     /// Runs both tools at low priority. Any warning is a failure.
     pub(super) fn run(&self, runner: &Runner) {
-        runner.check_silent("clippy", self.units.iter().map(Unit::clippy));
+        let linted: BTreeSet<String> = self.units.iter().filter_map(Unit::metadata_file).collect();
+        runner.check_silent("clippy", self.units.iter().map(|unit| unit.clippy(&linted)));
         let documented = self.units.iter().filter(|unit| self.documented.iter().any(|root| unit.builds(root)));
-        runner.check_silent("docs", documented.map(Unit::rustdoc));
+        runner.check_silent("docs", documented.map(|unit| unit.rustdoc(&linted)));
     }
 }
 
@@ -105,18 +109,24 @@ impl Unit {
         self.arguments.iter().any(|own| own == argument)
     }
 
+    /// The name of the file in which the compiler writes its metadata.
+    fn metadata_file(&self) -> Option<String> {
+        let suffix = self.arguments.iter().find_map(|argument| argument.strip_prefix("extra-filename="))?;
+        Some(format!("lib{}{suffix}.rmeta", self.variables["CARGO_CRATE_NAME"]))
+    }
+
     /// Warnings are not denied, so that the crates that depend on this one are still linted.
-    fn clippy(&self) -> Command {
-        let mut command = self.command(if self.is_member { "clippy-driver" } else { "rustc" }, &[]);
-        command.arg("--emit=metadata");
+    fn clippy(&self, linted: &BTreeSet<String>) -> Command {
+        let mut command = self.command(if self.is_member { "clippy-driver" } else { "rustc" }, &[], linted);
+        command.arg("--emit=metadata").arg("--out-dir").arg(metadata_directory());
         command
     }
 
-    fn rustdoc(&self) -> Command {
+    fn rustdoc(&self, linted: &BTreeSet<String>) -> Command {
         let name = &self.variables["CARGO_CRATE_NAME"];
-        let mut omitted = vec!["-C", "-l", "--out-dir"];
+        let mut omitted = vec!["-C", "-l"];
         omitted.extend((name == WITHOUT_FEATURES).then_some("--cfg"));
-        let mut command = self.command("rustdoc", &omitted);
+        let mut command = self.command("rustdoc", &omitted, linted);
         // In a shared directory, rustdoc would rewrite the search index of all crates for each of them.
         command.arg("--document-private-items").arg("--out-dir").arg(shell::target().join("lint-docs").join(name));
         // As `cargo doc` does: every item of a binary is private.
@@ -124,22 +134,37 @@ impl Unit {
         command
     }
 
-    /// The command line for another program, without the output formats and the `omitted` options, which each have a value.
-    fn command(&self, program: &str, omitted: &[&str]) -> Command {
+    /// The command line for another program, without its outputs and the `omitted` options, which each have a value.
+    fn command(&self, program: &str, omitted: &[&str], linted: &BTreeSet<String>) -> Command {
         let mut command = shell::command(program, Priority::Low);
-        command.envs(&self.variables);
+        command.envs(&self.variables).arg("-L").arg(format!("dependency={}", metadata_directory().display()));
         let mut arguments = self.arguments.iter();
         while let Some(argument) = arguments.next() {
-            if omitted.contains(&argument.as_str()) {
+            if argument == "--out-dir" || omitted.contains(&argument.as_str()) {
                 arguments.next();
-            } else if let Some(library) = argument.strip_suffix(".rlib") {
-                command.arg(format!("{library}.rmeta"));
+            } else if let Some(dependency) = as_metadata(argument, linted) {
+                command.arg(dependency);
             } else if !["--emit=", "--error-format=", "--json="].iter().any(|option| argument.starts_with(option)) {
                 command.arg(argument);
             }
         }
         command
     }
+}
+
+/// Rewrites `NAME=LIBRARY`, the value of `--extern`, to name the library's metadata. `linted` are the files that clippy writes.
+fn as_metadata(argument: &str, linted: &BTreeSet<String>) -> Option<String> {
+    let (name, library) = argument.split_once('=')?;
+    let library = Path::new(library);
+    library.extension().filter(|extension| *extension == "rlib" || *extension == "rmeta")?;
+    let built = library.with_extension("rmeta");
+    let file = built.file_name()?.to_str()?;
+    let path = if linted.contains(file) { metadata_directory().join(file) } else { built };
+    Some(format!("{name}={}", path.display()))
+}
+
+fn metadata_directory() -> PathBuf {
+    shell::root().join(shell::target()).join("lint-metadata")
 }
 
 /// This program. `current_exe` would name a deleted file after a build has replaced it.
