@@ -91,6 +91,29 @@ processors:
   members:
     flow:
       members: { table: members }
+  disk-table:
+    store: disk
+    flow:
+      members: { table: members }
+  disk-windows:
+    store: disk
+    flow:
+      members: { source: members }
+      hours:   { from: members, window: { tumbling: 1h, grace: 1h }, aggregate: sum(event), into: long }
+  disk-dedupe:
+    store: disk
+    flow:
+      members: { source: members }
+      firsts:  { from: members, dedupe: 2h }
+      none:    { from: firsts, filter: event < 0 }
+      out:     { from: none, sink: left }
+  disk-join:
+    store: disk
+    flow:
+      members: { source: members }
+      few:     { source: few }
+      pairs:   { from: members, join: few, within: 2h, into: long, map: event + other }
+      out:     { from: pairs, sink: left }
   ledger:
     flow:
       history:  { source: history }

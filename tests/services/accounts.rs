@@ -90,6 +90,10 @@ impl State for Accounts {
         Self { accounts: Aggregates::new(1) }
     }
 
+    fn is_on_disk() -> bool {
+        std::env::var(crate::process::ROLE).is_ok_and(|role| role == "account on disk")
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         see(CHANGELOG, &mut self.accounts);
     }
@@ -158,11 +162,11 @@ async fn deposit(producer: Producer, context: Context) -> Result<(), HandlerErro
 }
 
 pub(crate) fn accounts_come_through_kills_on_the_embedded_cluster() {
-    survive("the embedded cluster", Embedded::start(), 10);
+    survive("the embedded cluster", Embedded::start(), "account on disk", 10);
 }
 
 pub(crate) fn accounts_come_through_kills_on_apache_kafka() {
-    survive("Apache Kafka", clusters::apache(), 4);
+    survive("Apache Kafka", clusters::apache(), "account", 4);
 }
 
 /// They would write events with versions that they have had.
@@ -246,11 +250,11 @@ pub(crate) fn create_aggregate_topics(cluster: &dyn admin::Servers) {
 
 /// Kills brokers and instances so many times under load, and looks for every cent. Events stay, so what was wrong after any of the kills
 /// is wrong in the end.
-fn survive(name: &str, mut cluster: impl Mortal, times: usize) {
+fn survive(name: &str, mut cluster: impl Mortal, role: &'static str, times: usize) {
     let (times, seed) = (number("TOPOLOGY_TEST_KILLS", times), number("TOPOLOGY_TEST_SEED", 7));
     make_topics(&cluster);
     let load = Load::begin(&cluster, "orders", |number| number.to_string());
-    let mut fleets = [("account", 2), ("transfers", 2), ("caller", 1)];
+    let mut fleets = [(role, 2), ("transfers", 2), ("caller", 1)];
     let mut fleets = fleets.each_mut().map(|(role, count)| Fleet::start(role, *count, &cluster));
     let mut random = Rng::with_seed(seed as u64);
     let mut gave_up = 0;

@@ -64,6 +64,11 @@ impl Fleet {
         &self.instances[instance]
     }
 
+    /// The state directory that all instances share.
+    pub(crate) fn state_dir(&self) -> &Path {
+        self.state.path()
+    }
+
     /// Starts instances again that have ended by themselves, as a supervisor does. Says how many those were.
     pub(crate) fn supervise(&mut self) -> usize {
         let ended: Vec<usize> = (0..self.count()).filter(|instance| self.instances[*instance].has_ended()).collect();
@@ -119,8 +124,10 @@ impl Fleet {
     fn service(&self, instance: usize) -> Service {
         let number = instance.to_string();
         let state = self.state.path().to_str().expect("it is text");
-        let own = [("TOPOLOGY_INSTANCE", number.as_str()), ("TOPOLOGY_STATE_FOLDER", state)];
-        let environment = [&SESSION, &own, self.variables].concat();
+        // With this budget, stores on disk write a checkpoint every few commits.
+        let memory = ("TOPOLOGY_STATE_MEMORY", "1MiB");
+        let own = [("TOPOLOGY_INSTANCE", number.as_str()), ("TOPOLOGY_STATE_FOLDER", state), memory];
+        let environment = [&SESSION[..], &own, self.variables].concat();
         match &self.program {
             Program::Role(role) => Service::start(role, &self.servers, &environment),
             Program::Generated(program) => Service::start_program(program, &self.servers, &environment),

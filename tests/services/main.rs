@@ -314,6 +314,14 @@ const CLAIMS: &[Claim] = &[
         watermarks::backlog::a_day_of_backlog_has_the_results_of_a_batch,
     ),
     (
+        "watermarks::state_on_disk_survives_kills_and_damage_on_apache_kafka",
+        watermarks::disk::state_on_disk_survives_kills_and_damage,
+    ),
+    (
+        "watermarks::an_unusable_state_directory_stops_the_service",
+        watermarks::disk::an_unusable_state_directory_stops_the_service,
+    ),
+    (
         "watermarks::a_timestamp_from_1970_makes_only_its_record_late",
         watermarks::inputs::a_timestamp_from_1970_makes_only_its_record_late,
     ),

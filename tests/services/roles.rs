@@ -49,7 +49,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "counter" => counts::counter(info("counter")).run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),
-        "account" => accounts::account(info("account")),
+        "account" | "account on disk" => accounts::account(info("account")),
         "till" => commands::till(info("till")),
         "transfers" => accounts::transfers(info("transfers")),
         "caller" => accounts::caller(info("caller")),

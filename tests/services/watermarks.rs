@@ -2,6 +2,7 @@
 //!
 //! * [`batch`]: the input, and the results that it must have.
 //! * [`backlog`]: a day of records on Apache Kafka, with kills.
+//! * [`disk`]: the same with all state on disk, whose files are damaged too.
 //! * [`inputs`]: bad and missing input.
 //! * [`manifest`]: `topology test`.
 //! * [`standalone`]: admin commands of the binaries, without the CLI.
@@ -9,6 +10,7 @@
 
 pub(crate) mod backlog;
 mod batch;
+pub(crate) mod disk;
 pub(crate) mod inputs;
 pub(crate) mod manifest;
 pub(crate) mod standalone;

@@ -8,6 +8,7 @@
 //! * `send`: awaited sends with many calls in flight, beside rdkafka's `FutureProducer`; a part of `services`.
 //! * `streams`: generated stream processors beside Kafka Streams.
 //! * `aggregates`: accounts that decide about commands, beside Axon and the same by hand; a part of `streams`.
+//! * `disk`: state stores on disk with ten million keys; a part of `streams`.
 //! * `registry`: the registry's start, memory, lookups and registrations.
 //! * `console`: the console beside 10,000 topics and 1,000 groups; with `kafka` on Apache Kafka.
 //! * `provision`: a large cluster planned, applied and imported, beside the same one resource at a time; with `kafka` on Apache Kafka.
@@ -27,12 +28,12 @@ pub(crate) use measure::child as measured_child;
 const ALL: [&str; 10] =
     ["lint", "codec", "broker", "services", "streams", "schema", "registry", "console", "provision", "up"];
 /// What can be run alone of them.
-const PARTS: [(&str, &str); 2] = [("send", "services"), ("aggregates", "streams")];
+const PARTS: [(&str, &str); 3] = [("send", "services"), ("aggregates", "streams"), ("disk", "streams")];
 
 pub(crate) fn run(names: &[&str]) -> Result<(), String> {
     let is_known = |name: &str| ALL.contains(&name) || PARTS.iter().any(|(part, _)| *part == name);
     if let Some(other) = names.iter().find(|name| !is_known(name)) {
-        return Err(format!("no benchmark `{other}`; there are {}, send and aggregates", ALL.join(", ")));
+        return Err(format!("no benchmark `{other}`; there are {}, send, aggregates and disk", ALL.join(", ")));
     }
     let names = if names.is_empty() { &ALL[..] } else { names };
     let cli = ["build", "--release", "--package", "topology-cli"];
@@ -45,7 +46,7 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
             }
             "codec" | "broker" | "services" | "streams" | "registry" | "console" | "provision" => program(name, &[])?,
             "send" => program("services", &["--", "send"])?,
-            "aggregates" => program("streams", &["--", "aggregates"])?,
+            "aggregates" | "disk" => program("streams", &["--", name])?,
             "schema" => {
                 program(name, &[])?;
                 against::run()?;

@@ -1,11 +1,12 @@
 //! Generated stream processors beside Kafka Streams: the same jobs with the same records on one broker of Apache Kafka.
 //!
-//! Words name the jobs to run, or `stages`, `latency` and `restore`; without any, all are run. A service is counted from when it
+//! Words name the jobs to run, or `stages`, `latency`, `restore` and `disk`; without any, all are run. A service is counted from when it
 //! has joined its group, Kafka Streams from its first record, each until everything is committed. A job counts only if both have
 //! written the same. `--alone` runs the jobs without Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod accounts;
+mod disk;
 mod job;
 mod latency;
 mod node;
@@ -21,6 +22,7 @@ use side::{Application, Peer, Service};
 
 const LATENCY: &str = "latency";
 const RESTORE: &str = "restore";
+const DISK: &str = "disk";
 const AGGREGATES: &str = "aggregates";
 const STAGES: &str = "stages";
 const ALONE: &str = "--alone";
@@ -57,8 +59,14 @@ fn main() {
     if is_wanted(LATENCY) {
         latency(&node);
     }
+    if is_wanted(RESTORE) || is_wanted(DISK) {
+        records::fill(&node, "members");
+    }
     if is_wanted(RESTORE) {
         restore::run(&node);
+    }
+    if is_wanted(DISK) {
+        disk::run(&node, alone.is_empty());
     }
     if is_wanted(AGGREGATES) {
         accounts::run(&node);

@@ -3,19 +3,33 @@
 use std::fs;
 use std::time::Duration;
 
+use topology_bench::meter::Cost;
+
 use crate::job::MEMBERS;
 use crate::node::Node;
-use crate::records;
 use crate::side::{self, Application, Peer, Service};
 
 const NAME: &str = "members";
-const PEER: Application = Application { job: NAME, guarantee: "exactly_once_v2", round: 0 };
 
-/// A little more than the session timeout of `Jobs.java`.
-const SESSION: Duration = Duration::from_secs(8);
+/// A little more than the session timeouts of both sides. Until then, a restart would wait for the member that was killed.
+pub(crate) const SESSION: Duration = Duration::from_secs(12);
+
+fn application(round: u32) -> Application {
+    Application { job: NAME, guarantee: "exactly_once_v2", round }
+}
+
+/// Starts Kafka Streams on the table.
+pub(crate) fn start_peer(node: &Node, round: u32) -> Peer {
+    Peer::start(node, application(round), &[NAME], MEMBERS)
+}
+
+/// What Kafka Streams needs to restore the table after it was killed.
+pub(crate) fn restart_peer(node: &Node, round: u32) -> Cost {
+    std::thread::sleep(SESSION);
+    Peer::start_again(node, application(round), &[NAME], MEMBERS).cost_of_state()
+}
 
 pub(crate) fn run(node: &Node) {
-    records::fill(node, NAME);
     println!("\n10 million keys                           ready after      MB | times");
     let state = node.folder().join("files");
     let keep = [("TOPOLOGY_STATE_FOLDER", state.as_path())];
@@ -28,15 +42,10 @@ pub(crate) fn run(node: &Node) {
         side::ready(&service);
         service.so_far()
     });
-    Peer::start(node, PEER, &[NAME], MEMBERS).wait_for("done");
-    let again = || {
-        // Its group takes it for there until then, and a restart would wait.
-        std::thread::sleep(SESSION);
-        Peer::start_again(node, PEER, &[NAME], MEMBERS).cost_of_state()
-    };
-    let from_disk = again();
+    start_peer(node, 0).wait_for("done");
+    let from_disk = restart_peer(node, 0);
     fs::remove_dir_all(node.folder().join("state")).expect("Kafka Streams has kept its state there");
-    let theirs = [again(), from_disk];
+    let theirs = [restart_peer(node, 0), from_disk];
     for ((name, ours), theirs) in ["from Kafka", "from the disk"].into_iter().zip(ours).zip(theirs) {
         println!("{name:<40} {:>9.1} s {:>7.0}", ours.seconds, ours.peak_megabytes);
         println!(

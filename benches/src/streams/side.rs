@@ -117,6 +117,11 @@ impl Service {
         if sum("consumed", true) < sum("produced", true) { 0 } else { sum("consumed", false) }
     }
 
+    /// Kills it as `kill -9` does.
+    pub(crate) fn kill(mut self) {
+        self.process.kill().expect("it runs");
+    }
+
     /// What it has cost since its process was started.
     pub(crate) fn so_far(&self) -> Cost {
         self.meter.end()

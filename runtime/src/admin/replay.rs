@@ -47,8 +47,6 @@ const COMPARE_TIMEOUT: Duration = Duration::from_mins(1);
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of records between flushes of state changes, which must fit in memory until then.
 const RECORDS_PER_FLUSH: usize = 100 * RECORDS_PER_BATCH;
-/// The number of values that a stage holds in memory, across all partitions.
-const MAX_CACHED_VALUES: usize = 500_000;
 
 /// Executes a request.
 pub(super) async fn run(
@@ -110,8 +108,7 @@ impl<'d> Replay<'d> {
         };
         let (sources, stored) = (open(&sources)?, open(&rows.topics().collect::<Vec<_>>())?);
         let repartitions = driver.partitions(&internal)?;
-        let max_partitions = sources.ends().count().max(repartitions.len()).max(1);
-        let spill = SpillConfig { folder, values: MAX_CACHED_VALUES / max_partitions };
+        let spill = SpillConfig::new(folder, service.settings().state_memory());
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
         let outputs = offline.application.written;

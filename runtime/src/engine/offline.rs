@@ -1,8 +1,10 @@
 //! Runs a partition's task outside a consumer group, without assignment, commits or retries.
 
+use std::any::Any;
+use std::io;
 use std::path::PathBuf;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::queue::RecordQueue;
 use super::{EngineTask, Failure, RawRecord};
@@ -11,17 +13,25 @@ use crate::service::ServiceError;
 use crate::service::context::Context;
 
 /// Where to spill state that may not fit in memory.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct SpillConfig {
     pub(crate) folder: PathBuf,
-    /// The number of values that each store caches in memory.
-    pub(crate) values: usize,
+    /// The memory budget of all tasks, in bytes.
+    pub(crate) memory: usize,
+    /// What the tasks share to stay within that budget. Only the streams layer knows its type.
+    pub(crate) shared: OnceLock<Arc<dyn Any + Send + Sync>>,
+}
+
+impl SpillConfig {
+    pub(crate) fn new(folder: PathBuf, memory: usize) -> Self {
+        Self { folder, memory, shared: OnceLock::new() }
+    }
 }
 
 /// A partition's task and its state, which is initially empty.
 pub(crate) trait OfflineTask: Send {
     /// Moves as much of the state as possible to disk. Called before the first record.
-    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig);
+    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()>;
 
     /// Combines its inputs. Called before the first record.
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
@@ -62,8 +72,8 @@ impl<H: EngineTask> OfflineRunner<H> {
 }
 
 impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
-    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) {
-        self.task.spill(&mut self.task_state, partition, spill_config);
+    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()> {
+        self.task.spill(&mut self.task_state, partition, spill_config)
     }
 
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {

@@ -4,6 +4,7 @@
 //! defaults.
 
 use std::future::{Future, pending, ready};
+use std::io;
 use std::time::Duration;
 
 use super::partition_state::PartitionState;
@@ -115,7 +116,14 @@ pub(crate) trait Lifecycle: Task {
     }
 
     /// Moves as much of an offline task's state as possible to disk. Called before the first record.
-    fn spill(&self, _task_state: &mut Self::State, _partition: i32, _spill_config: &offline::SpillConfig) {}
+    fn spill(
+        &self,
+        _task_state: &mut Self::State,
+        _partition: i32,
+        _spill_config: &offline::SpillConfig,
+    ) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Writes the partition's state changes since the last call.
     fn flush(

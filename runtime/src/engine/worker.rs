@@ -170,7 +170,7 @@ pub(crate) struct Worker<H: EngineTask> {
     rollback: Arc<Rollback>,
     /// Why the state changes of the last batch could not be submitted. The task is rolled back once the earlier batches
     /// are committed.
-    oversized: Option<SendError>,
+    unsubmitted: Option<RollbackCause>,
     /// How many refusals have rolled the task back since its last commit of a record.
     rollbacks: u32,
     /// Whether the open batch has a record that was skipped or dead-lettered.
@@ -211,7 +211,7 @@ impl<H: EngineTask> Worker<H> {
             topics,
             context,
             rollback: Rollback::new(&settled),
-            oversized: None,
+            unsubmitted: None,
             rollbacks: 0,
             has_skipped_record: false,
             settled,
@@ -245,8 +245,7 @@ impl<H: EngineTask> Worker<H> {
                 self.close(batch).await.ok();
             }
             self.drain().await;
-            let oversized = self.oversized.take().map(|error| RollbackCause::Refused { error, key: None });
-            let Some(cause) = self.rollback.cause().cloned().or(oversized) else { break };
+            let Some(cause) = self.rollback.cause().cloned().or(self.unsubmitted.take()) else { break };
             if self.roll_back(cause).is_err() {
                 return;
             }
@@ -501,7 +500,11 @@ impl<H: EngineTask> Worker<H> {
             match (error, &self.task_context.transactions) {
                 (ServiceError::Lost(SendError::Refused { topic, reason }), Some(transactions)) => {
                     transactions.watch(&topic);
-                    self.oversized = Some(SendError::Refused { topic, reason });
+                    let error = SendError::Refused { topic, reason };
+                    self.unsubmitted = Some(RollbackCause::Refused { error, key: None });
+                }
+                (ServiceError::CorruptStore(error), Some(_)) => {
+                    self.unsubmitted = Some(RollbackCause::CorruptStore(error.to_string()));
                 }
                 (error, _) => self.task_context.ending.fail(error),
             }

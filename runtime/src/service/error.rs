@@ -63,8 +63,12 @@ pub(crate) enum ServiceError {
          directory with enough space for the state; its contents can be deleted while the service is stopped"
     )]
     NoStateFolder,
-    #[error("cannot read or write the state store on disk (TOPOLOGY_STATE_DIR)")]
+    #[error(
+        "cannot read or write the state store on disk; check that TOPOLOGY_STATE_DIR is writable and has free space"
+    )]
     Disk(#[source] io::Error),
+    #[error("a state store on disk is corrupt or stalled; check the device of TOPOLOGY_STATE_DIR")]
+    CorruptStore(#[source] io::Error),
     #[cfg(feature = "outbox")]
     #[error("cannot parse the database URL: {reason}")]
     Database { reason: String },

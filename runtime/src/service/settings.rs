@@ -45,6 +45,7 @@ pub(crate) struct Settings {
     stuck_after: Option<Duration>,
     on_gap: OnGap,
     state_dir: Option<PathBuf>,
+    state_memory: usize,
     log: String,
     log_format: LogFormat,
 }
@@ -152,6 +153,7 @@ impl Settings {
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
             state_dir: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
+            state_memory: env.state_memory(),
             log: env.log(),
             log_format: env.log_format(),
         };
@@ -206,6 +208,11 @@ impl Settings {
 
     pub(crate) fn on_gap(&self) -> OnGap {
         self.on_gap
+    }
+
+    /// The memory budget of the state stores on disk, in bytes.
+    pub(crate) fn state_memory(&self) -> usize {
+        self.state_memory
     }
 
     /// The state directory, if one is configured.

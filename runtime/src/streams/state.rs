@@ -2,11 +2,12 @@
 //!
 //! * [`store`]: what every store does: commit or roll back the record in flight, and report its changes. [`key`], [`whole`]: keys and
 //!   events as stores encode them. [`clock`]: the stream time of a store.
-//! * [`key_value`]: one value for each key, which spills to [`disk`] as an [`entry`].
+//! * [`keyed`]: one value for each key, built on [`key_value`].
 //! * [`time_indexed`]: several values for each key, built on [`interner`] and [`ordered`].
+//! * [`disk`]: where both keep what exceeds their caches. [`local`]: the stores that one task has there.
 //! * [`small_key`], [`tag`]: how their indexes hold keys.
 //! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting from a
-//!   [`snapshot`] or a [`standby`] replica where there is one.
+//!   checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica where there is one.
 
 pub(crate) mod changelog;
 pub(crate) mod changelog_reader;
@@ -16,6 +17,8 @@ pub(crate) mod entry;
 pub(crate) mod interner;
 pub mod key;
 pub(crate) mod key_value;
+pub(crate) mod keyed;
+pub(crate) mod local;
 pub(crate) mod ordered;
 pub(crate) mod restore;
 pub(crate) mod small_key;

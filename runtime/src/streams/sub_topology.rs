@@ -26,6 +26,11 @@ pub trait State: Send + Sync + 'static {
     /// Visits every store, with the name of its changelog topic.
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
 
+    /// Whether all its stores are on disk, with a cache in memory. Default: they are in memory.
+    fn is_on_disk() -> bool {
+        false
+    }
+
     /// Registers every queryable stage with a query.
     fn show(&self, _query: &mut Query) {}
 }

@@ -48,7 +48,7 @@ pub(super) struct StreamTask<S> {
     pub(super) events: Option<&'static str>,
     pub(super) resources: StreamResources,
     /// The standby replicas of other instances' partitions, if enabled.
-    pub(super) replicas: Option<Arc<StandbyReplicas<Checkpointed<S>>>>,
+    pub(super) replicas: Option<Arc<StandbyReplicas<S>>>,
 }
 
 /// The state of the task of one partition.
@@ -65,7 +65,7 @@ pub(crate) struct StreamTaskState<S> {
     /// The changelog offsets up to which the state was restored.
     marks: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
-    active: Option<ActivePartition<Checkpointed<S>>>,
+    active: Option<ActivePartition<S>>,
     /// Set until the state is restored.
     waiting: Option<RestoreInProgress>,
     /// The channel of interactive queries, opened after the restore. `next_query` is the first query received from it.
@@ -108,6 +108,11 @@ impl<S: State> StreamTask<S> {
             Changelogs::Memory(memory) => memory.latest(self.part, partition, |known| known.unwrap_or(latest)),
             Changelogs::Cluster(_) => latest,
         }
+    }
+
+    /// Moves changelog positions past the records that the brokers have acknowledged.
+    fn advance_marks(&self, marks: &mut RestorePositions, partition: i32) {
+        marks.iter_mut().for_each(|(topic, mark)| mark.next = mark.next.max(self.written(topic, partition)));
     }
 
     /// The end offset of the writes to a changelog since the last call.
@@ -303,7 +308,8 @@ impl<S: State> StreamTask<S> {
         if let Err(failure) = outcome {
             let failure = of_timer(&mut task_state.stores.state, failure);
             task_state.tracker.roll_back(&mut task_state.stores.state);
-            return Err(failure);
+            // A failed read may be the cause, so the record must not be blamed. Nothing is committed until the store is rebuilt.
+            return if task_state.stores.check_disks().is_ok() { Err(failure) } else { Ok(()) };
         }
         for stage in task_state.output.late_stages() {
             if self.resources.engine.metrics.late(stage) {

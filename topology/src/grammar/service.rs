@@ -40,6 +40,7 @@ const DOWNTIME: Key = key("downtime", Type::Duration, "The longest outage that t
 const GUARANTEE: Key = key("guarantee", word::<Guarantee>(), "The processing guarantee. Default: `at_least_once`.");
 const ON_ERROR_KEY: Key = key("on_error", Type::Mapping(&ON_ERROR), "Retries, and what happens after the last one.");
 const FUNCTIONS: Key = key("functions", Type::Path, "A Rust file with user-defined functions, relative to this file.");
+const STORE: Key = key("store", word::<Medium>(), "Where state is held. Default: `memory`.");
 const STANDBY: Key = key("standby", Type::Flag, "Whether every instance maintains standby replicas of all state.");
 const TESTS: Key =
     key("tests", Type::Map(MapKey::Text, &Type::Mapping(&TEST)), "Tests that run without a cluster, by name.");
@@ -113,7 +114,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         RESOURCES_KEY,
         ON_ERROR_KEY,
         FUNCTIONS,
-        key("store", word::<Medium>(), "Where state is held. Default: `memory`."),
+        STORE,
         STANDBY,
         key("idle", Type::Duration, "The idle timeout, after which windows close and timers fire without records."),
         key(
@@ -143,6 +144,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
             "Legacy event schemas, each with the schema that it is converted to.",
         ),
         FUNCTIONS,
+        STORE,
         STANDBY,
         GROUP,
         INSTANCES,

@@ -292,14 +292,9 @@ impl Operation {
         )
     }
 
-    /// Whether its state can be stored on disk: one value per key, with no expiry.
+    /// Whether it has state that `store: disk` moves to disk, which is any state.
     pub fn fits_on_disk(&self) -> bool {
-        matches!(
-            self,
-            Self::Table { history: None, .. }
-                | Self::Aggregate(Aggregate { window: None, .. })
-                | Self::Join(Join { on: Some(_), is_global: false, .. })
-        )
+        self.has_state()
     }
 
     /// Whether it is a foreign-key join.

@@ -114,15 +114,9 @@ consumers: { log: { topics: [t-count-counts-changelog] } }
 const NOT_ON_DISK: Rule = Rule {
     code: "flow::nothing-on-disk",
     severity: Severity::Warning,
-    summary: "`store: disk` on a processor that has no state that can be stored on disk.",
-    why: "`store: disk` applies only to the values of unversioned tables, unwindowed aggregations and foreign-key \
-          joins. All other state stays in memory, including `process` state and foreign-key indexes, which do not \
-          expire.",
-    example: clicks!(
-        "string",
-        "      counts: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n",
-        "    store: disk\n"
-    ),
+    summary: "`store: disk` on a processor that has no state stores.",
+    why: "`store: disk` moves the state stores of stateful stages to disk. Global tables stay in memory.",
+    example: clicks!("string", "      counts: { from: clicks, into: long, map: \"1\" }\n", "    store: disk\n"),
     fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", "    store: disk\n"),
 };
 
@@ -178,11 +172,7 @@ fn not_on_disk(service: &Service, processor: &Processor) -> Option<Diagnostic> {
                 service.name
             ))
             .label(state.location, "no stage uses this setting")
-            .note(
-                "`store: disk` applies only to the values of unversioned tables, unwindowed aggregations and \
-                 foreign-key joins. All other state stays in memory, including `process` state and foreign-key \
-                 indexes, which do not expire.",
-            )
+            .note("`store: disk` moves the state stores of stateful stages to disk. Global tables stay in memory.")
             .help("remove `store`")
     })
 }

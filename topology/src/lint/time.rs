@@ -40,7 +40,7 @@ const LONG_GRACE: Rule = Rule {
     code: "flow::grace-longer-than-window",
     severity: Severity::Warning,
     summary: "A window whose grace period is longer than its size.",
-    why: "The two values are easily swapped. All windows within the grace period are open and in memory at once, and \
+    why: "The two values are easily swapped. All windows within the grace period are open at once, and \
           `emit: final` waits for the whole grace period.",
     example: windows!("tumbling: 10s, grace: 1m", ""),
     fix: windows!("tumbling: 1m, grace: 10s", ""),
@@ -221,7 +221,7 @@ fn long_grace(stage: &Stage, window: &Window) -> Option<Diagnostic> {
         LONG_GRACE
             .finding(format!("windows of stage `{}` are shorter than their grace period", stage.name))
             .label(window.declared, format!("size {length:?}, grace period {grace:?}"))
-            .note("All windows within the grace period are open and in memory at once.")
+            .note("All windows within the grace period are open at once.")
             .help(format!("if records do arrive this late, add `allow: {{ {}: REASON }}`", LONG_GRACE.code))
     })
 }

@@ -6,7 +6,8 @@ use std::fs;
 use crate::shell;
 
 /// Permissive licences only, because the runtime is linked into users' services.
-const LICENCES: [&str; 12] = [
+const LICENCES: [&str; 13] = [
+    "0BSD",
     "MIT",
     "MIT-0",
     "Apache-2.0",

@@ -212,6 +212,8 @@ impl Flow<'_> {
             quote!(query.describe(#name, #files);)
         });
         let first = part.stages.first().map(|stage| self.processor.stage(*stage).name.as_str()).unwrap_or_default();
+        let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
+        let on_disk = is_on_disk.then(|| quote! { fn is_on_disk() -> bool { true } });
         let doc = format!(" The per-partition state of the sub-topology that starts at `{first}`.");
         quote! {
             #[doc = #doc]
@@ -224,6 +226,8 @@ impl Flow<'_> {
                 fn new() -> Self {
                     Self { #(#news,)* }
                 }
+
+                #on_disk
 
                 fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
                     #(#shown)*
@@ -293,7 +297,7 @@ impl Flow<'_> {
                 (quote!(stream::VersionedTable<#key, #value>), quote!(stream::VersionedTable::new(#form, #history)))
             }
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => {
-                (quote!(stream::Table<#key, #value>), self.empty_table(&form))
+                (quote!(stream::Table<#key, #value>), quote!(stream::Table::new(#form)))
             }
             Operation::Suppress { wait } => {
                 let wait = milliseconds(*wait);
@@ -315,8 +319,7 @@ impl Flow<'_> {
             }
             Operation::Decide { state, .. } => {
                 let value = self.kept_type(state.value);
-                let on_disk = self.on_disk();
-                (quote!(stream::Aggregates<#key, #value>), quote!(stream::Aggregates::new(#form) #on_disk))
+                (quote!(stream::Aggregates<#key, #value>), quote!(stream::Aggregates::new(#form)))
             }
             Operation::Dedupe { within } => {
                 let within = milliseconds(*within);
@@ -337,7 +340,7 @@ impl Flow<'_> {
             Operation::Aggregate(aggregate) => {
                 let kept = self.state.kept[id.0].as_ref()?;
                 match &aggregate.window {
-                    None => (quote!(stream::Table<#key, #kept>), self.empty_table(&form)),
+                    None => (quote!(stream::Table<#key, #kept>), quote!(stream::Table::new(#form))),
                     Some(window) => {
                         let (store, shape) = shape(window);
                         (quote!(stream::#store<#key, #kept>), quote!(stream::#store::new(#form, #shape)))
@@ -346,16 +349,6 @@ impl Flow<'_> {
             }
             _ => return None,
         })
-    }
-
-    fn empty_table(&self, form: &Literal) -> TokenStream {
-        let on_disk = self.on_disk();
-        quote!(stream::Table::new(#form) #on_disk)
-    }
-
-    /// The call that makes a store disk-backed, if the processor is configured for that.
-    fn on_disk(&self) -> Option<TokenStream> {
-        self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk).then(|| quote!(.on_disk()))
     }
 }
 

@@ -3,6 +3,7 @@
 //! It uses the service's tasks and the same merge by event time, so it reaches the same state.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::io;
 use std::sync::Arc;
 
 use super::diff::StateDiff;
@@ -31,6 +32,8 @@ pub(super) struct Flow {
     runnable: BTreeSet<TaskKey>,
     /// Where the tasks spill their state.
     spill: SpillConfig,
+    /// Why a task could not create its files. The next flush reports it.
+    spill_error: Option<io::Error>,
     /// The partition count of each topic.
     partitions: HashMap<String, i32>,
     ends: Arc<Ends>,
@@ -99,6 +102,7 @@ impl Flow {
             tasks: BTreeMap::new(),
             runnable: BTreeSet::new(),
             spill,
+            spill_error: None,
             partitions,
             ends: Arc::clone(&offline.state.ends),
             offset: 0,
@@ -145,7 +149,9 @@ impl Flow {
             let internal = input.co_partitioned.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
             internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
             let mut offline_task = Arc::clone(&input.route).offline_task();
-            offline_task.move_out(partition, &self.spill);
+            if let Err(error) = offline_task.move_out(partition, &self.spill) {
+                self.spill_error = Some(error);
+            }
             let record_queue = offline_task.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());
             ReplayTask { offline_task, logs, record_queue, batch: Records::none(), next: 0 }
         });
@@ -195,6 +201,9 @@ impl Flow {
     /// Flushes all state changes to `rows`, and lets tasks report their progress downstream. Returns whether any task
     /// became runnable.
     pub(super) async fn flush(&mut self, rows: &mut StateDiff) -> Result<bool, ServiceError> {
+        if let Some(error) = self.spill_error.take() {
+            return Err(super::spill_error(&error));
+        }
         for key in self.tasks.keys().copied().collect::<Vec<_>>() {
             if let Some(task) = self.tasks.get_mut(&key) {
                 task.offline_task.finish(key.1, &mut self.acks).await?;

@@ -6,14 +6,13 @@
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
 use std::io::{BufRead as _, BufReader, BufWriter, Read as _, Seek as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use topology_codec::{Cursor, Decode, Encode};
 
-use crate::streams::state::disk::anonymous;
 use crate::streams::state::entry::{self, HEAD, StateEntry, beside};
 
 /// The size of the I/O buffers.
@@ -100,7 +99,7 @@ struct RunWriter {
 }
 
 impl RunWriter {
-    fn begin(path: &std::path::Path) -> io::Result<Self> {
+    fn begin(path: &Path) -> io::Result<Self> {
         let file = anonymous(&beside(path, &std::process::id().to_string()))?;
         Ok(Self { out: BufWriter::with_capacity(IO_BUFFER_BYTES, file), value: Vec::new() })
     }
@@ -114,6 +113,18 @@ impl RunWriter {
     fn end(self) -> io::Result<File> {
         Ok(self.out.into_inner()?)
     }
+}
+
+/// Creates an unlinked file, which is private to this process and disappears with it.
+fn anonymous(path: &Path) -> io::Result<File> {
+    if let Some(folder) = path.parent() {
+        fs::create_dir_all(folder)?;
+    }
+    // A process that was killed before unlinking has left an empty file, and two processes must never share one.
+    fs::remove_file(path).ok();
+    let file = File::options().read(true).write(true).create_new(true).open(path)?;
+    fs::remove_file(path).ok();
+    Ok(file)
 }
 
 /// Merges sorted runs, and visits each key once with its merged entry.

@@ -74,7 +74,7 @@ fn flow(then: Then) -> (Flow, StateDiff) {
     let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
     let partitions = HashMap::from([(BY_REGION.name().to_owned(), 12), (TOTALS.name().to_owned(), 1)]);
     let context = crate::testing::context(ServiceInfo { topology: "shop", name: "revenue" });
-    let spill = SpillConfig { folder: std::env::temp_dir(), values: 1 };
+    let spill = SpillConfig::new(std::env::temp_dir(), 1000);
     let rows = StateDiff::of(&offline.state.changelogs, &[TOTALS.name()], spill.folder.join("replay"));
     (Flow::of(&offline, context, partitions, spill), rows)
 }
@@ -174,7 +174,7 @@ async fn replayed_minutes(sales: &[(i32, i64)], ends: [i64; 2]) -> (Flow, StateD
         .repartition(BY_REGION)
         .sink(TOTALS);
     let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
-    let spill = SpillConfig { folder: std::env::temp_dir(), values: 1 };
+    let spill = SpillConfig::new(std::env::temp_dir(), 1000);
     let mut rows = StateDiff::of(&offline.state.changelogs, &[TOTALS.name()], spill.folder.join("replay"));
     let mut flow = Flow::of(&offline, crate::testing::context(INFO), HashMap::new(), spill);
     flow.set_cluster_ends(HashMap::from([(SALES.name(), ends.map(Some).to_vec())]));

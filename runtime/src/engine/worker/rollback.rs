@@ -16,7 +16,7 @@ use crate::engine::queue::RecordQueue;
 use crate::record::error::SendError;
 use crate::service::ServiceError;
 
-/// How many refusals in a row may roll a task back without a commit in between.
+/// How many refusals or corrupt stores in a row may roll a task back without a commit in between.
 const MAX_ROLLBACKS: u32 = 10;
 
 /// Lets the commit thread roll a task back. After that, nothing that the task has submitted is committed.
@@ -31,6 +31,8 @@ pub(crate) struct Rollback {
 pub(crate) enum RollbackCause {
     /// An output or a changelog entry cannot be written. The key is that of the refused record, for display.
     Refused { error: SendError, key: Option<String> },
+    /// A state store on disk is corrupt or stalled, for this reason. It is deleted with the state of the task.
+    CorruptStore(String),
     /// It is unknown whether a transaction was committed. These are the group's offsets, by topic and partition.
     InDoubt { committed: BTreeMap<(&'static str, i32), Option<i64>> },
 }
@@ -65,6 +67,14 @@ impl<H: EngineTask> Worker<H> {
                     return Err(Halted);
                 }
                 tracing::warn!(topic, partition, "rolling back to the last commit to find the input record: {error}");
+            }
+            RollbackCause::CorruptStore(reason) => {
+                self.rollbacks += 1;
+                if self.rollbacks > MAX_ROLLBACKS {
+                    self.task_context.ending.fail(ServiceError::CorruptStore(std::io::Error::other(reason)));
+                    return Err(Halted);
+                }
+                tracing::warn!(topic, partition, "rebuilding a state store from its changelog: {reason}");
             }
             RollbackCause::InDoubt { committed } => {
                 tracing::warn!(

@@ -1,8 +1,6 @@
 //! The state store of an event-sourced aggregate: the state of each key, and the ids that deduplicate commands.
 
 use std::fmt;
-use std::io;
-use std::path::PathBuf;
 
 use topology_codec::{Decode, Encode};
 
@@ -11,6 +9,7 @@ use super::{AggregateState, Decider};
 use crate::engine::output::Output;
 use crate::record::error::HandlerError;
 use crate::streams::operator::table::Table;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
@@ -107,16 +106,16 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S
         self.table.loaded();
     }
 
-    fn move_out(&mut self, most: usize) {
-        self.table.move_out(most);
+    fn is_on_disk(&self) -> bool {
+        self.table.is_on_disk()
     }
 
-    fn settle(&mut self, path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
-        self.table.settle(path)
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.table.attach(disk)
     }
 
-    fn take_fault(&mut self) -> Option<io::Error> {
-        self.table.take_fault()
+    fn checkpoint(&mut self) {
+        self.table.checkpoint();
     }
 
     fn has_clock(&self) -> bool {

@@ -25,6 +25,8 @@ use crate::streams::query::routes as query_routes;
 use crate::streams::query::routes::QueryServer;
 use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::Changelogs;
+use crate::streams::state::disk::budget::Budget;
+use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::restore::{ClusterChangelogs, reading_whole};
 use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
@@ -77,7 +79,8 @@ impl Processor {
         };
         let globals = load_globals(streams.globals, &config, service).await?;
         let snapshots = service.settings().state_dir().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
-        let changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
+        let mut changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
+        changelogs.directory = state_directory(service);
         let changelogs =
             if streams.has_standby { changelogs.standing_by(service.ending().clone()) } else { changelogs };
         let engine = application.take_resources(producer.clone(), Arc::clone(service.metrics()));
@@ -135,6 +138,14 @@ impl Endpoints {
         self.gateway.set(CommandGateway::new(commands, &described, producer, Arc::clone(&replies))).ok();
         Ok(replies)
     }
+}
+
+/// The directory of the stores on disk, without those that have expired.
+fn state_directory(service: &Service) -> Option<StateDirectory> {
+    let settings = service.settings();
+    let directory = StateDirectory::new(settings.state_dir()?.to_owned(), Budget::new(settings.state_memory()));
+    tokio::task::block_in_place(|| directory.delete_expired());
+    Some(directory)
 }
 
 /// Adds the topic to which an aggregate forwards misplaced commands.

@@ -263,6 +263,19 @@ impl Environment {
         }
     }
 
+    pub(super) fn state_memory(&mut self) -> usize {
+        const MEMORY: &str = "TOPOLOGY_STATE_MEMORY";
+        const DEFAULT: usize = 128 << 20;
+        let Some(text) = self.take(MEMORY) else { return DEFAULT };
+        let bytes = [("MiB", 1 << 20), ("GiB", 1 << 30)]
+            .into_iter()
+            .find_map(|(unit, size)| text.strip_suffix(unit)?.parse::<usize>().ok()?.checked_mul(size));
+        bytes.filter(|bytes| *bytes > 0).unwrap_or_else(|| {
+            self.problem(MEMORY, format!("expected a size of at least 1MiB, such as 512MiB or 2GiB, found `{text}`"));
+            DEFAULT
+        })
+    }
+
     pub(super) fn on_gap(&mut self) -> OnGap {
         const ON_GAP: &str = "TOPOLOGY_ON_GAP";
         match self.take(ON_GAP).map(|text| text.to_ascii_lowercase()).as_deref() {

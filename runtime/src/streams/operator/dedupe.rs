@@ -26,6 +26,7 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use super::table::written;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
@@ -50,7 +51,7 @@ impl<K: Key> Deduplicate<K> {
         self.store.pass(time);
         let key = written::<K>(&mut self.key, key);
         let near = time.saturating_sub(self.within)..=time.saturating_add(self.within);
-        let is_first = self.store.range(key, near).next().is_none();
+        let is_first = self.store.first(key, near).is_none();
         if is_first {
             self.store.replace(key, time, time, Some(()));
         }
@@ -96,6 +97,14 @@ impl<K: Key> Store for Deduplicate<K> {
 
     fn now(&self) -> Option<i64> {
         Some(self.store.now())
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.store.attach(disk, 1)
+    }
+
+    fn checkpoint(&mut self) {
+        self.store.checkpoint();
     }
 
     fn len(&self) -> usize {

@@ -71,8 +71,9 @@ use super::aggregate::Fnv;
 use super::change::Change;
 use super::stream_join::Join;
 use super::table::written;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
-use crate::streams::state::key_value::KeyValueStore;
+use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
 /// A message from a left row to the right row that it references, or no longer references.
@@ -142,12 +143,12 @@ impl<V> SubscriptionResponse<V> {
 /// The subscriptions of left rows, indexed by the right row that they reference.
 pub struct ForeignKeyIndex<F, K> {
     /// The version of each subscribed left row, keyed by the right and the left key.
-    slots: KeyValueStore<u64>,
-    /// The keys of `slots` in order, including those that the record in flight has removed.
+    slots: KeyedStore<u64>,
+    /// The keys of `slots` in order, including those that the record in flight has removed. On disk, only those that were
+    /// used since the last commit.
     order: BTreeSet<Box<[u8]>>,
     /// The keys that the record in flight has changed.
     touched: Vec<Box<[u8]>>,
-    fingerprint: StateFingerprint,
     key: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> (F, K)>,
@@ -157,10 +158,9 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
     /// An empty store. `fingerprint` identifies the keys' definition.
     pub fn new(fingerprint: u32) -> Self {
         Self {
-            slots: KeyValueStore::default(),
+            slots: KeyedStore::new(StateFingerprint(fingerprint)),
             order: BTreeSet::new(),
             touched: Vec::new(),
-            fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             value: Vec::new(),
             keys: PhantomData,
@@ -197,6 +197,7 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         row: Option<&V>,
     ) -> Vec<(K::Value, SubscriptionResponse<V>)> {
         self.begin(key);
+        self.slots.fetch_prefix(&self.key, |whole| self.order.extend([whole.into()]));
         let from = (Bound::Included(self.key.as_slice()), Bound::Unbounded);
         let all =
             self.order.range::<[u8], _>(from).map_while(|whole| Some((&**whole, whole.strip_prefix(&*self.key)?)));
@@ -243,22 +244,35 @@ impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.slots.changes(self.fingerprint.encoding(&mut self.value, sink));
+        self.slots.changes(sink);
+        if self.slots.is_on_disk() {
+            self.order.clear();
+        }
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.slots.uncommitted(self.fingerprint.encoding(&mut self.value, sink));
+        self.slots.uncommitted(sink);
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        self.slots.emit_all(self.fingerprint.encoding(&mut self.value, sink));
+        self.slots.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.slots.restore(key, value.map(|value| self.fingerprint.read(value)).transpose()?, time);
-        self.touched.push(key.into());
-        self.update_order();
+        self.slots.restore((key, value, time), None)?;
+        if !self.slots.is_on_disk() {
+            self.touched.push(key.into());
+            self.update_order();
+        }
         Ok(())
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.slots.attach(disk)
+    }
+
+    fn checkpoint(&mut self) {
+        self.slots.checkpoint();
     }
 
     fn len(&self) -> usize {

@@ -42,6 +42,7 @@ use topology_codec::{Decode, Encode, TimestampMillis};
 use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
@@ -80,7 +81,9 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         self.store.pass(time);
         let (gap, open) = (self.gap.gap, self.open());
         let key = written::<K>(&mut self.key, key);
-        let near = self.store.range(key, i64::MIN..=time.saturating_add(gap)).rev();
+        // Sessions do not overlap, so at most one that starts before the gap reaches into it.
+        let earliest = self.store.last(key, i64::MIN..=time.saturating_sub(gap)).map(|(first, ..)| first);
+        let near = self.store.range(key, earliest.unwrap_or(time.saturating_sub(gap))..=time.saturating_add(gap)).rev();
         let near = near.take_while(|(.., last)| *last >= open && *last >= time.saturating_sub(gap));
         let near: Vec<(i64, i64)> = near.map(|(first, _, last)| (first, last)).collect();
         let first = near.last().map_or(time, |(first, _)| time.min(*first));
@@ -190,6 +193,14 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
         Some(self.store.now())
     }
 
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.store.attach(disk, 1)
+    }
+
+    fn checkpoint(&mut self) {
+        self.store.checkpoint();
+    }
+
     fn len(&self) -> usize {
         self.store.len()
     }
@@ -201,12 +212,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Se
     type Span = Window;
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
-        self.store.all().for_each(|(key, first, _, last)| visit(key, session(first, last)));
+        self.store.each(|key, first, last| visit(key, session(first, last)));
     }
 
     fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
-        let sessions = self.store.range(key, i64::MIN..=i64::MAX);
-        sessions.for_each(|(first, value, last)| visit(session(first, last), Some(value), last));
+        self.store.peek(key, i64::MIN..=i64::MAX, |first, value, last| visit(session(first, last), Some(value), last));
     }
 }
 

@@ -39,7 +39,7 @@ use topology_codec::{Decode, Encode};
 use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
-use crate::streams::state::interner::KeyId;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
@@ -59,8 +59,6 @@ pub struct Sliding<K, V> {
     /// Sorted by window start. The timestamp of a value is that of its last record. A window is retained as long as its
     /// value can seed that of another.
     store: TimeIndexedStore<i64, V>,
-    /// The position after the last final value that was returned for the record in flight.
-    next: Option<(i64, KeyId)>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -85,7 +83,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, reach: SlidingWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |start, _| start);
-        Self { reach, store, next: None, key: Vec::new(), keys: PhantomData }
+        Self { reach, store, key: Vec::new(), keys: PhantomData }
     }
 
     /// The windows that a record with this event time updates or creates; none if the record is late.
@@ -96,7 +94,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
             return Vec::new().into_iter();
         }
         let key = written::<K>(&mut self.key, key);
-        let mut around = Around::new(&self.store, key, time, reach);
+        let mut around = Around::new(&mut self.store, key, time, reach);
         let left = (time - reach).max(0);
         if let Some(previous) = around.previous {
             let start = previous + 1;
@@ -144,10 +142,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
 
     /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
-        let from = self.next.unwrap_or((self.open(self.store.before()), 0));
-        let open = self.open(self.store.now());
-        for found in self.store.due(from, open) {
-            self.next = Some((found.place, found.number + 1));
+        let (from, open) = (self.open(self.store.before()), self.open(self.store.now()));
+        while let Some(found) = self.store.next_between(from, open) {
             if let Some(key) = K::read(found.key) {
                 let window = Window::new(found.place, self.reach.reach + 1);
                 return Some(Final { key, window, value: found.value.clone(), time: found.time });
@@ -163,7 +159,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
 }
 
 impl Around {
-    fn new<V: Encode + Decode + Clone>(store: &TimeIndexedStore<i64, V>, key: &[u8], time: i64, reach: i64) -> Self {
+    fn new<V: Encode + Decode + Clone>(
+        store: &mut TimeIndexedStore<i64, V>,
+        key: &[u8],
+        time: i64,
+        reach: i64,
+    ) -> Self {
         let mut around = Self::default();
         // No window starts before 1970: records before the end of the first window share it.
         let is_early = time < reach;
@@ -198,12 +199,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
         let needed = self.open(self.store.now()).saturating_sub(2 * self.reach.reach);
         while self.store.next_due(needed).is_some() {}
         self.store.keep();
-        self.next = None;
     }
 
     fn undo(&mut self) {
         self.store.undo();
-        self.next = None;
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
@@ -239,6 +238,14 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
         Some(self.store.now())
     }
 
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.store.attach(disk, 1)
+    }
+
+    fn checkpoint(&mut self) {
+        self.store.checkpoint();
+    }
+
     fn len(&self) -> usize {
         self.store.len()
     }
@@ -252,13 +259,17 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sl
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
         let open = self.open(self.store.now());
-        let windows = self.store.all().filter(|(_, start, ..)| *start >= open);
-        windows.for_each(|(key, start, ..)| visit(key, Window::new(start, self.reach.reach + 1)));
+        self.store.each(|key, start, _| {
+            if start >= open {
+                visit(key, Window::new(start, self.reach.reach + 1));
+            }
+        });
     }
 
     fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
-        let windows = self.store.range(key, self.open(self.store.now())..=i64::MAX);
-        windows.for_each(|(start, value, time)| visit(Window::new(start, self.reach.reach + 1), Some(value), time));
+        let open = self.open(self.store.now())..=i64::MAX;
+        self.store
+            .peek(key, open, |start, value, time| visit(Window::new(start, self.reach.reach + 1), Some(value), time));
     }
 }
 

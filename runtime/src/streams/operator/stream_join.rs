@@ -46,6 +46,7 @@ use std::vec::IntoIter;
 use topology_codec::{Decode, Encode};
 
 use super::table::written;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
@@ -231,7 +232,7 @@ fn buffer_record<T: Encode + Decode + Clone>(
     (time, first): (i64, u32),
     value: (bool, T),
 ) {
-    let last = side.range(key, (time, 0)..=(time, u32::MAX)).next_back();
+    let last = side.last(key, (time, 0)..=(time, u32::MAX));
     let number = last.map_or(first, |((_, number), ..)| number + 1);
     side.replace(key, (time, number), time, Some(value));
 }
@@ -289,15 +290,23 @@ where
     }
 
     fn pending(&self) -> Option<i64> {
-        let (left, right) = (
-            self.left.first_due_of(|(is_matched, _)| !is_matched),
-            self.right.first_due_of(|(is_matched, _)| !is_matched),
-        );
-        self.first_due(left, right)
+        let left = (self.join != Join::Inner).then(|| self.left.first_due_of(|(is_matched, _)| !is_matched));
+        let right = (self.join == Join::Outer).then(|| self.right.first_due_of(|(is_matched, _)| !is_matched));
+        self.first_due(left.flatten(), right.flatten())
     }
 
     fn now(&self) -> Option<i64> {
         Some(self.left.now())
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.left.attach(disk.section(b"left"), 2)?;
+        self.right.attach(disk.section(b"right"), 2)
+    }
+
+    fn checkpoint(&mut self) {
+        self.left.checkpoint();
+        self.right.checkpoint();
     }
 
     fn len(&self) -> usize {

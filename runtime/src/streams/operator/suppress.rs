@@ -33,6 +33,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::change::Change;
 use super::table::written;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::{SortKey, TimeIndexedStore};
@@ -207,6 +208,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for Sup
 
     fn now(&self) -> Option<i64> {
         Some(self.store.now())
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.store.attach(disk, 1)
+    }
+
+    fn checkpoint(&mut self) {
+        self.store.checkpoint();
     }
 
     fn len(&self) -> usize {

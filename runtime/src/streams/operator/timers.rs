@@ -57,8 +57,10 @@ use super::process::ProcessContext;
 use super::table::written;
 use crate::record::error::HandlerError;
 use crate::streams::state::clock::Clock;
+use crate::streams::state::disk::Disk;
+use crate::streams::state::disk::time_index::TimeIndex;
 use crate::streams::state::key::Key;
-use crate::streams::state::key_value::KeyValueStore;
+use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
 /// How often one timer may fire before one record. A timer that fires every minute reaches this after two years without
@@ -70,7 +72,7 @@ const KEY_SUFFIX: u8 = 0;
 
 /// Values by key, each with an optional timer.
 pub struct Timers<K, V> {
-    slots: KeyValueStore<KeyState<V>>,
+    slots: KeyedStore<KeyState<V>>,
     queue: TimerQueue,
     /// The time of the timer that is firing.
     rings: Option<i64>,
@@ -93,7 +95,7 @@ type KeyState<V> = (Option<i64>, Option<V>);
 /// The keys in the order of their timers. An entry can be stale: the state of the key is authoritative.
 #[derive(Default)]
 struct TimerQueue {
-    order: BTreeSet<(i64, Arc<[u8]>)>,
+    order: TimeIndex,
     /// The timers that were set to a time that had already passed. They wait for the next record.
     next: BTreeSet<(i64, Arc<[u8]>)>,
     /// The keys whose timers the record in flight has changed, and how often each has fired before it.
@@ -124,7 +126,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32) -> Self {
         Self {
-            slots: KeyValueStore::default(),
+            slots: KeyedStore::new(StateFingerprint(fingerprint)),
             queue: TimerQueue::default(),
             rings: None,
             ahead: None,
@@ -151,7 +153,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// trails the records: otherwise the record could replace a timer that precedes it.
     pub fn pass_record(&mut self, key: &K::Borrowed, time: i64) {
         self.pass(time);
-        if time > self.clock.now() && self.queue.order.first().is_some_and(|(first, _)| *first <= time) {
+        if time > self.clock.now() && self.queue.order.first().is_some_and(|first| first <= time) {
             self.ahead = Some((written::<K>(&mut self.key, key).into(), time));
         }
     }
@@ -180,9 +182,9 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
         let (name, time) = self.ahead.take()?;
         let timer = self.slots.get(&name).and_then(|((timer, _), _)| *timer).filter(|timer| *timer <= time)?;
-        let due = self.queue.order.take(&(timer, Arc::clone(&name)))?;
-        self.ahead = Some((name, time));
-        Some(due)
+        self.queue.order.contains(timer, &name).then(|| self.queue.order.remove(timer, &name))?;
+        self.ahead = Some((Arc::clone(&name), time));
+        Some((timer, name))
     }
 
     /// Starts a call for a due timer, or for a record.
@@ -220,26 +222,25 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
 impl TimerQueue {
     /// Releases the timers that waited for the next record.
     fn release_deferred(&mut self) {
-        self.order.extend(std::mem::take(&mut self.next));
+        std::mem::take(&mut self.next).into_iter().for_each(|(time, name)| self.order.insert(time, &name));
     }
 
     /// Removes and returns the first timer that is due.
     fn next_due(&mut self, now: i64) -> Option<(i64, Arc<[u8]>)> {
-        self.order.first().filter(|(time, _)| *time <= now)?;
+        self.order.first().filter(|time| *time <= now)?;
         self.order.pop_first()
     }
 
     /// Sets the timer of a key, in a call at `time`.
     fn set(&mut self, name: &Arc<[u8]>, before: Option<i64>, timer: Option<i64>, time: i64) {
         if let Some(before) = before {
-            let place = (before, Arc::clone(name));
-            if !self.order.remove(&place) {
-                self.next.remove(&place);
-            }
+            self.order.remove(before, name);
+            self.next.remove(&(before, Arc::clone(name)));
         }
-        if let Some(timer) = timer {
-            let rings = if timer > time { &mut self.order } else { &mut self.next };
-            rings.insert((timer, Arc::clone(name)));
+        match timer {
+            Some(timer) if timer > time => self.order.insert(timer, name),
+            Some(timer) => drop(self.next.insert((timer, Arc::clone(name)))),
+            None => {}
         }
     }
 
@@ -283,7 +284,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
         self.queue.next.clear();
         for (name, _) in std::mem::take(&mut self.queue.changed) {
             if let Some(timer) = self.slots.get(&name).and_then(|((timer, _), _)| *timer) {
-                self.queue.order.insert((timer, name));
+                self.queue.order.insert(timer, &name);
             }
         }
     }
@@ -291,7 +292,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn changes(&mut self, sink: ChangeSink<'_>) {
         let (whole, now) = (&mut self.whole, self.clock.now());
         let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
-        self.slots.changes(self.fingerprint.encoding(&mut self.value, &mut emit_key));
+        self.slots.changes(&mut emit_key);
         // A record can advance the clock without changing any value.
         if now > self.logged {
             self.fingerprint.write(&(), &mut self.value);
@@ -303,13 +304,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
         let whole = &mut self.whole;
         let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
-        self.slots.uncommitted(self.fingerprint.encoding(&mut self.value, &mut emit_key));
+        self.slots.uncommitted(&mut emit_key);
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
         let whole = &mut self.whole;
         let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
-        self.slots.emit_all(self.fingerprint.encoding(&mut self.value, &mut emit_key));
+        self.slots.emit_all(&mut emit_key);
         self.fingerprint.write(&(), &mut self.value);
         sink(&[], Some(&self.value), self.clock.now());
     }
@@ -321,14 +322,23 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
             self.logged = self.clock.now();
             return Ok(());
         };
-        let value: Option<KeyState<V>> = value.map(|value| self.fingerprint.read(value)).transpose()?;
-        let timer_of = |kept: Option<&KeyState<V>>| kept.and_then(|(timer, _)| *timer);
-        let (before, timer) = (timer_of(self.slots.get(key).map(|(kept, _)| kept)), timer_of(value.as_ref()));
-        if before != timer {
-            self.queue.set(&key.into(), before, timer, i64::MIN);
-        }
-        self.slots.restore(key, value, time);
-        Ok(())
+        let mut reschedule = |old: Option<&KeyState<V>>, new: Option<&KeyState<V>>| {
+            let [before, timer] = [old, new].map(|kept| kept.and_then(|(timer, _)| *timer));
+            if before != timer {
+                self.queue.set(&key.into(), before, timer, i64::MIN);
+                self.queue.release_deferred();
+            }
+        };
+        self.slots.restore((key, value, time), Some(&mut reschedule))
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.queue.order = TimeIndex::on(&disk);
+        self.slots.attach(disk)
+    }
+
+    fn checkpoint(&mut self) {
+        self.slots.checkpoint();
     }
 
     fn rings(&self) -> Option<i64> {
@@ -345,7 +355,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn due(&self) -> Option<i64> {
-        self.queue.order.first().map(|(time, _)| *time)
+        self.queue.order.first()
     }
 
     fn now(&self) -> Option<i64> {
@@ -363,12 +373,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V>
     type Span = ();
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
-        self.slots.all().filter(|(_, (_, value), _)| value.is_some()).for_each(|(key, ..)| visit(key, ()));
+        self.slots.each(|key, (_, value)| value.iter().for_each(|_| visit(key, ())));
     }
 
     fn values(&self, key: &[u8], visit: See<'_, (), V>) {
-        let kept = self.slots.get(key).and_then(|((_, value), time)| Some((value.as_ref()?, time)));
-        kept.into_iter().for_each(|(value, time)| visit((), Some(value), time));
+        self.slots.peek(key, |(_, value), time| value.iter().for_each(|value| visit((), Some(value), time)));
     }
 }
 
@@ -456,7 +465,7 @@ mod tests {
         record(&mut timers, "b", 3, None);
         assert_eq!(record(&mut timers, "c", 12, None), []);
         assert_eq!(record(&mut timers, "c", 20, None), rung(&[("a", 15)]));
-        assert_eq!(timers.queue.order.len(), 0);
+        assert_eq!(timers.queue.order.first(), None);
     }
 
     #[test]

@@ -35,9 +35,10 @@ use topology_codec::{Decode, Encode};
 
 use super::change::Change;
 use super::table::written;
+use crate::streams::state::disk::Disk;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
-use crate::streams::state::time_indexed::TimeIndexedStore;
+use crate::streams::state::time_indexed::{SortKey as _, TimeIndexedStore};
 
 /// Values by key and by when they became valid.
 pub struct VersionedTable<K, V> {
@@ -64,10 +65,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
         let horizon = self.horizon();
         let key = written::<K>(&mut self.key, key);
-        if time < horizon && self.store.range(key, time.saturating_add(1)..=i64::MAX).next().is_some() {
+        if time < horizon && self.store.first(key, time.saturating_add(1)..=i64::MAX).is_some() {
             return None;
         }
-        let (_, row, since) = self.store.range(key, i64::MIN..=time).next_back()?;
+        let (_, row, since) = self.store.last(key, i64::MIN..=time)?;
         row.as_ref().map(|row| (row, since))
     }
 
@@ -84,8 +85,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         }
         self.store.pass(time);
         let key = written::<K>(&mut self.key, key);
-        let is_latest = self.store.range(key, time.saturating_add(1)..=i64::MAX).next().is_none();
-        let before = self.store.range(key, i64::MIN..=time).next_back();
+        let is_latest = self.store.first(key, time.saturating_add(1)..=i64::MAX).is_none();
+        let before = self.store.last(key, i64::MIN..=time);
         let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest);
         if let Some(from) = before.map(|(from, ..)| from).filter(|from| *from < time) {
             self.store.remind(key, from, time);
@@ -124,7 +125,22 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
+        self.store.restore(key, value, time)?;
+        // The previous version may have left the time index while it was the latest. Now it can expire.
+        if let Some((key, from)) = value.and(i64::split(key))
+            && let Some((previous, ..)) = self.store.last(key, i64::MIN..=from.saturating_sub(1))
+        {
+            self.store.remind(key, previous, previous);
+        }
+        Ok(())
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.store.attach(disk, 1)
+    }
+
+    fn checkpoint(&mut self) {
+        self.store.checkpoint();
     }
 
     fn len(&self) -> usize {
@@ -138,12 +154,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTab
     type Span = ();
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
-        self.store.all().for_each(|(key, ..)| visit(key, ()));
+        self.store.each(|key, _, _| visit(key, ()));
     }
 
     fn values(&self, key: &[u8], visit: See<'_, (), V>) {
-        let rows = self.store.range(key, i64::MIN..=i64::MAX);
-        rows.for_each(|(_, row, since)| visit((), row.as_ref(), since));
+        self.store.peek(key, i64::MIN..=i64::MAX, |_, row, since| visit((), row.as_ref(), since));
     }
 }
 

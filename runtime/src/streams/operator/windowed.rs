@@ -12,8 +12,9 @@ use topology_codec::{Decode, Encode};
 use super::table::written;
 use super::window::{TimeWindows, Window};
 use crate::streams::state::clock::Clock;
+use crate::streams::state::disk::{self, Disk, ENTRIES};
 use crate::streams::state::key::Key;
-use crate::streams::state::key_value::KeyValueStore;
+use crate::streams::state::keyed::{KeyedStore, Position};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
 /// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
@@ -22,12 +23,14 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 /// Values by key and window.
 pub struct Windows<K, V> {
     windows: TimeWindows,
-    open: BTreeMap<i64, KeyValueStore<V>>,
+    open: BTreeMap<i64, KeyedStore<V>>,
+    /// Has a section for each window, if the store is on disk.
+    disk: Option<Disk>,
     /// The closed windows whose tombstones are not in the changelog yet, each with the time at which it closed.
     closed: Vec<Closed<V>>,
-    /// The cursor of `next_final`: an index into `closed`. `next` is the slot in that window.
+    /// The cursor of `next_final`: an index into `closed`. `next` is the position in that window.
     next_window: usize,
-    next: usize,
+    next: Position,
     clock: Clock,
     /// The latest time that was written to the changelog.
     logged: i64,
@@ -35,13 +38,12 @@ pub struct Windows<K, V> {
     touched: Vec<i64>,
     fingerprint: StateFingerprint,
     key: Vec<u8>,
-    value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 struct Closed<V> {
     start: i64,
-    slots: KeyValueStore<V>,
+    slots: KeyedStore<V>,
     time: i64,
 }
 
@@ -64,15 +66,15 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         Self {
             windows,
             open: BTreeMap::new(),
+            disk: None,
             closed: Vec::new(),
             next_window: 0,
-            next: 0,
+            next: Position::default(),
             clock: Clock::default(),
             logged: i64::MIN,
             touched: Vec::new(),
             fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
-            value: Vec::new(),
             keys: PhantomData,
         }
     }
@@ -95,8 +97,9 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         if self.touched.last() != Some(&start) {
             self.touched.push(start);
         }
-        let slots = self.open.entry(start).or_default();
-        slots.update(written::<K>(&mut self.key, key), time, V::default, change)
+        let slots =
+            self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
+        slots.update(written::<K>(&mut self.key, key), time, change)
     }
 
     /// Advances the stream time without a record.
@@ -108,16 +111,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         while let Some(closed) = self.closed.get(self.next_window) {
-            if self.next == closed.slots.slot_count() {
-                (self.next_window, self.next) = (self.next_window + 1, 0);
-                continue;
-            }
-            self.next += 1;
-            if let Some((key, value, time)) = closed.slots.at(self.next - 1)
-                && let Some(key) = K::read(key)
-            {
-                let window = Window::new(closed.start, self.windows.size);
-                return Some(Final { key, window, value: value.clone(), time });
+            let window = Window::new(closed.start, self.windows.size);
+            let result =
+                |key: &[u8], value: &V, time| Some(Final { key: K::read(key)?, window, value: value.clone(), time });
+            match closed.slots.next(&mut self.next, result) {
+                Some(None) => {}
+                Some(result) => return result,
+                None => (self.next_window, self.next) = (self.next_window + 1, Position::default()),
             }
         }
         None
@@ -140,40 +140,37 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
             }
         }
         self.clock.keep();
-        (self.next_window, self.next) = (self.closed.len(), 0);
+        (self.next_window, self.next) = (self.closed.len(), Position::default());
     }
 
     fn undo(&mut self) {
         // Reopen the windows that this record has closed.
-        let (mut still, before) = (std::mem::take(&mut self.closed), self.clock.before());
-        still.retain_mut(|closed| {
-            let is_old = closed.time <= before;
-            if !is_old {
-                self.open.insert(closed.start, std::mem::take(&mut closed.slots));
-            }
-            is_old
-        });
-        self.closed = still;
+        let before = self.clock.before();
+        self.open.extend(
+            self.closed.extract_if(.., |closed| closed.time > before).map(|closed| (closed.start, closed.slots)),
+        );
         for start in self.touched.drain(..) {
             if let Some(slots) = self.open.get_mut(&start) {
                 slots.undo();
             }
         }
         self.clock.undo();
-        (self.next_window, self.next) = (self.closed.len(), 0);
+        (self.next_window, self.next) = (self.closed.len(), Position::default());
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
-        let (fingerprint, buffer, whole) = (self.fingerprint, &mut self.value, &mut self.key);
-        let mut logged = self.logged;
+        let (whole, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
         for (start, slots) in &mut self.open {
-            slots.changes(fingerprint.encoding(buffer, &mut |key, value, time| {
+            cached_bytes += slots.write_changes(&mut |key, value, time| {
                 logged = logged.max(time);
                 sink(in_window(whole, key, *start), value, time);
-            }));
+            });
         }
-        for closed in self.closed.drain(..) {
-            closed.slots.logged().for_each(|key| sink(in_window(whole, key, closed.start), None, closed.time));
+        if self.disk.as_ref().is_some_and(|disk| cached_bytes > disk.cache_limit()) {
+            self.open.values_mut().for_each(KeyedStore::empty_cache);
+        }
+        for Closed { start, slots, time } in self.closed.drain(..) {
+            slots.delete(|key| sink(in_window(whole, key, start), None, time));
         }
         self.next_window = 0;
         // A record between two windows advances the clock without changing any value.
@@ -184,22 +181,18 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        let (fingerprint, buffer, whole) = (self.fingerprint, &mut self.value, &mut self.key);
-        for (start, slots) in self.touched.iter().filter_map(|start| self.open.get_key_value(start)) {
-            slots.uncommitted(
-                fingerprint.encoding(buffer, &mut |key, value, time| sink(in_window(whole, key, *start), value, time)),
-            );
+        for start in &self.touched {
+            if let Some(slots) = self.open.get_mut(start) {
+                slots.uncommitted(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
+            }
         }
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        let (fingerprint, buffer, whole) = (self.fingerprint, &mut self.value, &mut self.key);
-        for (start, slots) in &self.open {
-            slots.emit_all(
-                fingerprint.encoding(buffer, &mut |key, value, time| sink(in_window(whole, key, *start), value, time)),
-            );
+        for (start, slots) in &mut self.open {
+            slots.emit_all(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
         }
-        sink(in_window(whole, &[], CLOCK_WINDOW), None, self.clock.now());
+        sink(in_window(&mut self.key, &[], CLOCK_WINDOW), None, self.clock.now());
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -207,19 +200,30 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         let start = i64::from_be_bytes(*start);
         self.clock.restore(time);
         self.logged = self.logged.max(time);
-        let value = value.map(|value| self.fingerprint.read(value)).transpose()?;
-        match value {
-            Some(_) => self.open.entry(start).or_default().restore(key, value, time),
-            None => {
-                if let Some(slots) = self.open.get_mut(&start) {
-                    slots.restore(key, None, time);
-                    if slots.len() == 0 {
-                        self.open.remove(&start);
-                    }
-                }
-            }
+        let slots =
+            self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
+        let restored = slots.restore((key, value, time), None);
+        if slots.len() == 0 {
+            self.open.remove(&start);
         }
-        Ok(())
+        restored
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        let sizes: Vec<(i64, i64)> = disk.summary(self.fingerprint)?.unwrap_or_default();
+        for (start, len) in sizes {
+            let len = len.try_into().map_err(|_| IncompatibleState)?;
+            self.open.insert(start, window_store(Some(&disk), start, len, self.fingerprint));
+        }
+        self.disk = Some(disk);
+        self.open.values().take(1).try_for_each(KeyedStore::check_first_value)
+    }
+
+    fn checkpoint(&mut self) {
+        if let Some(disk) = &self.disk {
+            let sizes = self.open.iter().map(|(start, slots)| (*start, i64::try_from(slots.len()).unwrap_or(i64::MAX)));
+            disk.write_summary(self.fingerprint, &sizes.filter(|(_, len)| *len > 0).collect::<Vec<_>>());
+        }
     }
 
     fn advance(&mut self, watermark: i64) {
@@ -242,7 +246,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn len(&self) -> usize {
-        self.open.values().map(KeyValueStore::len).sum()
+        self.open.values().map(KeyedStore::len).sum()
     }
 }
 
@@ -253,16 +257,27 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
         for (start, slots) in &self.open {
-            slots.all().for_each(|(key, ..)| visit(key, Window::new(*start, self.windows.size)));
+            slots.each(|key, _| visit(key, Window::new(*start, self.windows.size)));
         }
     }
 
     fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
         for (start, slots) in &self.open {
-            if let Some((value, time)) = slots.get(key) {
-                visit(Window::new(*start, self.windows.size), Some(value), time);
-            }
+            slots.peek(key, |value, time| visit(Window::new(*start, self.windows.size), Some(value), time));
         }
+    }
+}
+
+/// The store of one window, which has `len` keys if it is on a disk.
+fn window_store<V: Encode + Decode + Clone>(
+    disk: Option<&Disk>,
+    start: i64,
+    len: usize,
+    fingerprint: StateFingerprint,
+) -> KeyedStore<V> {
+    match disk {
+        Some(disk) => KeyedStore::on(disk.section(&[ENTRIES]).section(&disk::sortable(start)), len, fingerprint),
+        None => KeyedStore::new(fingerprint),
     }
 }
 

@@ -67,8 +67,16 @@ pub(crate) struct PendingQuery {
 #[derive(Debug)]
 pub(crate) struct PartitionAnswer {
     pub(crate) partition: i32,
-    /// The error is the panic message of an expression in the flow.
-    pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), String>,
+    pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>,
+}
+
+/// Why a task has no answer.
+#[derive(Debug)]
+pub(crate) enum QueryFailure {
+    /// An expression of the flow has panicked, with this message.
+    Panic(String),
+    /// A store on disk is faulty.
+    Disk(std::io::Error),
 }
 
 impl PendingQuery {
@@ -76,7 +84,7 @@ impl PendingQuery {
         self.wanted.clone()
     }
 
-    pub(crate) fn answer(self, found: Result<(Vec<QueryableStage>, Vec<Row>), String>) {
+    pub(crate) fn answer(self, found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>) {
         // The requester may have timed out.
         self.answers.send(PartitionAnswer { partition: self.partition, found }).ok();
     }

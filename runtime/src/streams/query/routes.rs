@@ -22,7 +22,7 @@ use axum::routing::get;
 use serde_json::json;
 
 use super::address::InstanceAddress;
-use super::dispatch::{PartitionAnswer, Queries, StoreCatalog};
+use super::dispatch::{PartitionAnswer, Queries, QueryFailure, StoreCatalog};
 use super::{Keys, QueryFilter, QueryableStage, Rows};
 use crate::librdkafka::partitions::partition_of;
 use crate::service::readiness::Readiness;
@@ -238,13 +238,17 @@ impl QueryServer {
         let mut found = QueryResults::default();
         let wanted = request.wanted.as_ref().map(|(wanted, _)| wanted);
         for PartitionAnswer { partition, found: answer } in self.queries.ask(request.part, partitions, wanted) {
-            let (stages, rows) = answer.map_err(|panic| {
-                let error = format!("the expression that computes the value of the stage {panic}");
-                HttpError::new(
+            let (stages, rows) = answer.map_err(|failure| match failure {
+                QueryFailure::Panic(panic) => HttpError::new(
                     StatusCode::INTERNAL_SERVER_ERROR,
-                    error,
+                    format!("the expression that computes the value of the stage {panic}"),
                     "check the expressions of this stage in the manifest",
-                )
+                ),
+                QueryFailure::Disk(error) => HttpError::new(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    format!("cannot read the state store of partition {partition}: {error}"),
+                    "try again when the store is rebuilt from its changelog",
+                ),
             })?;
             found.partitions.insert(partition);
             match &request.wanted {

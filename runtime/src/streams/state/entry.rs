@@ -26,11 +26,6 @@ impl<'a> StateEntry<'a> {
         Some(Self { key, value: rest.get(..value)?, time: i64::from_le_bytes(*time.first_chunk()?) })
     }
 
-    /// Its encoded size in bytes.
-    pub(crate) fn len(self) -> usize {
-        HEAD + self.key.len() + self.value.len()
-    }
-
     pub(crate) fn write(self, out: &mut impl Write) -> io::Result<()> {
         for part in [self.key, self.value] {
             out.write_all(&u32::try_from(part.len()).map_err(io::Error::other)?.to_le_bytes())?;

@@ -31,8 +31,6 @@ pub(crate) struct KeyValueStore<V> {
     undo_log: Vec<(SlotIndex, Option<V>, i64)>,
     /// How many keys have a value.
     len: usize,
-    /// The clock hand: the slot at which `evict` continues.
-    next: usize,
 }
 
 struct Slot<V> {
@@ -42,8 +40,6 @@ struct Slot<V> {
     is_changed: bool,
     /// Whether the changelog has a value for the key.
     is_logged: bool,
-    /// Whether it was accessed since `evict` last visited it.
-    is_used: bool,
 }
 
 impl<V> Default for KeyValueStore<V> {
@@ -57,7 +53,6 @@ impl<V> Default for KeyValueStore<V> {
             changed_before: 0,
             undo_log: Vec::new(),
             len: 0,
-            next: 0,
         }
     }
 }
@@ -194,28 +189,6 @@ impl<V: Clone> KeyValueStore<V> {
         self.find(key).is_some()
     }
 
-    /// As [`has`](Self::has), and marks the key as recently used, so that it is not evicted next.
-    pub(crate) fn mark_used(&mut self, key: &[u8]) -> bool {
-        let place = self.find(key);
-        if let Some(place) = place {
-            self.slots[place as usize].is_used = true;
-        }
-        place.is_some()
-    }
-
-    /// Evicts values that were not used recently, until at most `max_values` remain. All must be in the changelog already.
-    pub(crate) fn evict(&mut self, max_values: usize) {
-        while self.len > max_values {
-            self.next = (self.next + 1) % self.slots.len();
-            let slot = &mut self.slots[self.next];
-            if slot.value.is_some() && !std::mem::take(&mut slot.is_used) {
-                slot.value = None;
-                self.len -= 1;
-                self.free_slot(slot_index(self.next));
-            }
-        }
-    }
-
     /// Reserves capacity for this many more keys.
     pub(crate) fn expect(&mut self, keys: usize) {
         self.slots.reserve(keys);
@@ -239,8 +212,7 @@ impl<V: Clone> KeyValueStore<V> {
 
     /// Appends a restored key that has no slot yet. Lookups find it only after [`Self::index`].
     pub(crate) fn append(&mut self, key: &[u8], value: V, time: i64) {
-        let slot =
-            Slot { key: key.into(), value: Some(value), time, is_changed: false, is_logged: true, is_used: true };
+        let slot = Slot { key: key.into(), value: Some(value), time, is_changed: false, is_logged: true };
         self.slots.push(slot);
         self.len += 1;
     }
@@ -281,8 +253,7 @@ impl<V: Clone> KeyValueStore<V> {
         if let Some(place) = self.find_tagged(tag, key) {
             return place;
         }
-        let slot =
-            Slot { key: key.into(), value: None, time: i64::MIN, is_changed: false, is_logged: false, is_used: true };
+        let slot = Slot { key: key.into(), value: None, time: i64::MIN, is_changed: false, is_logged: false };
         let place = match self.free.pop() {
             Some(place) => {
                 self.slots[place as usize] = slot;

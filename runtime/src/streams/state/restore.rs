@@ -1,4 +1,4 @@
-//! Restores the state of an assigned partition: from a standby replica or a local snapshot if there is one, then from
+//! Restores the state of an assigned partition: from a standby replica, a checkpoint on disk or a snapshot if there is one, then from
 //! the changelogs.
 //!
 //! A changelog is read up to its end offset at the time of the assignment. That includes open transactions, which the
@@ -22,6 +22,10 @@ use tokio::time::timeout;
 
 use super::changelog::Changelogs;
 use super::changelog_reader::{ChangelogSource, ChangelogStream, KafkaChangelogs, LogExtent};
+use super::disk::checkpoint::Sealed;
+use super::disk::directory::StateDirectory;
+use super::disk::is_repaired_by_rebuild;
+use super::local::position_of;
 use super::snapshot::{ChangelogPosition, Snapshot, Snapshots};
 use super::standby::Replica;
 use super::store::{IncompatibleState, Store};
@@ -61,7 +65,9 @@ pub(crate) struct ClusterChangelogs {
     /// `None` for a simulated cluster.
     config: Option<ClientConfig>,
     source: Box<dyn ChangelogSource>,
+    /// Where stores in memory and stores on disk have their files, if there is a state directory.
     pub(crate) snapshots: Option<Arc<Snapshots>>,
+    pub(crate) directory: Option<StateDirectory>,
     /// The shutdown signal of the service, if it maintains standby replicas.
     pub(crate) has_standby: Option<Shutdown>,
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
@@ -84,7 +90,7 @@ impl ClusterChangelogs {
         readiness: Arc<Readiness>,
     ) -> Self {
         let (config, permits, waiting) = (None, Semaphore::new(MAX_CONCURRENT_PARTITIONS), AtomicUsize::new(0));
-        Self { config, source, snapshots, has_standby: None, guard: None, permits, readiness, waiting }
+        Self { config, source, snapshots, directory: None, has_standby: None, guard: None, permits, readiness, waiting }
     }
 
     /// Maintains standby replicas until the service shuts down.
@@ -150,7 +156,7 @@ impl Drop for RestoreInProgress {
 /// standby replica, if there is one. Returns the changelog positions that the state then contains.
 pub(crate) async fn restore<S: State>(
     changelogs: &Changelogs,
-    replica: Option<Replica<Checkpointed<S>>>,
+    replica: Option<Replica<S>>,
     state: &mut Checkpointed<S>,
     partition_state: &PartitionState,
     task_context: &TaskContext,
@@ -171,27 +177,33 @@ pub(crate) async fn restore<S: State>(
         permit = cluster.permits.acquire() => permit.ok(),
         () = partition_state.halted() => return Ok(Restored::default()),
     };
-    let (mut backoff, mut snapshots, mut contained) =
-        (Backoff::startup(), cluster.snapshots.clone(), RestorePositions::new());
-    match replica {
-        Some(replica) => (*state, contained) = (replica.state, replica.marks),
-        None => settle(state, cluster, partition_state.partition())?,
+    if state.needs_disk() && cluster.directory.is_none() {
+        return Err(ServiceError::NoStateFolder);
+    }
+    let (mut backoff, mut origin) = (Backoff::startup(), Origin::default());
+    if let Some(replica) = replica {
+        origin.has_replica = !replica.marks.is_empty();
+        (*state, origin.positions) = (replica.state, replica.marks);
     }
     while !partition_state.is_halted() {
-        match Reading::begin(cluster, &topics, partition_state.partition(), (snapshots.clone(), contained.clone()))
-            .await
-        {
-            Ok(reading) => match reading.finish(state, partition_state, task_context).await? {
-                Ok(restored) => return Ok(restored),
-                Err(error) => {
-                    tracing::info!(
-                        "restoring from the start of the changelogs, because the local state is unusable: {error}"
-                    );
-                    (*state, snapshots, contained) = (Checkpointed::new(), None, RestorePositions::new());
-                    settle(state, cluster, partition_state.partition())?;
-                    continue;
-                }
-            },
+        let outcome = match Reading::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
+            Ok(Ok(reading)) => Ok(reading.finish(state, partition_state, task_context).await?),
+            Ok(Err(error)) => Ok(Err(error)),
+            Err(error) => Err(error),
+        };
+        match outcome {
+            Ok(Ok(restored)) => return Ok(restored),
+            Ok(Err(error)) if origin.is_discarded || !is_repaired_by_rebuild(&error) => {
+                return Err(ServiceError::Disk(error));
+            }
+            Ok(Err(error)) => {
+                tracing::info!(
+                    "restoring from the start of the changelogs, because the local state is unusable: {error}"
+                );
+                state.discard_disks();
+                (*state, origin) = (Checkpointed::new(), Origin { is_discarded: true, ..Origin::default() });
+                continue;
+            }
             Err(error) => {
                 let reason =
                     format!("waiting to restore the state of partition {}: {error}", partition_state.partition());
@@ -205,14 +217,19 @@ pub(crate) async fn restore<S: State>(
     Ok(Restored::default())
 }
 
-/// Assigns file paths to the stores that are on disk.
-pub(crate) fn settle<S: State>(state: &mut S, cluster: &ClusterChangelogs, partition: i32) -> Result<(), ServiceError> {
-    let mut is_settled = true;
-    state.each(&mut |changelog, store| {
-        let path = || Some(cluster.snapshots.as_ref()?.path(changelog, partition));
-        is_settled &= store.settle(&mut { path });
-    });
-    if is_settled { Ok(()) } else { Err(ServiceError::NoStateFolder) }
+/// The local state that a restore starts from.
+#[derive(Default)]
+struct Origin {
+    /// The changelog positions of a standby replica, or of checkpoints on disk.
+    positions: RestorePositions,
+    has_replica: bool,
+    /// Whether local state has turned out to be unusable, so that none is used.
+    is_discarded: bool,
+}
+
+/// The error that makes a restore discard the local state.
+fn unusable(reason: impl ToString) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason.to_string())
 }
 
 /// Lets `put` change the store of a changelog.
@@ -262,13 +279,13 @@ struct Reading {
     logs: Vec<ChangelogRead>,
     /// The result once all changelogs are read.
     restored: Restored,
-    /// Whether the state starts from a standby replica. `is_outdated` is set if that replica does not match the topics.
-    has_replica: bool,
-    is_outdated: bool,
+    /// What the state starts from, unless that is nothing or snapshots.
+    origin: Option<&'static str>,
 }
 
 struct ChangelogRead {
     topic: &'static str,
+    id: Option<TopicId>,
     /// The local snapshot of its store.
     snapshot: Option<Snapshot>,
     /// The records after the snapshot or replica, if there are any.
@@ -281,28 +298,40 @@ struct ChangelogRead {
 }
 
 impl Reading {
-    async fn begin(
+    /// The inner error is that of the local state.
+    async fn begin<S: State>(
         cluster: &ClusterChangelogs,
-        topics: &[&'static str],
-        partition: i32,
-        (snapshots, contained): (Option<Arc<Snapshots>>, RestorePositions),
-    ) -> Result<Self, KafkaError> {
-        let (mut logs, mut restored, mut is_outdated) = (Vec::new(), Restored::default(), false);
-        for LogExtent { topic, id, first, end } in cluster.source.extents(topics, partition).await? {
+        (topics, partition): (&[&'static str], i32),
+        state: &mut Checkpointed<S>,
+        origin: &mut Origin,
+    ) -> Result<io::Result<Self>, KafkaError> {
+        let extents = cluster.source.extents(topics, partition).await?;
+        if let Some(directory) = &cluster.directory {
+            match state.open_disks(directory, partition, if origin.is_discarded { &[] } else { &extents }) {
+                Ok(positions) => origin.positions.extend(positions),
+                Err(error) => return Ok(Err(error)),
+            }
+        }
+        let (mut logs, mut restored) = (Vec::new(), Restored::default());
+        for (LogExtent { topic, id, first, end }, disk) in extents.into_iter().zip(&state.disks) {
             restored.logs.push(LogIdentity { topic: id, start: first });
             restored.marks.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
-            let copied = contained.iter().find(|(of, _)| *of == topic).map(|(_, mark)| mark);
-            is_outdated |= copied
-                .is_some_and(|copied| copied.topic != id.unwrap_or_default() || !(first..=end).contains(&copied.next));
+            let copied = position_of(&origin.positions, topic);
+            if copied
+                .is_some_and(|copied| copied.topic != id.unwrap_or_default() || !(first..=end).contains(&copied.next))
+            {
+                return Ok(Err(unusable("the changelog topics were recreated")));
+            }
             if first == end {
                 continue;
             }
-            let files = snapshots.as_ref().filter(|_| contained.is_empty());
+            let files =
+                cluster.snapshots.as_ref().filter(|_| disk.is_none() && !origin.has_replica && !origin.is_discarded);
             let snapshot = id.zip(files).and_then(|(id, all)| all.open(topic, partition, id));
             let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
             let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
             let next = next.unwrap_or(first);
-            logs.push(ChangelogRead { topic, snapshot, changes: None, end, next, incompatible: HashSet::new() });
+            logs.push(ChangelogRead { topic, id, snapshot, changes: None, end, next, incompatible: HashSet::new() });
         }
         let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
         if !unread.is_empty() {
@@ -310,44 +339,43 @@ impl Reading {
             let opened = cluster.source.open(from, partition).await?;
             unread.iter_mut().zip(opened).for_each(|(log, changes)| log.changes = Some(changes));
         }
-        Ok(Self { logs, restored, has_replica: !contained.is_empty(), is_outdated })
+        let name = if origin.has_replica { "a standby replica" } else { "a checkpoint on disk" };
+        Ok(Ok(Self { logs, restored, origin: (!origin.positions.is_empty()).then_some(name) }))
     }
 
-    /// The inner error means that a snapshot or standby replica is unusable, and that the state must be discarded.
+    /// The inner error means that the local state is unusable or cannot be written, and must be dropped.
     async fn finish<S: State>(
         mut self,
         state: &mut Checkpointed<S>,
         partition_state: &PartitionState,
         task_context: &TaskContext,
     ) -> Result<io::Result<Restored>, ServiceError> {
-        if self.is_outdated {
-            return Ok(Err(io::Error::other("the changelog topics were recreated")));
-        }
         let (began, mut found, mut read) = (Instant::now(), 0, 0);
         for log in &mut self.logs {
             if let Some(snapshot) = log.snapshot.take() {
                 match load(snapshot, log.topic, state, partition_state).await? {
                     Ok(records) => found += records,
-                    Err(error) => return Ok(Err(error)),
+                    Err(error) => return Ok(Err(unusable(error))),
                 }
             }
-            read += log.read(state, partition_state, task_context).await?;
+            let records = log.read(state, partition_state, task_context).await;
+            if let Err(error) = state.check_disks() {
+                return Ok(Err(error));
+            }
+            read += records?;
         }
         if partition_state.is_halted() {
             return Ok(Ok(Restored::default()));
         }
-        // A snapshot or replica would hide the loss of changelog records, until an instance without one gets the
+        // Local state would hide the loss of changelog records, until an instance without one gets the
         // partition.
-        if (found > 0 || self.has_replica) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
-            return Ok(Err(io::Error::other("changelog records were deleted after it was saved")));
+        if (found > 0 || self.origin.is_some()) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
+            return Ok(Err(unusable("changelog records were deleted after it was saved")));
         }
-        if found + read > 0 || self.has_replica {
+        if found + read > 0 || self.origin.is_some() {
             let (partition, took) = (partition_state.partition(), began.elapsed());
-            let before = match found {
-                0 if self.has_replica => "a standby replica and ".to_owned(),
-                0 => String::new(),
-                found => format!("{found} keys from snapshots and "),
-            };
+            let mut before = self.origin.map(|origin| format!("{origin} and ")).unwrap_or_default();
+            before.extend((found > 0).then(|| format!("{found} keys from snapshots and ")));
             tracing::info!(partition, "restored state from {before}{read} changelog records in {took:?}");
         }
         Ok(Ok(self.restored))
@@ -398,14 +426,15 @@ impl ChangelogRead {
     /// Applies records up to the end offset. Returns their number.
     async fn read<S: State>(
         &mut self,
-        state: &mut S,
+        state: &mut Checkpointed<S>,
         partition_state: &PartitionState,
         task_context: &TaskContext,
     ) -> Result<u64, ServiceError> {
         let (mut reported, mut records) = (Instant::now(), 0);
-        while self.next < self.end && !partition_state.is_halted() {
+        while self.next < self.end && !partition_state.is_halted() && state.check_disks().is_ok() {
             let before = self.next;
             records += self.take(state)?;
+            self.checkpoint(state);
             if reported.elapsed() > REPORT_INTERVAL {
                 reported = Instant::now();
                 let Self { topic, next, end, .. } = self;
@@ -425,6 +454,14 @@ impl ChangelogRead {
             return Ok(records);
         }
         Err(ServiceError::Foreign { topic: self.topic.to_owned() })
+    }
+
+    /// Writes a checkpoint of its store if that is on disk and due for one.
+    fn checkpoint<S: State>(&self, state: &mut Checkpointed<S>) {
+        // A restore that continued from here would not see the incompatible records again.
+        let id = self.id.filter(|_| self.incompatible.is_empty());
+        let position = id.map(|topic| ChangelogPosition { topic, next: self.next });
+        state.seal_due(|changelog| (changelog == self.topic).then_some(position)).into_iter().for_each(Sealed::flush);
     }
 
     /// Applies the records that are available.

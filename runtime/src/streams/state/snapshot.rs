@@ -1,4 +1,4 @@
-//! Local snapshots of state stores, written when an instance releases a partition.
+//! Local snapshots of state stores in memory, written when an instance releases a partition.
 //!
 //! The next owner with the same state directory loads the snapshot, and reads only the later changelog records. A
 //! snapshot is only a cache: one that is damaged, too old or of another topic is ignored, and the changelog is read in
@@ -145,10 +145,6 @@ fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Resul
         }
     });
     outcome?;
-    // After a read error the snapshot would be incomplete.
-    if let Some(fault) = store.take_fault() {
-        return Err(fault);
-    }
     let Checksummed { mut inner, sum } = out.into_inner()?;
     inner.write_all(&sum.finish().to_le_bytes())?;
     // A file that survives a power failure must be complete.

@@ -4,6 +4,7 @@
 //! replica is a starting point: on assignment, the task reads the remaining changelog records.
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::mem::replace;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -14,13 +15,19 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
-use super::restore::{ClusterChangelogs, QuietContext, RestorePositions, StandaloneConsumer, ids, of_store, settle};
+use super::changelog_reader::LogExtent;
+use super::disk::checkpoint::Sealed;
+use super::local::position_of;
+use super::restore::{
+    ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, RestorePositions, StandaloneConsumer, ids, of_store,
+};
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
 use crate::librdkafka::{Batch, PartitionQueue, TopicId};
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::operator::global_table::follow::count;
 use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// How many records are read in one batch.
 const BATCH_SIZE: usize = 1000;
@@ -54,7 +61,7 @@ enum ReplicaSlot<S> {
 
 /// The state of a partition, and the changelog positions that it contains.
 pub(crate) struct Replica<S> {
-    pub(crate) state: S,
+    pub(crate) state: Checkpointed<S>,
     pub(crate) marks: RestorePositions,
 }
 
@@ -124,13 +131,32 @@ impl<S: State> StandbyReplicas<S> {
         replicas
     }
 
+    /// For each partition, the extents of its changelogs. They are fetched only if there can be a checkpoint to compare them with.
+    fn extents(
+        &self,
+        client: &StandaloneConsumer,
+        (topics, ids): (&[&'static str], &HashMap<String, TopicId>),
+        partitions: i32,
+    ) -> Result<Vec<Vec<LogExtent>>, KafkaError> {
+        let needs_disk = Checkpointed::<S>::new().needs_disk();
+        let of = |partition| {
+            let is_needed = needs_disk && !self.slots().of.contains_key(&partition);
+            let extent = |topic: &&'static str| {
+                let (first, end) = client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
+                Ok(LogExtent { topic, id: ids.get(*topic).copied(), first, end })
+            };
+            topics.iter().filter(|_| is_needed).map(extent).collect()
+        };
+        (0..partitions).map(of).collect()
+    }
+
     fn follow(&self, config: &ClientConfig) {
         let mut topics = Vec::new();
         S::new().each(&mut |topic, _| topics.push(topic));
         let mut backoff = Backoff::startup();
         while !topics.is_empty() && !self.ending.is_set() {
             match StandbyFollower::begin(self, config, &topics) {
-                Ok(follower) => match follower.run(self) {
+                Ok(follower) => match follower.and_then(|follower| follower.run(self)) {
                     Ok(()) => backoff = Backoff::startup(),
                     Err(error) => {
                         self.slots().drop_replicas();
@@ -187,22 +213,24 @@ impl StandbyFollower {
         replicas: &StandbyReplicas<S>,
         config: &ClientConfig,
         topics: &[&'static str],
-    ) -> Result<Self, KafkaError> {
+    ) -> Result<Result<Self, ServiceError>, KafkaError> {
         let client = Arc::new(QuietContext::consumer(config)?);
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics)?;
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
+        let extents = replicas.extents(&client, (topics, &ids), count)?;
         let mut slots = replicas.slots();
         slots.record_response();
         let generation = slots.generation;
-        for partition in 0..count {
-            let elsewhere = || {
-                let mut state = S::new();
-                // Without a state directory, the service fails as soon as it is assigned a partition.
-                settle(&mut state, &replicas.cluster, partition).ok();
-                ReplicaSlot::Standby(Replica { state, marks: RestorePositions::new() })
+        for (partition, extents) in (0..count).zip(extents) {
+            let slot = match slots.of.entry(partition) {
+                Entry::Occupied(slot) => slot.into_mut(),
+                Entry::Vacant(slot) => match Replica::open(&replicas.cluster, partition, &extents) {
+                    Ok(replica) => slot.insert(ReplicaSlot::Standby(replica)),
+                    Err(error) => return Ok(Err(error)),
+                },
             };
-            let ReplicaSlot::Standby(replica) = slots.of.entry(partition).or_insert_with(elsewhere) else { continue };
+            let ReplicaSlot::Standby(replica) = slot else { continue };
             for topic in topics {
                 let mark = replica.marks.iter().find(|(of, _)| of == topic);
                 let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
@@ -213,7 +241,7 @@ impl StandbyFollower {
         }
         drop(slots);
         client.assign(&all)?;
-        Ok(Self { client, logs, count, generation })
+        Ok(Ok(Self { client, logs, count, generation }))
     }
 
     /// Returns when the set of standby partitions changes.
@@ -255,13 +283,27 @@ impl StandbyFollower {
 }
 
 impl<S: State> Replica<S> {
+    /// A replica with what the checkpoints of its stores on disk contain.
+    fn open(cluster: &ClusterChangelogs, partition: i32, changelogs: &[LogExtent]) -> Result<Self, ServiceError> {
+        let open = |changelogs| {
+            let mut state = Checkpointed::new();
+            let marks = match &cluster.directory {
+                Some(directory) => state.open_disks(directory, partition, changelogs).map_err(ServiceError::Disk)?,
+                None if state.needs_disk() => return Err(ServiceError::NoStateFolder),
+                None => RestorePositions::new(),
+            };
+            Ok(Self { state, marks })
+        };
+        open(changelogs).or_else(|_| open(&[]))
+    }
+
     fn put(&mut self, log: &FollowedLog, batch: &Batch) -> Result<(), ServiceError> {
         let FollowedLog { topic, id, .. } = *log;
         let place = self.marks.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
             self.marks.push((topic, ChangelogPosition { topic: id, next: 0 }));
             self.marks.len() - 1
         });
-        let next = &mut self.marks[place].1.next;
+        let (next, mut is_at_end) = (&mut self.marks[place].1.next, false);
         of_store(&mut self.state, topic, |store| {
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
                 match record.error() {
@@ -270,12 +312,18 @@ impl<S: State> Replica<S> {
                         store.restore(key, record.value(), time)?;
                         *next = record.offset() + 1;
                     }
-                    Some(RDKafkaErrorCode::PartitionEOF) => *next = record.offset().max(*next),
+                    Some(RDKafkaErrorCode::PartitionEOF) => (*next, is_at_end) = (record.offset().max(*next), true),
                     Some(code) => tracing::warn!(topic, "{code}"),
                 }
             }
             Ok(())
-        })
+        })?;
+        if is_at_end {
+            self.state.mark_complete(topic);
+        }
+        let position = position_of(&self.marks, topic);
+        self.state.seal_due(|changelog| (changelog == topic).then_some(position)).into_iter().for_each(Sealed::flush);
+        self.state.check_disks().map_err(ServiceError::Disk)
     }
 }
 
@@ -284,18 +332,28 @@ mod tests {
     use super::*;
     use crate::service::readiness::Readiness;
 
-    /// The replica of a partition that is assigned again, after it was revoked with these positions.
-    fn left_with(marks: RestorePositions) -> Option<&'static str> {
+    struct NoStores;
+
+    impl State for NoStores {
+        fn new() -> Self {
+            Self
+        }
+
+        fn each(&mut self, _: &mut dyn FnMut(&'static str, &mut dyn crate::stream::Store)) {}
+    }
+
+    /// Whether a partition has a replica when it is assigned again, after it was revoked with these positions.
+    fn has_replica(marks: RestorePositions) -> bool {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
-        let replicas = Arc::new(StandbyReplicas { cluster, ending: Shutdown::new(), slots });
-        assert!(replicas.take(0).0.leave(Replica { state: "counts", marks }).is_none());
-        replicas.take(0).1.map(|replica| replica.state)
+        let replicas = Arc::new(StandbyReplicas::<NoStores> { cluster, ending: Shutdown::new(), slots });
+        assert!(replicas.take(0).0.leave(Replica { state: Checkpointed::new(), marks }).is_none());
+        replicas.take(0).1.is_some()
     }
 
     #[test]
     fn state_becomes_a_replica_only_if_its_positions_are_known() {
-        assert_eq!(left_with(vec![("counts-changelog", ChangelogPosition { topic: (1, 1), next: 7 })]), Some("counts"));
-        assert_eq!(left_with(RestorePositions::new()), None);
+        assert!(has_replica(vec![("counts-changelog", ChangelogPosition { topic: (1, 1), next: 7 })]));
+        assert!(!has_replica(RestorePositions::new()));
     }
 }

@@ -1,11 +1,10 @@
 //! The interface of all state stores: they commit or roll back the record in flight, and have a changelog.
 
 use std::fmt;
-use std::io;
-use std::path::PathBuf;
 
 use topology_codec::{Cursor, Decode, Encode};
 
+use super::disk::Disk;
 use super::key::Key;
 use crate::streams::operator::window::Window;
 
@@ -31,7 +30,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     fn uncommitted(&mut self, _tell: ChangeSink<'_>) {}
 
     /// Emits every key that has a value, as [`changes`](Self::changes) does, and a tombstone if one is needed to carry
-    /// the stream time. No record may be in flight.
+    /// the stream time. A store on disk omits what is on disk. No record may be in flight.
     #[doc(hidden)]
     fn all(&mut self, sink: ChangeSink<'_>);
 
@@ -53,22 +52,21 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn loaded(&mut self) {}
 
-    /// Spills values to disk if the store supports that, caching at most this many in memory. Called before `settle`.
+    /// Whether it belongs on disk even if the other stores of its sub-topology do not.
     #[doc(hidden)]
-    fn move_out(&mut self, _most: usize) {}
-
-    /// Gives a store on disk the path prefix of its files, before it holds values. Returns false if it needs a path and
-    /// gets none.
-    #[doc(hidden)]
-    fn settle(&mut self, _path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
-        true
+    fn is_on_disk(&self) -> bool {
+        false
     }
 
-    /// The first I/O error since the last call. If there is one, the changes since then must not be committed.
+    /// Puts an empty store on a disk, and adopts what a checkpoint has left there.
     #[doc(hidden)]
-    fn take_fault(&mut self) -> Option<io::Error> {
-        None
+    fn attach(&mut self, _disk: Disk) -> Result<(), IncompatibleState> {
+        Ok(())
     }
+
+    /// Writes to its disk what [`attach`](Self::attach) needs beside the entries. It must have emitted all its changes.
+    #[doc(hidden)]
+    fn checkpoint(&mut self) {}
 
     /// Whether its content depends on stream time.
     #[doc(hidden)]

@@ -1,27 +1,32 @@
-//! An in-memory store with several values per key: sessions, versions, or the records buffered for a join.
+//! A store with several values per key: sessions, versions, or the records buffered for a join.
 //!
 //! Each value has a sort key (its "place") within its key, and a time at which it is due, so expired values are found
 //! without scanning the others. The store has a clock, which is its stream time. Like
 //! [`KeyValueStore`](super::key_value::KeyValueStore), it commits or rolls back the record in flight, and writes each
 //! change to the changelog once per commit.
+//!
+//! On disk, the entries in memory are a write-back cache of those in [`backing`], which [`reads`] fills. [`expiry`] uses the time
+//! index.
 
+mod backing;
+mod expiry;
+mod reads;
 mod uncommitted;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::ops::RangeInclusive;
 
 use topology_codec::{Decode, Encode};
 
 use super::clock::Clock;
-use super::interner::KeyInterner;
+use super::disk::{self, Disk};
+use super::interner::{KeyId, KeyInterner};
 use super::ordered::OrderedEntries;
 use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
-
-pub(crate) use super::interner::KeyId;
+use backing::Backing;
 
 /// Orders the values of one key.
-pub trait SortKey: Copy + Ord + Send + Sync {
+pub trait SortKey: Copy + Ord + Send + Sync + 'static {
     /// A sentinel that holds no value while its key has no other.
     const NOWHERE: Self;
 
@@ -79,8 +84,12 @@ pub(crate) struct TimeIndexedStore<P, V> {
     /// Computes when a value is due from its sort key and timestamp. That time must never decrease while the value is
     /// stored.
     due: fn(P, i64) -> i64,
-    /// The time index. Every value has an entry at or before its due time. Entries of removed values may remain.
+    /// The time index of a store in memory. Every value has an entry at or before its due time. Entries of removed values may
+    /// remain.
     order: BTreeSet<(i64, KeyId, P)>,
+    /// The position of `next_between` in that index.
+    position: Option<(i64, KeyId)>,
+    backing: Option<Box<Backing<P>>>,
     /// The entries that changed since the last write to the changelog, without duplicates.
     changed: Vec<(KeyId, P)>,
     /// How many of them had changed before the record in flight.
@@ -147,16 +156,6 @@ impl<V: Encode> Encode for Dated<'_, V> {
     }
 }
 
-/// A value that is due.
-#[derive(Debug)]
-pub(crate) struct Due<'a, P, V> {
-    pub(crate) number: KeyId,
-    pub(crate) key: &'a [u8],
-    pub(crate) place: P,
-    pub(crate) value: &'a V,
-    pub(crate) time: i64,
-}
-
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     pub(crate) fn new(fingerprint: u32, due: fn(P, i64) -> i64) -> Self {
         Self {
@@ -164,6 +163,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             entries: OrderedEntries::default(),
             due,
             order: BTreeSet::new(),
+            position: None,
+            backing: None,
             changed: Vec::new(),
             changed_before: 0,
             before: Vec::new(),
@@ -173,6 +174,24 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             value: Vec::new(),
+        }
+    }
+
+    /// See [`Store::attach`](super::store::Store::attach). `sharers` stores divide one cache budget among them.
+    pub(crate) fn attach(&mut self, disk: Disk, sharers: usize) -> Result<(), IncompatibleState> {
+        let (len, time): (i64, i64) = disk.summary(self.fingerprint)?.unwrap_or((0, i64::MIN));
+        self.len = len.try_into().map_err(|_| IncompatibleState)?;
+        self.restore_clock(time);
+        // A restore from the changelog would check the type of the values.
+        let first = self.backing.insert(Box::new(Backing::new(disk, sharers))).all().next();
+        first.map_or(Ok(()), |(.., record)| self.decode(&record).map(drop).ok_or(IncompatibleState))
+    }
+
+    /// See [`Store::checkpoint`](super::store::Store::checkpoint).
+    pub(crate) fn checkpoint(&self) {
+        if let Some(backing) = &self.backing {
+            let len = i64::try_from(self.len).unwrap_or(i64::MAX);
+            backing.store.write_summary(self.fingerprint, &(len, self.clock.now()));
         }
     }
 
@@ -194,23 +213,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.logged = watermark;
     }
 
-    /// A time, from `from` on, before which no value is due.
-    pub(crate) fn first_due(&self, from: i64) -> Option<i64> {
-        let first =
-            if from == i64::MIN { self.order.first() } else { self.order.range((from, 0, P::NOWHERE)..).next() };
-        first.filter(|_| self.len > 0).map(|(due, ..)| *due)
-    }
-
-    /// As [`first_due`](Self::first_due), for the values that match `is_wanted`.
-    pub(crate) fn first_due_of(&self, is_wanted: fn(&V) -> bool) -> Option<i64> {
-        const MAX_SEARCH: usize = 1000;
-        let value = |number: KeyId, place: P| self.entries.get((number, place))?.value.as_ref();
-        let mut all = self.order.iter().enumerate();
-        let first =
-            all.find(|(seen, (_, number, place))| *seen == MAX_SEARCH || value(*number, *place).is_some_and(is_wanted));
-        first.map(|(_, (due, ..))| *due)
-    }
-
     /// The stream time.
     pub(crate) fn now(&self) -> i64 {
         self.clock.now()
@@ -219,27 +221,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     /// The value of [`now`](Self::now) before the record in flight.
     pub(crate) fn before(&self) -> i64 {
         self.clock.before()
-    }
-
-    pub(crate) fn get(&self, key: &[u8], place: P) -> Option<(&V, i64)> {
-        let entry = self.entries.get((self.interner.find(key)?, place))?;
-        entry.value.as_ref().map(|value| (value, entry.time))
-    }
-
-    /// The values of a key in a range of sort keys, in order, each with its timestamp.
-    pub(crate) fn range(&self, key: &[u8], places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &V, i64)> {
-        let range = self.interner.find(key).map(|number| {
-            let entries = self.entries.range(number, places);
-            entries.filter_map(|(place, entry)| Some((place, entry.value.as_ref()?, entry.time)))
-        });
-        range.into_iter().flatten()
-    }
-
-    /// Every value with its key, sort key and timestamp.
-    pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], P, &V, i64)> {
-        let entries = self.entries.all();
-        entries
-            .filter_map(|(key, place, entry)| Some((self.interner.key(key), place, entry.value.as_ref()?, entry.time)))
     }
 
     /// Updates a value; `first` creates a missing one. Its timestamp becomes the later of the old and the new.
@@ -251,13 +232,18 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         first: impl FnOnce() -> V,
         change: impl FnOnce(&mut V),
     ) -> (&V, i64) {
+        self.fetch_one(key, place);
         let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
         entry.mark_changed(place, &mut self.changed);
         self.before.push(Before { place, value: entry.value.clone(), time: entry.time });
         if entry.value.is_none() {
             entry.time = time;
-            self.order.insert(((self.due)(place.1, time), place.0, place.1));
             self.len += 1;
+            let due = (self.due)(place.1, time);
+            match &mut self.backing {
+                None => drop(self.order.insert((due, place.0, place.1))),
+                Some(backing) => backing.schedule(due, key, place.1),
+            }
         }
         entry.time = entry.time.max(time);
         let value = entry.value.get_or_insert_with(first);
@@ -267,46 +253,20 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 
     /// Replaces or removes a value.
     pub(crate) fn replace(&mut self, key: &[u8], place: P, time: i64, value: Option<V>) {
+        self.fetch_one(key, place);
         if value.is_none() && self.get(key, place).is_none() {
             return;
         }
+        let has_value = value.is_some();
         let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
         entry.mark_changed(place, &mut self.changed);
-        self.len += usize::from(value.is_some());
+        self.len += usize::from(has_value);
         self.len -= usize::from(entry.value.is_some());
-        if value.is_some() {
-            self.order.insert(((self.due)(place.1, time), place.0, place.1));
-        }
-        let before = Before { place, value: std::mem::replace(&mut entry.value, value), time: entry.time };
-        self.before.push(before);
+        self.before.push(Before { place, value: std::mem::replace(&mut entry.value, value), time: entry.time });
         entry.time = time;
-    }
-
-    /// Removes and returns the next value that is due before `horizon`.
-    pub(crate) fn next_due(&mut self, horizon: i64) -> Option<Due<'_, P, V>> {
-        while let Some((due, number, place)) = self.order.first().copied().filter(|(due, ..)| *due < horizon) {
-            self.order.pop_first();
-            let Some(entry) = self.entries.get_mut((number, place)).filter(|entry| entry.value.is_some()) else {
-                continue;
-            };
-            let (time, later) = (entry.time, (self.due)(place, entry.time));
-            // The value is now due later, so others may come first.
-            if later > due {
-                self.order.insert((later, number, place));
-                continue;
-            }
-            entry.mark_changed((number, place), &mut self.changed);
-            self.before.push(Before { place: (number, place), value: entry.value.take(), time });
-            entry.time = self.clock.now();
-            self.len -= 1;
-            let value = self
-                .before
-                .last()
-                .and_then(|before| before.value.as_ref())
-                .expect("the value was just pushed to the undo log");
-            return Some(Due { number, key: self.interner.key(number), place, value, time });
+        if has_value {
+            self.schedule((self.due)(place.1, time), place);
         }
-        None
     }
 
     /// Commits the changes of the record in flight.
@@ -314,6 +274,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.before.clear();
         self.changed_before = self.changed.len();
         self.clock.keep();
+        self.rewind();
     }
 
     /// Rolls back the changes of the record in flight.
@@ -330,6 +291,12 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
         self.changed_before = self.changed.len();
         self.clock.undo();
+        self.rewind();
+    }
+
+    fn rewind(&mut self) {
+        self.position = None;
+        self.backing.iter_mut().for_each(|backing| backing.position = None);
     }
 
     /// Emits the current value of every entry that changed since the last call.
@@ -353,6 +320,11 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
                 });
                 sink(&self.key, value, now);
                 self.logged = self.logged.max(now);
+                if let Some(backing) = &mut self.backing {
+                    let record = value.map(|value| disk::timestamped(now, value));
+                    backing.write((self.interner.key(place.0), place.1), record.as_deref(), entry.is_logged);
+                    backing.cached_bytes += disk::cached_size::<(P, Entry<V>)>(value.map_or(0, <[u8]>::len));
+                }
             }
             entry.is_logged = entry.value.is_some();
             if entry.value.is_none() {
@@ -360,10 +332,22 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
                 self.interner.release(place.0);
             }
         }
+        self.limit_cache();
     }
 
-    /// Emits every entry that has a value, or a tombstone with the stream time if there is none.
+    /// Drops the cached entries of a store on disk if they exceed its budget. It must have emitted all its changes.
+    fn limit_cache(&mut self) {
+        if let Some(backing) = self.backing.as_mut().filter(|backing| backing.is_cache_full()) {
+            backing.empty_cache();
+            (self.interner, self.entries, self.changed) = Default::default();
+        }
+    }
+
+    /// Emits every entry that has a value, or a tombstone with the stream time if there is none. A store on disk emits nothing.
     pub(crate) fn emit_all(&mut self, sink: ChangeSink<'_>) {
+        if self.backing.is_some() {
+            return;
+        }
         if self.len == 0 && self.clock.now() > i64::MIN {
             self.key.clear();
             P::NOWHERE.write(&mut self.key);
@@ -381,15 +365,25 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     }
 
     /// Applies a changelog record.
-    pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+    pub(crate) fn restore(&mut self, key: &[u8], bytes: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         let (key, place) = P::split(key).ok_or(IncompatibleState)?;
         self.restore_clock(time);
-        let value: Option<(i64, V)> = value.map(|value| self.fingerprint.read(value)).transpose()?;
+        let value: Option<(i64, V)> = bytes.map(|bytes| self.fingerprint.read(bytes)).transpose()?;
+        self.limit_cache();
+        let old = (value.is_none() || self.backing.is_some()).then(|| self.get(key, place).map(|(_, time)| time));
+        let old = old.flatten();
+        if let Some(backing) = &mut self.backing {
+            let record = bytes.map(|bytes| disk::timestamped(time, bytes));
+            backing.write((key, place), record.as_deref(), old.is_some());
+            backing.cached_bytes += disk::cached_size::<(P, Entry<V>)>(bytes.map_or(0, <[u8]>::len));
+            // A standby replica expires nothing, so it would retain these items for ever.
+            old.into_iter().for_each(|old| backing.unschedule((self.due)(place, old), key, place));
+        }
         if let Some((older, value)) = value {
             let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
             entry.is_logged = true;
             self.put(place, time.saturating_sub(older), Some(value));
-        } else if self.get(key, place).is_some() {
+        } else if old.is_some() {
             let (place, _) = entry(&mut self.entries, &mut self.interner, key, place);
             self.put(place, time, None);
             self.entries.remove(place);
@@ -408,10 +402,10 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         let entry = self.entries.get_mut(place).expect("only existing entries are changed");
         self.len += usize::from(value.is_some());
         self.len -= usize::from(entry.value.is_some());
-        if value.is_some() {
-            self.order.insert(((self.due)(place.1, time), place.0, place.1));
-        }
         (entry.value, entry.time) = (value, time);
+        if entry.value.is_some() {
+            self.schedule((self.due)(place.1, time), place);
+        }
     }
 }
 
@@ -424,55 +418,6 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
             self.logged = now;
             sink(&i64::NOWHERE.to_be_bytes(), None, now);
         }
-    }
-
-    /// The values that are due from a time and key id on, and before `horizon`. For stores whose sort key determines
-    /// the due time.
-    pub(crate) fn due(&self, (time, number): (i64, KeyId), horizon: i64) -> impl Iterator<Item = Due<'_, i64, V>> {
-        let range = self.order.range((time, number, i64::MIN)..(horizon.max(time), 0, i64::MIN));
-        range.filter_map(|(_, number, place)| {
-            let entry = self.entries.get((*number, *place))?;
-            let (key, value) = (self.interner.key(*number), entry.value.as_ref()?);
-            Some(Due { number: *number, key, place: *place, value, time: entry.time })
-        })
-    }
-}
-
-/// For versioned values, whose sort key is the time from which they are valid.
-impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// Schedules the version at `place` to expire at `due`.
-    pub(crate) fn remind(&mut self, key: &[u8], place: i64, due: i64) {
-        if let Some(number) = self.interner.find(key) {
-            self.order.insert((due, number, place));
-        }
-    }
-
-    /// Removes the next version that was superseded by `horizon`, or that is the latest and not needed. Returns whether
-    /// there was one.
-    pub(crate) fn expire_version(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
-        while let Some((_, number, place)) = self.order.first().copied().filter(|(due, ..)| *due <= horizon) {
-            self.order.pop_first();
-            let Some(value) = self.entries.get((number, place)).and_then(|entry| entry.value.as_ref()) else {
-                continue;
-            };
-            let is_needed = is_needed(value);
-            let later = self.entries.range(number, place.saturating_add(1)..=i64::MAX);
-            let next = later.filter(|(_, entry)| entry.value.is_some()).map(|(place, _)| place).next();
-            match next {
-                Some(next) if next > horizon => drop(self.order.insert((next, number, place))),
-                None if is_needed => {}
-                _ => {
-                    let now = self.clock.now();
-                    let entry = self.entries.get_mut((number, place)).expect("the entry was found above");
-                    entry.mark_changed((number, place), &mut self.changed);
-                    self.before.push(Before { place: (number, place), value: entry.value.take(), time: entry.time });
-                    entry.time = now;
-                    self.len -= 1;
-                    return true;
-                }
-            }
-        }
-        false
     }
 }
 
@@ -490,7 +435,7 @@ mod tests {
         TimeIndexedStore::new(1, |_, time| time)
     }
 
-    fn values(series: &TimeIndexedStore<i64, i64>, key: &str) -> Vec<(i64, i64, i64)> {
+    fn values(series: &mut TimeIndexedStore<i64, i64>, key: &str) -> Vec<(i64, i64, i64)> {
         series.range(key.as_bytes(), i64::MIN..=i64::MAX).map(|(place, value, time)| (place, *value, time)).collect()
     }
 
@@ -511,7 +456,7 @@ mod tests {
         for (key, place) in [("ab", 1), ("a", 5), ("a", -2), ("a\0", 3)] {
             series.update(key.as_bytes(), place, place, || 0, |value| *value += place);
         }
-        assert_eq!(values(&series, "a"), [(-2, -2, -2), (5, 5, 5)]);
+        assert_eq!(values(&mut series, "a"), [(-2, -2, -2), (5, 5, 5)]);
     }
 
     #[test]
@@ -525,7 +470,7 @@ mod tests {
         series.keep();
         assert_eq!(due(&mut series, 3), [2]);
         series.undo();
-        assert_eq!(values(&series, "a"), [(1, 2, 7), (2, 1, 2), (3, 1, 3)]);
+        assert_eq!(values(&mut series, "a"), [(1, 2, 7), (2, 1, 2), (3, 1, 3)]);
         assert_eq!(due(&mut series, 8), [2, 3, 1]);
         series.keep();
         assert_eq!((due(&mut series, 100), series.len(), told(&mut series)), (vec![], 0, 0));
@@ -540,10 +485,10 @@ mod tests {
         series.update(b"a", 2, 5, || 0, |value| *value += 1);
         series.keep();
         series.changes(&mut |key, value, time| other.restore(key, value, time).expect("it is of the same form"));
-        assert_eq!(values(&other, "a"), [(1, 1, 4), (2, 1, 5)]);
+        assert_eq!(values(&mut other, "a"), [(1, 1, 4), (2, 1, 5)]);
         series.replace(b"a", 1, 9, None);
         series.keep();
         series.changes(&mut |key, value, time| other.restore(key, value, time).expect("it is of the same form"));
-        assert_eq!((values(&other, "a"), other.now()), (vec![(2, 1, 5)], 9));
+        assert_eq!((values(&mut other, "a"), other.now()), (vec![(2, 1, 5)], 9));
     }
 }

@@ -1,5 +1,6 @@
 //! Restores the state of a task, writes its changelogs before each commit, and hands it over when the partition is revoked.
 
+use std::io;
 use std::sync::Arc;
 
 use super::misrouted::CommandRouter;
@@ -18,6 +19,11 @@ use crate::record::time;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{Repair, TaskCheckpoint};
 use crate::streams::state::changelog::{ChangelogBuffer, Changelogs};
+use crate::streams::state::disk::budget::Budget;
+use crate::streams::state::disk::checkpoint::Sealed;
+use crate::streams::state::disk::directory::StateDirectory;
+use crate::streams::state::disk::is_repaired_by_rebuild;
+use crate::streams::state::local::position_of;
 use crate::streams::state::restore;
 use crate::streams::state::standby::Replica;
 use crate::streams::sub_topology::State;
@@ -98,14 +104,14 @@ impl<S: State> Lifecycle for StreamTask<S> {
     }
 
     fn owes_commit(&self, task_state: &mut StreamTaskState<S>) -> bool {
-        task_state.tracker.owes_markers()
+        // The attempt to commit is what rebuilds a faulty store.
+        task_state.tracker.owes_markers() || task_state.stores.check_disks().is_err()
     }
 
-    fn spill(&self, task_state: &mut StreamTaskState<S>, partition: i32, room: &SpillConfig) {
-        task_state.stores.state.each(&mut |changelog, store| {
-            store.move_out(room.values);
-            store.settle(&mut || Some(room.folder.join(format!("{changelog}-{partition}"))));
-        });
+    fn spill(&self, task_state: &mut StreamTaskState<S>, partition: i32, config: &SpillConfig) -> io::Result<()> {
+        let new = || Arc::new(StateDirectory::new(config.folder.clone(), Budget::new(config.memory))) as _;
+        let directory = config.shared.get_or_init(new).downcast_ref().expect("only stream tasks spill");
+        task_state.stores.spill(directory, partition)
     }
 
     async fn flush(
@@ -119,13 +125,12 @@ impl<S: State> Lifecycle for StreamTask<S> {
         }
         let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
         let mut changes = ChangelogBuffer::default();
-        let (mut topics, sizes, mut fault) = (Vec::new(), &mut task_state.sizes, None);
+        let (mut topics, sizes) = (Vec::new(), &mut task_state.sizes);
         task_state.stores.state.each(&mut |topic, store| {
             topics.push(topic);
             sizes.report(topic, partition, store.len());
             // A store has no time before its first watermark, and Kafka rejects negative timestamps.
             store.changes(&mut |key, value, time| changes.push(topics.len() - 1, key, value, time.max(0)));
-            fault = fault.take().or_else(|| store.take_fault());
         });
         let markers = task_state.tracker.markers(&mut task_state.stores.state);
         if self.plan.is_tracked() {
@@ -134,9 +139,13 @@ impl<S: State> Lifecycle for StreamTask<S> {
                 changes.push(store, checkpoint::KEY, Some(&checkpoint.to_bytes()), time::now());
             }
         }
-        if let Some(fault) = fault {
-            return Err(ServiceError::Disk(fault));
+        if let Changelogs::Memory(_) = self.resources.changelogs {
+            // The files of an offline task are temporary, so there is no commit to wait for.
+            task_state.stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
         }
+        task_state.stores.check_disks().map_err(|error| {
+            if is_repaired_by_rebuild(&error) { ServiceError::CorruptStore(error) } else { ServiceError::Disk(error) }
+        })?;
         let numbers: Result<Vec<usize>, SendError> = topics.into_iter().map(|topic| producer.number(topic)).collect();
         let numbers = numbers.map_err(ServiceError::Lost)?;
         for change in changes.iter() {
@@ -156,21 +165,35 @@ impl<S: State> Lifecycle for StreamTask<S> {
 
     fn checkpoint(&self, task_state: &mut StreamTaskState<S>, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         task_state.checkpoint.write(&mut task_state.stores, ends, acks);
+        let Some(end) = ends.first().filter(|_| task_state.stores.has_disks()) else { return };
+        // The positions are those of earlier batches, so a restore reads this one again.
+        self.advance_marks(&mut task_state.marks, end.partition_state.partition());
+        task_state.marks.iter().for_each(|(changelog, _)| task_state.stores.mark_complete(changelog));
+        for sealed in task_state.stores.seal_due(|changelog| Some(position_of(&task_state.marks, changelog))) {
+            acks.on_commit(Box::new(move || sealed.flush()));
+        }
     }
 
-    fn close(&self, task_state: StreamTaskState<S>, partition: i32) {
+    fn close(&self, mut task_state: StreamTaskState<S>, partition: i32) {
         let Changelogs::Cluster(cluster) = &self.resources.changelogs else { return };
         let mut marks = task_state.marks;
-        for (topic, mark) in &mut marks {
-            mark.next = mark.next.max(self.written(topic, partition));
+        self.advance_marks(&mut marks, partition);
+        task_state.stores.write_checkpoints(&marks);
+        if task_state.stores.check_disks().is_err() {
+            return;
         }
         let replica = Replica { state: task_state.stores, marks };
         let replica = match task_state.active {
             Some(active) => active.leave(replica),
             None => Some(replica),
         };
-        if let (Some(Replica { state, marks }), Some(snapshots)) = (replica, &cluster.snapshots) {
-            snapshots.write(state, partition, marks);
+        if let (Some(Replica { mut state, mut marks }), Some(snapshots)) = (replica, &cluster.snapshots) {
+            let in_memory = state.in_memory();
+            marks.retain(|(changelog, _)| in_memory.contains(changelog));
+            // Otherwise the state is dropped now, so that the next owner of the partition finds its files unlocked.
+            if !marks.is_empty() {
+                snapshots.write(state, partition, marks);
+            }
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::engine::task::Requests;
 use crate::engine::{Failure, RawRecord};
 use crate::service::panics;
 use crate::streams::query::Query;
+use crate::streams::query::dispatch::QueryFailure;
 use crate::streams::sub_topology::State;
 
 impl<S: State> Requests for StreamTask<S> {
@@ -32,7 +33,9 @@ impl<S: State> Requests for StreamTask<S> {
             // The results of a stage are computed by expressions of the flow, which can panic.
             let show = || self.resources.engine.settings().scope(|| task_state.stores.state.show(&mut query));
             let shown = catch_unwind(AssertUnwindSafe(show));
-            next_query.answer(shown.map(|()| query.into_answer()).map_err(|payload| panics::message(&*payload)));
+            let shown = shown.map_err(|payload| QueryFailure::Panic(panics::message(&*payload)));
+            let read = task_state.stores.check_disks().map_err(QueryFailure::Disk);
+            next_query.answer(read.and(shown).map(|()| query.into_answer()));
         }
     }
 

@@ -48,7 +48,7 @@
 //! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `simulation::a_record_from_next_year_ends_no_window` |
 //! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
 //! | state of an older flow | `simulation::state_of_another_flow_stops_the_service_and_stays` |
-//! | a full disk | `disk::reports_a_full_disk_and_loses_nothing`, [`simulation`] |
+//! | a full disk | `disk::a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint`, [`simulation`] |
 //! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
 //!
 //! [`simulation`]: super::simulation

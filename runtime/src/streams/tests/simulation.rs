@@ -1,7 +1,7 @@
 //! Exactly-once under faults: seeded runs of the real handlers, state and transactions against a simulated cluster.
 //!
 //! Instances are killed, evicted from their group and fenced. Partitions move in the middle of a commit. Requests,
-//! responses and records are lost, snapshots are damaged, and changelogs are compacted. Then the faults stop, and the
+//! responses and records are lost, state files are damaged, and changelogs are compacted. Then the faults stop, and the
 //! committed output must equal that of a sequential run. Only one thread runs at a time, and all decisions derive from
 //! the seed, so failures are reproducible.
 //!
@@ -108,7 +108,7 @@ impl Simulation {
     fn process(&mut self, slot: usize) -> Instance {
         self.processes += 1;
         let read = self.topics.clone();
-        Instance::begin((&self.world, &self.files.snapshots), (self.service)(), read, (slot, self.processes))
+        Instance::begin((&self.world, &self.files), (self.service)(), read, (slot, self.processes))
     }
 
     /// Starts the next group generation, which each instance learns of later, and assigns the unowned partitions.
@@ -190,7 +190,8 @@ impl Simulation {
             let own: Vec<Place> = own.collect();
             self.places.extend(own.into_iter().map(|place| (place, None)));
             if let Some(error) = self.instances[slot].ending.error() {
-                assert!(matches!(error, ServiceError::Fatal { .. }), "{error}");
+                let is_damage = matches!(error, ServiceError::Disk(_) | ServiceError::CorruptStore(_));
+                assert!(is_damage || matches!(error, ServiceError::Fatal { .. }), "{error}");
                 self.kill(slot);
             }
         }

@@ -3,9 +3,6 @@
 //! It is written in the transaction of the state that it describes. Every changelog has a copy, so that it survives the removal of
 //! any stage; the copy with the highest sequence number is the current one. The value is a version byte followed by Avro data.
 
-use std::io;
-use std::path::PathBuf;
-
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::UNKNOWN;
@@ -13,6 +10,8 @@ use super::channel::Progress;
 use crate::engine::watermark::TaskId;
 use crate::streams::checkpoint::{STORE_KEY, is_reserved};
 use crate::streams::query::Query;
+use crate::streams::state::disk::Disk;
+use crate::streams::state::disk::checkpoint::LocalStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::sub_topology::State;
 
@@ -116,13 +115,16 @@ pub(crate) struct Checkpointed<S> {
     pub(crate) checkpoints: Vec<Option<Checkpoint>>,
     /// For each store, the encoded checkpoint of its input offsets.
     pub(crate) offsets: Vec<Option<Vec<u8>>>,
+    /// For each store, its files if it is on disk.
+    pub(crate) disks: Vec<Option<LocalStore>>,
 }
 
 impl<S: State> State for Checkpointed<S> {
     fn new() -> Self {
         let (mut state, mut checkpoints) = (S::new(), Vec::new());
         state.each(&mut |_, _| checkpoints.push(None));
-        Self { state, offsets: vec![None; checkpoints.len()], checkpoints }
+        let disks = checkpoints.iter().map(|_| None).collect();
+        Self { state, offsets: vec![None; checkpoints.len()], checkpoints, disks }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
@@ -193,16 +195,20 @@ impl Store for WithCheckpoint<'_> {
         self.store.loaded();
     }
 
-    fn move_out(&mut self, most: usize) {
-        self.store.move_out(most);
+    fn is_on_disk(&self) -> bool {
+        self.store.is_on_disk()
     }
 
-    fn settle(&mut self, path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
-        self.store.settle(path)
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        self.store.attach(disk)
     }
 
-    fn take_fault(&mut self) -> Option<io::Error> {
-        self.store.take_fault()
+    fn checkpoint(&mut self) {
+        self.store.checkpoint();
+    }
+
+    fn has_clock(&self) -> bool {
+        self.store.has_clock()
     }
 
     fn len(&self) -> usize {

@@ -22,6 +22,7 @@ pub(in crate::resolve) fn aggregate<'t>(
 ) -> Option<ServiceKind> {
     let flow = flow(fields, scope, findings);
     let reading = reading(fields, scope.topology, name, findings);
+    let state = fields.get("store").and_then(|field| field.word(findings));
     let standby = standby(fields, findings);
     let functions = fields.require("functions", "FILE.rs", findings);
     let functions = functions.and_then(|field| functions::resolve(&field, project, findings));
@@ -36,7 +37,7 @@ pub(in crate::resolve) fn aggregate<'t>(
         reading,
         flow,
         functions: Some(functions?),
-        state: None,
+        state,
         standby,
         idle: None,
         tests,

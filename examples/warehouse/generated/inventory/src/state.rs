@@ -50,8 +50,12 @@ pub(crate) struct ShelvesState {
 impl stream::State for ShelvesState {
     fn new() -> Self {
         Self {
-            stage_shelves: stream::Table::new(2109421095).on_disk(),
+            stage_shelves: stream::Table::new(2109421095),
         }
+    }
+
+    fn is_on_disk() -> bool {
+        true
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
@@ -76,7 +80,7 @@ pub(crate) struct StockState {
 impl stream::State for StockState {
     fn new() -> Self {
         Self {
-            stage_stock: stream::Table::new(1815715337).on_disk(),
+            stage_stock: stream::Table::new(1815715337),
             stage_settled: stream::SuppressBuffer::new(
                 4246494337,
                 stream::SuppressConfig {
@@ -86,6 +90,10 @@ impl stream::State for StockState {
             ),
             stage_overdue: stream::Timers::new(1176981861),
         }
+    }
+
+    fn is_on_disk() -> bool {
+        true
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {

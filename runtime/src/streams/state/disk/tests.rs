@@ -1,92 +1,426 @@
-//! Tests of the on-disk store against an in-memory map.
+//! Each kind of store behaves on disk as it does in memory, across crashes; and bad files never give a wrong value.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::fs;
+use std::path::{Path, PathBuf};
 
-use super::*;
+use super::budget::Budget;
+use super::checkpoint::LocalStore;
+use super::directory::StateDirectory;
+use crate::schema::format::Utf8;
+use crate::stream::operator::foreign_key_join::ask;
+use crate::stream::*;
+use crate::streams::state::changelog_reader::LogExtent;
+use crate::streams::state::snapshot::ChangelogPosition;
 
-/// A deterministic pseudo-random number generator.
-struct Dice(u64);
+const TOPIC: (i64, i64) = (1, 2);
 
-impl Dice {
-    fn below(&mut self, sides: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 20) % sides
+type Record = (Vec<u8>, Option<Vec<u8>>, i64);
+
+/// A state directory that is deleted on drop.
+struct Folder(PathBuf, StateDirectory);
+
+impl Folder {
+    fn new(test: &str, budget: usize) -> Self {
+        let parent =
+            Some(PathBuf::from("/dev/shm")).filter(|memory| memory.is_dir()).unwrap_or_else(std::env::temp_dir);
+        let path = parent.join(format!("topology-disk-{test}-{}", std::process::id()));
+        fs::remove_dir_all(&path).ok();
+        Self(path.clone(), StateDirectory::new(path, Budget::synchronous(budget)))
+    }
+
+    /// Opens a store whose changelog has `end` records. Returns it with the offset of its checkpoint.
+    fn open(&self, store: &mut dyn Store, end: usize) -> std::io::Result<(LocalStore, Option<usize>)> {
+        let changelog = LogExtent { topic: "changelog", id: Some(TOPIC), first: 0, end: end as i64 };
+        let (local, position) = LocalStore::open(&self.1, "store", Some(&changelog), store)?;
+        Ok((local, position.map(|position| position.next as usize)))
     }
 }
 
-fn disk(test: &str) -> Disk {
-    let path = std::env::temp_dir().join(format!("disk-{test}"));
-    Disk { max_file_size: 4000, ..Disk::new(path) }
+impl Drop for Folder {
+    fn drop(&mut self) {
+        fs::remove_dir_all(&self.0).ok();
+    }
 }
 
-#[test]
-fn behaves_like_a_map() {
-    for seed in 1..20 {
-        let (mut disk, mut map, mut dice) = (disk(&seed.to_string()), BTreeMap::new(), Dice(seed));
-        for time in 0..3000 {
-            let key = dice.below(60).to_string().into_bytes();
-            match dice.below(10) {
-                0 => {
-                    disk.remove(&key);
-                    map.remove(&key);
-                }
-                1 => disk.settle(),
-                2 => {
-                    let found = disk.get(&key).map(|record| (record.value.to_vec(), record.time));
-                    assert_eq!(found.as_ref(), map.get(&key), "seed {seed}, {time}");
-                }
-                // Some values are longer than the first read, and one is longer than a file.
-                _ => {
-                    let value =
-                        vec![b'v'; usize::try_from(dice.below(600)).unwrap() * (1 + 9 * usize::from(time == 77))];
-                    disk.put(StateEntry { key: &key, value: &value, time });
-                    map.insert(key, (value, time));
-                }
+/// The files of all stores in a state directory, in order.
+pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
+    let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let stores = entries(folder).filter(|path| path.extension().is_some_and(|extension| extension == "lsm"));
+    let all = stores.flat_map(|store| entries(&store).chain(entries(&store.join("tables"))));
+    let mut files: Vec<PathBuf> = all.filter(|path| path.is_file()).collect();
+    files.sort();
+    files
+}
+
+fn at(next: usize) -> ChangelogPosition {
+    ChangelogPosition { topic: TOPIC, next: next as i64 }
+}
+
+fn commit(store: &mut dyn Store, log: &mut Vec<Record>) {
+    store.changes(&mut |key, value, time| log.push((key.to_vec(), value.map(<[u8]>::to_vec), time)));
+}
+
+fn restore(store: &mut dyn Store, records: &[Record]) {
+    for (key, value, time) in records {
+        store.restore(key, value.as_deref(), *time).expect("the store has written it");
+    }
+}
+
+/// The values that remain of a changelog after compaction.
+fn compacted(log: &[Record]) -> BTreeMap<&[u8], &[u8]> {
+    let last: BTreeMap<&[u8], _> = log.iter().map(|(key, value, _)| (key.as_slice(), value.as_deref())).collect();
+    last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+}
+
+fn dice(seed: u64) -> impl FnMut(i64) -> i64 {
+    let mut state = seed;
+    move |sides| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33) as i64 % sides
+    }
+}
+
+/// Keys that are empty, prefixes of each other, or so long that they differ only after their local name is cut off.
+fn key(number: i64) -> String {
+    match number % 3 {
+        0 => "k".repeat(number as usize / 3),
+        1 => format!("{number:0>40}"),
+        _ => format!("k\0{number}"),
+    }
+}
+
+fn text<T: Debug>(all: impl IntoIterator<Item = T>) -> Vec<String> {
+    let mut lines: Vec<String> = all.into_iter().map(|one| format!("{one:?}")).collect();
+    lines.sort();
+    lines
+}
+
+/// All that interactive queries see.
+fn rows<S: Readable<Kept: Debug, Span: Debug>>(store: &S) -> Vec<String> {
+    let (mut keys, mut rows) = (Vec::new(), Vec::new());
+    store.keys(&mut |key, span| keys.push((key.to_vec(), span)));
+    for (key, of) in keys {
+        store.values(&key, &mut |span, value, time| rows.push(format!("{key:?} {of:?} {span:?} {value:?} {time}")));
+    }
+    text(rows)
+}
+
+fn no_rows<S>(_: &S) -> Vec<String> {
+    Vec::new()
+}
+
+/// Applies the same records to a store in memory and one on disk, with rollbacks, commits, checkpoints and crashes. `apply` gets a
+/// key, a time and a number.
+fn compare<S: Store>(
+    name: &str,
+    new: impl Fn() -> S,
+    apply: impl Fn(&mut S, &str, i64, i64) -> Vec<String>,
+    rows: fn(&S) -> Vec<String>,
+) {
+    let mut resumed = 0;
+    for (seed, budget) in (0..6).zip([1, 3000, 30_000].into_iter().cycle()) {
+        let (folder, mut dice) = (Folder::new(name, budget), dice(seed));
+        let (mut memory, mut disk, mut logs) = (new(), new(), [Vec::new(), Vec::new()]);
+        let (mut local, _) = folder.open(&mut disk, 0).expect("the directory is writable");
+        let (mut now, keys) = (100, [3, 30][seed as usize % 2]);
+        for step in 0..600 {
+            let place = format!("{name}, seed {seed}, step {step}");
+            now += if dice(100) == 0 { 300 } else { dice(4) };
+            let (key, time, number) = (key(dice(keys)), now - dice(3) * dice(15), dice(12));
+            assert_eq!(apply(&mut disk, &key, time, number), apply(&mut memory, &key, time, number), "{place}");
+            let settle = if dice(8) == 0 { S::undo } else { S::keep };
+            [&mut memory, &mut disk].into_iter().for_each(settle);
+            assert_eq!(disk.len(), memory.len(), "{place}");
+            if dice(20) == 0 {
+                assert_eq!(rows(&disk), rows(&memory), "{place}");
+            }
+            if dice(6) > 0 {
+                continue;
+            }
+            let before = logs[1].len();
+            commit(&mut memory, &mut logs[0]);
+            commit(&mut disk, &mut logs[1]);
+            if local.is_due() {
+                local.seal(&mut disk, Some(at(before))).flush();
+            }
+            local.check().expect("nothing is damaged");
+            if dice(10) == 0 {
+                drop((local, disk));
+                (memory, disk) = (new(), new());
+                let from;
+                (local, from) = folder.open(&mut disk, logs[1].len()).expect("nothing is damaged");
+                resumed += from.unwrap_or_default();
+                restore(&mut disk, &logs[1][from.unwrap_or_default()..]);
+                restore(&mut memory, &logs[1]);
+                assert_eq!(compacted(&logs[1]), compacted(&logs[0]), "{place}");
+                assert_eq!((disk.len(), rows(&disk)), (memory.len(), rows(&memory)), "{place}");
             }
         }
-        let mut all = BTreeMap::new();
-        let read = disk.each(|record| drop(all.insert(record.key.to_vec(), (record.value.to_vec(), record.time))));
-        read.expect("they can be read");
-        assert_eq!((disk.len(), all), (map.len(), map), "seed {seed}");
-        assert!(disk.take_fault().is_none());
-        disk.settle();
-        assert!(disk.files.len() < 30, "what is outdated goes: {} files", disk.files.len());
+    }
+    assert!(resumed > 0, "no checkpoint of {name} was used");
+}
+
+fn sum(number: i64) -> impl Fn(&mut i64) {
+    move |sum| *sum += number
+}
+
+#[test]
+fn a_table_on_disk_equals_one_in_memory() {
+    let apply = |table: &mut Table<Utf8, i64>, key: &str, time, number| match number {
+        0..3 => text([table.change(key, time, Some(number).filter(|number| *number > 1))]),
+        3..6 => text(table.row(key)),
+        _ => text([table.update(key, time, sum(number))]),
+    };
+    compare("table", || Table::new(1), apply, rows);
+}
+
+#[test]
+fn a_versioned_table_on_disk_equals_one_in_memory() {
+    let apply = |table: &mut VersionedTable<Utf8, i64>, key: &str, time, number| match number {
+        0..6 => text(table.change(key, time, Some(number).filter(|number| *number > 1))),
+        _ => text(table.row_at(key, time - number * 5)),
+    };
+    compare("versions", || VersionedTable::new(1, 60), apply, rows);
+}
+
+/// The replica was active while the row was the latest, and receives its deletion from the changelog.
+#[test]
+fn a_row_does_not_outlive_a_restored_deletion() {
+    let [mut replica, mut active] = [(); 2].map(|()| VersionedTable::<Utf8, i64>::new(1, 10));
+    for table in [&mut replica, &mut active] {
+        table.change("tea", 0, Some(1));
+        table.change("rice", 50, Some(1));
+        table.keep();
+        commit(table, &mut Vec::new());
+    }
+    let mut log = Vec::new();
+    active.change("tea", 55, None);
+    active.keep();
+    commit(&mut active, &mut log);
+    restore(&mut replica, &log);
+    replica.change("rice", 100, Some(2));
+    replica.keep();
+    assert_eq!(replica.get("tea", 100), None);
+}
+
+#[test]
+fn windows_on_disk_equal_those_in_memory() {
+    let apply = |windows: &mut Windows<Utf8, i64>, key: &str, time, number| {
+        let updates = text(windows.of(time).map(|window| (window, *windows.update(key, window, time, sum(number)).0)));
+        [updates, text(std::iter::from_fn(|| windows.next_final())), text(windows.due())].concat()
+    };
+    compare("windows", || Windows::new(1, TimeWindows { size: 90, every: 30, grace: 10 }), apply, rows);
+}
+
+#[test]
+fn sessions_on_disk_equal_those_in_memory() {
+    let apply = |sessions: &mut Sessions<Utf8, i64>, key: &str, time, number| {
+        let windows = sessions.of(key, time, |all, one| *all += one);
+        let updates = text(windows.map(|window| (window, *sessions.update(key, window, time, sum(number)).0)));
+        let merged = text(std::iter::from_fn(|| sessions.next_merged()));
+        [updates, merged, text(std::iter::from_fn(|| sessions.next_final()))].concat()
+    };
+    compare("sessions", || Sessions::new(1, SessionWindows { gap: 4, grace: 80 }), apply, rows);
+}
+
+#[test]
+fn sliding_windows_on_disk_equal_those_in_memory() {
+    let apply = |windows: &mut Sliding<Utf8, i64>, key: &str, time, number| {
+        let updates =
+            text(windows.of(key, time).map(|window| (window, *windows.update(key, window, time, sum(number)).0)));
+        [updates, text(std::iter::from_fn(|| windows.next_final()))].concat()
+    };
+    compare("sliding", || Sliding::new(1, SlidingWindows { reach: 20, grace: 30 }), apply, rows);
+}
+
+#[test]
+fn a_join_on_disk_equals_one_in_memory() {
+    let apply = |join: &mut StreamJoin<Utf8, i64, i64>, key: &str, time, number| {
+        text(if number % 4 == 0 { join.left(key, time, number) } else { join.right(key, time, number) })
+    };
+    compare("join", || StreamJoin::new(1, JoinWindow { before: 5, after: 15, grace: 40 }, Join::Outer), apply, no_rows);
+}
+
+#[test]
+fn deduplication_and_suppression_on_disk_equal_those_in_memory() {
+    compare(
+        "dedupe",
+        || Deduplicate::<Utf8>::new(1, 12),
+        |seen, key, time, _| text([seen.is_first(key, time)]),
+        no_rows,
+    );
+    let apply = |buffer: &mut SuppressBuffer<Utf8, i64>, key: &str, time, number| {
+        buffer.put(key, time, Some(number));
+        text(std::iter::from_fn(|| buffer.next_due()))
+    };
+    compare("suppress", || SuppressBuffer::new(1, SuppressConfig { wait: 50, most: usize::MAX }), apply, no_rows);
+}
+
+#[test]
+fn timers_on_disk_equal_those_in_memory() {
+    let apply = |timers: &mut Timers<Utf8, i64>, key: &str, time, number: i64| {
+        let mut fired = Vec::new();
+        timers.pass_record(key, time);
+        while let Some(due) = timers.next_due().expect("no timer repeats") {
+            let turn = timers.turn::<()>(&due.key, due.time);
+            fired.push((due.key.clone(), due.time, turn.value));
+            timers.put(&due.key, turn);
+        }
+        let mut turn = timers.turn::<()>(key, time);
+        turn.value = Some(turn.value.unwrap_or_default() + number).filter(|_| number > 0);
+        if number < 2 {
+            turn.stage.cancel_timer()
+        } else {
+            turn.stage.set_timer(time + 10 * (number - 3))
+        }
+        timers.put(key, turn);
+        text(fired)
+    };
+    compare("timers", || Timers::new(1), apply, rows);
+}
+
+#[test]
+fn a_foreign_key_index_on_disk_equals_one_in_memory() {
+    let apply = |index: &mut ForeignKeyIndex<Utf8, Utf8>, left: &str, time: i64, number: i64| {
+        if number > 7 {
+            return text(index.answers(key(number - 8).as_str(), Some(&time)));
+        }
+        let change = Change { old: Some(time % 5), new: Some(number % 5), time };
+        let subscriptions = ask::<Utf8, _, _>(left, &change, Join::Left, |row| Some(key(*row)));
+        text(
+            subscriptions
+                .map(|(right, subscription)| index.ask(right.as_str(), &subscription, time, Some((&number, 0)))),
+        )
+    };
+    compare("references", || ForeignKeyIndex::new(1), apply, no_rows);
+}
+
+/// A table of so many keys with a checkpoint after each hundred.
+fn filled(folder: &Folder, keys: i64) -> (Table<Utf8, i64>, LocalStore) {
+    let mut table = Table::<Utf8, i64>::new(1);
+    let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");
+    for number in 0..keys {
+        table.change(&number.to_string(), 0, Some(number));
+        table.keep();
+        if number % 100 == 99 {
+            commit(&mut table, &mut Vec::new());
+            local.seal(&mut table, Some(at(number as usize + 1))).flush();
+            assert!(!local.is_due());
+        }
+    }
+    (table, local)
+}
+
+#[test]
+fn a_flipped_bit_is_detected_or_harmless() {
+    let (mut dice, mut outcomes) = (dice(1), BTreeMap::<&str, usize>::new());
+    for _ in 0..150 {
+        let folder = Folder::new("bits", 1 << 20);
+        drop(filled(&folder, 600));
+        let files = files(&folder.0);
+        let path = &files[dice(files.len() as i64) as usize];
+        let mut bytes = fs::read(path).expect("it is there");
+        let length = bytes.len() as i64;
+        // The metadata of a table file is at its end.
+        bytes[(length - 1 - dice(if length % 2 == 0 { length } else { length.min(200) })) as usize] ^= 1 << dice(8);
+        fs::write(path, bytes).expect("it is writable");
+        let mut table = Table::<Utf8, i64>::new(1);
+        let outcome = match folder.open(&mut table, 600) {
+            Ok((_, None)) => Some("discarded").filter(|_| table.is_empty() && table.get("1").is_none()),
+            Ok((local, Some(from))) => {
+                let is_right = (0..600).all(|number| table.get(&number.to_string()) == Some(&number));
+                match local.check() {
+                    Ok(()) => Some("harmless").filter(|_| is_right && from == 600),
+                    Err(error) => Some("detected").filter(|_| super::is_repaired_by_rebuild(&error)),
+                }
+            }
+            Err(error) => Some("detected").filter(|_| super::is_repaired_by_rebuild(&error)),
+        };
+        *outcomes
+            .entry(outcome.unwrap_or_else(|| panic!("a flipped bit in `{}` went wrong", path.display())))
+            .or_default() += 1;
+    }
+    assert!(outcomes.contains_key("discarded") && outcomes.contains_key("detected"), "{outcomes:?}");
+}
+
+#[test]
+fn changes_whose_transaction_has_not_committed_never_reach_the_files() {
+    let folder = Folder::new("uncommitted", 1 << 20);
+    let (mut table, mut local) = filled(&folder, 100);
+    table.change("1", 0, Some(-1));
+    table.keep();
+    commit(&mut table, &mut Vec::new());
+    drop((local.seal(&mut table, Some(at(101))), local, table));
+    let mut table = Table::<Utf8, i64>::new(1);
+    let (_local, from) = folder.open(&mut table, 101).expect("nothing is damaged");
+    assert_eq!((from, table.get("1")), (Some(100), Some(&1)));
+}
+
+#[test]
+fn two_tasks_with_one_state_directory_use_different_files() {
+    let folder = Folder::new("shared", 1 << 20);
+    let (mut first, local) = filled(&folder, 100);
+    let (second, other) = filled(&folder, 200);
+    assert_eq!((first.len(), first.get("150"), second.len()), (100, None, 200));
+    drop((first, local, second, other));
+    assert_eq!(folder.open(&mut Table::<Utf8, i64>::new(1), 200).expect("nothing is damaged").1, Some(200));
+}
+
+#[test]
+fn a_checkpoint_of_another_changelog_or_flow_is_not_used() {
+    let folder = Folder::new("foreign", 1 << 20);
+    let changelog = LogExtent { topic: "changelog", id: Some(TOPIC), first: 0, end: 100 };
+    for other in [
+        LogExtent { id: Some((3, 4)), ..changelog },
+        LogExtent { end: 99, ..changelog },
+        LogExtent { first: 101, end: 200, ..changelog },
+    ] {
+        drop(filled(&folder, 100));
+        let mut table = Table::<Utf8, i64>::new(1);
+        let (_local, position) =
+            LocalStore::open(&folder.1, "store", Some(&other), &mut table).expect("it starts empty");
+        assert_eq!((position, table.len(), table.get("1")), (None, 0, None));
+    }
+    let others: [Box<dyn Store>; 3] = [
+        Box::new(Table::<Utf8, i64>::new(2)),
+        Box::new(Table::<Utf8, (i64, i64)>::new(1)),
+        Box::new(Deduplicate::<Utf8>::new(1, 1)),
+    ];
+    for mut other in others {
+        drop(filled(&folder, 100));
+        let error = folder.open(&mut *other, 100).expect_err("its values have another type");
+        assert!(error.to_string().contains("another version of the flow"), "{error}");
+        drop(other);
+        assert_eq!(files(&folder.0), [] as [PathBuf; 0]);
     }
 }
 
 #[test]
-fn a_standby_replica_is_compacted() {
-    let mut disk = disk("copy");
-    for time in 0..5000 {
-        disk.restore(StateEntry { key: &(time % 10).to_string().into_bytes(), value: &[b'v'; 100], time });
-    }
-    assert!(disk.files.len() <= 3, "{} files", disk.files.len());
-    assert_eq!(disk.get(b"9").map(|record| record.time), Some(4999));
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn reports_a_full_disk_and_loses_nothing() {
-    let mut disk = disk("full");
-    disk.put(StateEntry { key: b"a", value: b"1", time: 1 });
-    // Every write to this device fails.
-    let full = File::options().read(true).write(true).open("/dev/full").expect("Linux has it");
-    disk.files.get_mut(&0).expect("it is the first one").file = full;
-    for time in 0..100 {
-        disk.put(StateEntry { key: &time.to_string().into_bytes(), value: &[b'v'; 100], time });
-        disk.settle();
-    }
-    assert!(disk.take_fault().is_some());
-    assert_eq!(disk.get(b"a").map(|record| record.value.to_vec()), Some(b"1".to_vec()));
+fn a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint() {
+    let folder = Folder::new("full", 1 << 20);
+    let (mut table, mut local) = filled(&folder, 100);
+    // The tree writes its next list of files here.
+    let next = (1..).map(|version| folder.0.join(format!("store.0.lsm/v{version}")));
+    let next = next.take(9).skip_while(|path| !path.exists()).find(|path| !path.exists()).expect("it has a list");
+    std::os::unix::fs::symlink("/dev/full", &next).expect("the directory is writable");
+    let error = local.write(&mut table, at(101)).expect_err("the device is full");
+    assert_eq!(error.kind(), std::io::ErrorKind::StorageFull, "{error}");
+    drop((table, local));
+    fs::remove_file(next).expect("it is there");
+    assert_eq!(folder.open(&mut Table::<Utf8, i64>::new(1), 101).expect("space was freed").1, Some(100));
 }
 
 #[test]
-fn reports_an_unwritable_directory() {
-    let path = Path::new("/proc/none/disk").to_owned();
-    let mut disk = Disk::new(path);
-    disk.put(StateEntry { key: b"a", value: b"1", time: 1 });
-    assert!(disk.take_fault().is_some() && disk.take_fault().is_none());
-    assert_eq!(disk.get(b"a"), None);
+fn only_expired_stores_that_are_not_in_use_are_deleted() {
+    let folder = Folder::new("expired", 1 << 20);
+    let [_used, expired, recent] = [(); 3].map(|()| filled(&folder, 100));
+    drop((expired, recent));
+    let store = |number: usize| folder.0.join(format!("store.{number}.lsm"));
+    for number in [0, 1] {
+        fs::File::open(store(number)).and_then(|file| file.set_modified(std::time::UNIX_EPOCH)).expect("it is ours");
+    }
+    folder.1.delete_expired();
+    assert_eq!([0, 1, 2].map(|number| store(number).exists()), [true, false, true]);
 }

@@ -4,7 +4,7 @@
 //! [`plain`](super::plain) reference implementation. The output of every stage is written, so a difference shows in the
 //! stage where it starts.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -348,6 +348,8 @@ fn settle(emit: Emit, passed: &mut Vec<Event>, next_final: impl FnMut() -> Optio
 thread_local! {
     /// The flow that is simulated on this thread, because `State::new` takes no arguments.
     static DRAWN: RefCell<Arc<Flow>> = RefCell::default();
+    /// Whether all its stores are on disk.
+    static IS_ON_DISK: Cell<bool> = const { Cell::new(false) };
 }
 
 /// The state of a flow that was drawn.
@@ -358,6 +360,10 @@ impl State for Stages {
         let flow = DRAWN.with_borrow(Arc::clone);
         let stages = flow.0.iter().map(|(_, kind)| Made::new(*kind)).collect();
         Self(flow, stages)
+    }
+
+    fn is_on_disk() -> bool {
+        IS_ON_DISK.get()
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
@@ -457,6 +463,20 @@ fn check(seed: u64, world: World, service: fn() -> Processor) {
 #[test]
 fn any_flow_equals_a_sequential_run() {
     with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
+}
+
+#[test]
+fn any_flow_on_disk_equals_a_sequential_run() {
+    IS_ON_DISK.set(true);
+    with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
+}
+
+/// Tasks resume from their checkpoints, and from stores that they have left to a standby replica.
+#[test]
+fn any_flow_on_disk_resumes_from_local_state() {
+    IS_ON_DISK.set(true);
+    let faults = &[Fault::Kill, Fault::Revocation, Fault::Compaction];
+    with_seeds(FLOWS, |seed| check(seed, World::new(seed).with_only(faults), || drawn().standby()));
 }
 
 /// Changelogs are applied to stores that have been active.

@@ -1,4 +1,5 @@
-//! The state directory and its faults: snapshots are truncated, damaged and swapped, and disks are full.
+//! The state directory and its faults: snapshots are truncated, damaged and swapped, disks are full, and the files of stores on disk
+//! are torn, also while they are open.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,7 +9,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use super::world::World;
+use crate::streams::state::disk::budget::Budget;
+use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::snapshot::Snapshots;
+
+/// The memory budget of an instance. It holds a few entries of each store, so most commits flush and empty the caches.
+const BUDGET: usize = 20_000;
 
 /// A temporary directory that is deleted on drop.
 pub(super) struct Files {
@@ -30,6 +36,11 @@ impl Files {
         Self { snapshots: Arc::new(Snapshots::of(folder.clone())), folder, old: BTreeMap::new() }
     }
 
+    /// The stores on disk, as a new process sees them.
+    pub(super) fn directory(&self) -> StateDirectory {
+        StateDirectory::new(self.folder.clone(), Budget::synchronous(BUDGET))
+    }
+
     /// Waits for pending writes.
     pub(super) async fn settle(&self) {
         self.snapshots.finish(Duration::from_secs(60)).await;
@@ -44,8 +55,26 @@ impl Files {
         all
     }
 
-    /// Injects a fault into one of them.
+    /// Truncates, damages or deletes one file of a store on disk.
+    fn tear_store(&self, world: &World) {
+        let all = crate::streams::state::disk::tests::files(&self.folder);
+        if all.is_empty() || world.below(4) > 0 {
+            return;
+        }
+        let path = &all[world.below(all.len())];
+        let mut bytes = fs::read(path).expect("it is there");
+        let at = world.below(bytes.len());
+        match (world.below(4), bytes.get_mut(at)) {
+            (0, _) => return fs::remove_file(path).expect("it is there"),
+            (1, _) | (_, None) => bytes.truncate(at),
+            (_, Some(byte)) => *byte ^= 1 << (at % 8),
+        }
+        fs::write(path, bytes).expect("it is there");
+    }
+
+    /// Injects a fault into a snapshot, and sometimes one into a store on disk.
     pub(super) fn tear(&mut self, world: &World) {
+        self.tear_store(world);
         let all = self.all();
         let Some(path) = all.get(world.below(all.len())) else { return };
         let Ok(whole) = fs::read(path) else { return };

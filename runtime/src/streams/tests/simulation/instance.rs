@@ -11,6 +11,7 @@ use tokio::task;
 
 use super::broker::Place;
 use super::client::{Client, Process};
+use super::files::Files;
 use super::logs::Logs;
 use super::world::{Fault, World};
 use crate::client::producer::Producer;
@@ -31,7 +32,6 @@ use crate::service::metrics::Metrics;
 use crate::service::readiness::Readiness;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::restore::ClusterChangelogs;
-use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::{Ends, History};
 use crate::testing::{context, register};
 
@@ -99,7 +99,7 @@ impl Membership {
 impl Instance {
     /// Starts process `number` as instance `slot`, reading these topics.
     pub(super) fn begin(
-        (world, snapshots): (&Arc<World>, &Arc<Snapshots>),
+        (world, files): (&Arc<World>, &Files),
         service: Processor,
         read: Vec<&'static str>,
         (slot, number): (usize, usize),
@@ -107,7 +107,9 @@ impl Instance {
         let mut made = None;
         let logs = Box::new(Logs(Arc::clone(world)));
         let ending = Shutdown::new();
-        let mut changelogs = ClusterChangelogs::of(logs, Some(Arc::clone(snapshots)), Arc::new(Readiness::new()));
+        let mut changelogs =
+            ClusterChangelogs::of(logs, Some(Arc::clone(&files.snapshots)), Arc::new(Readiness::new()));
+        changelogs.directory = Some(files.directory());
         // The first instance writes snapshots; those with standby replicas do so only at shutdown.
         changelogs.has_standby = (service.streams.has_standby && slot > 0).then(|| ending.clone());
         let connect = |written: &[TopicSchemas]| {

@@ -198,6 +198,12 @@ fn any_pipeline_equals_its_batch_reference_under_any_schedule() {
     });
 }
 
+#[test]
+fn any_pipeline_on_disk_equals_its_batch_reference_under_any_schedule() {
+    engine::IS_ON_DISK.set(true);
+    any_pipeline_equals_its_batch_reference_under_any_schedule();
+}
+
 /// The schedules are adversarial enough: the released engine, which has no watermarks, drops records in them.
 #[test]
 fn without_watermarks_pipelines_drop_records_as_late() {

@@ -25,7 +25,7 @@ pub(super) enum Fault {
     Congestion,
     /// The producer accepts a record, and fails it later.
     LostRecord,
-    /// A snapshot is damaged.
+    /// A snapshot or a file of a store on disk is damaged.
     Damage,
     /// A changelog is compacted.
     Compaction,

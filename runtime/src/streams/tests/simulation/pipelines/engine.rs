@@ -26,6 +26,8 @@ const CHANGELOGS: [[&str; 2]; 3] =
 thread_local! {
     /// The pipeline that is simulated on this thread.
     static PIPELINE: RefCell<Arc<Pipeline>> = RefCell::default();
+    /// Whether its stores are on disk.
+    pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
 /// Makes a pipeline that of [`processor`]. Returns the topics that it reads.
@@ -73,6 +75,10 @@ impl<const L: usize> State for Level<L> {
         };
         let stages = pipeline.levels[L].iter().map(stage).collect();
         Self(pipeline, stages)
+    }
+
+    fn is_on_disk() -> bool {
+        IS_ON_DISK.get()
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {

@@ -1,0 +1,349 @@
+//! One log-structured merge tree, whose write buffer is flushed only on request.
+//!
+//! A flush has two steps. [`Tree::seal`] freezes the write buffer and starts an empty one. [`Tree::flush`] writes the frozen buffer
+//! to a file in the background, and then compacts. Until that ends, no other buffer is sealed.
+
+use std::io::{self, ErrorKind};
+use std::ops::Bound;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
+use std::thread;
+use std::time::Duration;
+
+use lsm_tree::compaction::Leveled;
+use lsm_tree::config::PinningPolicy;
+use lsm_tree::{AbstractTree as _, AnyTree, Config, Guard as _, SeqNo, SequenceNumberCounter, Slice};
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+use super::budget::Budget;
+use super::directory::{Lease, at};
+use super::{Scan, verify};
+use crate::service::panics;
+
+/// The sequence number of all reads. There are no snapshots, so compaction may drop every value that a later one replaces.
+const LATEST: SeqNo = SeqNo::MAX;
+/// The size of the files that compaction writes.
+const FILE_SIZE: u64 = 16 << 20;
+/// The memory of an entry in a write buffer, beside its key and value.
+const ENTRY_OVERHEAD: usize = 128;
+/// How long no flush or compaction may finish before a tree that waits for one counts as stalled.
+const STALL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 20 } else { 120 });
+/// The error number of a failed device, which has no [`ErrorKind`].
+const EIO: i32 = libc::EIO;
+
+/// An open tree.
+pub(super) struct Tree {
+    lsm: AnyTree,
+    sequence: SequenceNumberCounter,
+    /// The memory of the write buffer that is being filled.
+    buffered: AtomicUsize,
+    phase: Mutex<Phase>,
+    fault: OnceLock<(ErrorKind, String)>,
+    is_new: bool,
+    is_closing: AtomicBool,
+    budget: Arc<Budget>,
+    /// The last field, because the files must be closed before another task may open them.
+    lease: Lease,
+}
+
+enum Phase {
+    Idle,
+    /// A write buffer waits for the commit of its transaction.
+    Sealed,
+    /// The channel closes when the background thread has released the tree.
+    Flushing(mpsc::Receiver<()>),
+}
+
+impl Tree {
+    /// Opens the tree in a leased directory. Starts an empty one if the directory is corrupt, or if `is_usable` rejects the record
+    /// with the key `checkpoint`.
+    pub(super) fn open(
+        lease: Lease,
+        budget: &Arc<Budget>,
+        (checkpoint, is_usable): (&[u8], impl FnOnce(&[u8]) -> bool),
+    ) -> io::Result<Arc<Self>> {
+        let sequence = SequenceNumberCounter::default();
+        let open = || guarded(|| config(&lease.path, budget, &sequence).open());
+        let reopen = || {
+            verify::tree(&lease.path).map_err(classify)?;
+            let lsm = open()?;
+            let record = guarded(|| lsm.get(checkpoint, LATEST));
+            if !record.as_ref().is_ok_and(|record| record.as_deref().is_some_and(is_usable)) {
+                close_files(&lsm, budget);
+                return record.map(|_| None);
+            }
+            Ok(Some(lsm))
+        };
+        let existing = match if lease.path.exists() { reopen() } else { Ok(None) } {
+            Err(error) if is_repaired_by_rebuild(&error) => {
+                tracing::warn!("discarding a corrupt state store: {}", at(&lease.path, &error));
+                None
+            }
+            opened => opened.map_err(|error| at(&lease.path, &error))?,
+        };
+        let is_new = existing.is_none();
+        let lsm = match existing {
+            Some(lsm) => lsm,
+            None => lease.clear().and_then(|()| open().map_err(|error| at(&lease.path, &error)))?,
+        };
+        sequence.fetch_max(lsm.get_highest_seqno().map_or(0, |last| last + 1));
+        budget.trees.fetch_add(1, Ordering::Relaxed);
+        Ok(Arc::new(Self {
+            lsm,
+            sequence,
+            buffered: AtomicUsize::new(0),
+            phase: Mutex::new(Phase::Idle),
+            fault: OnceLock::new(),
+            is_new,
+            is_closing: AtomicBool::new(false),
+            budget: Arc::clone(budget),
+            lease,
+        }))
+    }
+
+    pub(super) fn is_new(&self) -> bool {
+        self.is_new
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.lease.path
+    }
+
+    pub(super) fn budget(&self) -> &Budget {
+        &self.budget
+    }
+
+    pub(super) fn get(&self, key: &[u8]) -> Option<Slice> {
+        self.attempt(|| self.lsm.get(key, LATEST)).flatten()
+    }
+
+    /// Writes a value, or a tombstone.
+    pub(super) fn put(&self, key: Slice, value: Option<&[u8]>) {
+        self.buffered.fetch_add(key.len() + value.map_or(0, <[u8]>::len) + ENTRY_OVERHEAD, Ordering::Relaxed);
+        self.attempt(|| {
+            Ok(match value {
+                Some(value) => self.lsm.insert(key, value, self.sequence.next()),
+                None => self.lsm.remove(key, self.sequence.next()),
+            })
+        });
+    }
+
+    /// The records from `first` to `last`, without the first `prefix` bytes of their keys.
+    pub(super) fn range(self: &Arc<Self>, first: Vec<u8>, last: Bound<Vec<u8>>, prefix: usize) -> Scan {
+        let records = self.attempt(|| Ok(self.lsm.range((Bound::Included(first), last), LATEST, None)));
+        let records = records.map(|records| Box::new(records.map(|record| record.into_inner())) as _);
+        Box::new(Records { records, tree: Arc::clone(self), prefix })
+    }
+
+    /// Runs an operation unless the tree is faulty. Its error makes the tree faulty.
+    fn attempt<T>(&self, operation: impl FnOnce() -> lsm_tree::Result<T>) -> Option<T> {
+        if self.fault.get().is_some() {
+            return None;
+        }
+        guarded(operation).inspect_err(|error| self.fail(error)).ok()
+    }
+
+    /// Marks the tree as faulty.
+    pub(super) fn fail(&self, error: &io::Error) {
+        if is_repaired_by_rebuild(error) {
+            self.discard();
+        }
+        self.fault.get_or_init(|| (error.kind(), at(self.path(), error).to_string()));
+    }
+
+    /// The first error. If there is one, nothing that was computed from the tree since its last commit may be committed.
+    pub(super) fn check(&self) -> io::Result<()> {
+        self.fault.get().map_or(Ok(()), |(kind, message)| Err(io::Error::new(*kind, message.clone())))
+    }
+
+    /// Deletes the files when the tree is closed.
+    pub(super) fn discard(&self) {
+        self.lease.discard();
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.buffered.load(Ordering::Relaxed) >= self.budget.write_buffer()
+    }
+
+    /// Whether a write buffer can be sealed. If writes are far ahead of the last flush, this waits for it.
+    pub(super) fn can_seal(&self) -> bool {
+        if self.buffered.load(Ordering::Relaxed) >= 2 * self.budget.write_buffer() {
+            self.wait();
+        }
+        let mut phase = self.phase();
+        if matches!(&*phase, Phase::Flushing(done) if done.try_recv() == Err(mpsc::TryRecvError::Disconnected)) {
+            *phase = Phase::Idle;
+        }
+        matches!(*phase, Phase::Idle) && self.fault.get().is_none()
+    }
+
+    /// Freezes the write buffer.
+    pub(super) fn seal(&self) {
+        self.attempt(|| Ok(self.lsm.rotate_memtable()));
+        self.buffered.store(0, Ordering::Relaxed);
+        *self.phase() = Phase::Sealed;
+    }
+
+    /// Starts to write the frozen buffer to a file.
+    pub(super) fn flush(self: &Arc<Self>) {
+        let ((running, done), tree) = (mpsc::channel(), Arc::clone(self));
+        *self.phase() = Phase::Flushing(done);
+        let work = move || {
+            tree.write_and_compact();
+            drop((tree, running));
+        };
+        if self.budget.is_synchronous {
+            work();
+        } else if let Err(error) = thread::Builder::new().name("state-flush".to_owned()).spawn(work) {
+            self.fail(&error);
+        }
+    }
+
+    fn write_and_compact(&self) {
+        self.attempt(|| self.lsm.flush(&self.lsm.get_flush_lock(), LATEST));
+        self.budget.progress.fetch_add(1, Ordering::Relaxed);
+        let strategy = Arc::new(Leveled::default().with_table_target_size(FILE_SIZE));
+        let is_wanted = || !self.is_closing.load(Ordering::Relaxed);
+        while is_wanted() {
+            let _turn = self.budget.compaction.lock().unwrap_or_else(PoisonError::into_inner);
+            let has_compacted = self.attempt(|| {
+                let before = self.lsm.current_version().id();
+                if is_wanted() {
+                    self.lsm.compact(Arc::clone(&strategy) as _, LATEST)?;
+                }
+                Ok(self.lsm.current_version().id() != before)
+            });
+            if has_compacted != Some(true) {
+                break;
+            }
+            self.budget.progress.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Waits for the running flush, if there is one.
+    fn wait(&self) {
+        let mut phase = self.phase();
+        let Phase::Flushing(done) = &*phase else { return };
+        let has_ended = blocking(|| {
+            loop {
+                let progress = self.budget.progress.load(Ordering::Relaxed);
+                match done.recv_timeout(STALL_TIMEOUT) {
+                    Err(mpsc::RecvTimeoutError::Timeout)
+                        if self.budget.progress.load(Ordering::Relaxed) != progress => {}
+                    ended => break ended != Err(mpsc::RecvTimeoutError::Timeout),
+                }
+            }
+        });
+        *phase = Phase::Idle;
+        if !has_ended {
+            self.fail(&io::Error::new(ErrorKind::TimedOut, format!("no write has finished for {STALL_TIMEOUT:?}")));
+        }
+    }
+
+    /// Waits for the running flush, but for no compaction that has not started.
+    pub(super) fn quiesce(&self) {
+        self.is_closing.store(true, Ordering::Relaxed);
+        self.wait();
+        self.is_closing.store(false, Ordering::Relaxed);
+    }
+
+    /// Writes the frozen buffer to a file on this thread.
+    pub(super) fn flush_now(&self) {
+        blocking(|| self.attempt(|| self.lsm.flush(&self.lsm.get_flush_lock(), LATEST)));
+        *self.phase() = Phase::Idle;
+    }
+
+    fn phase(&self) -> MutexGuard<'_, Phase> {
+        self.phase.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Tree {
+    fn drop(&mut self) {
+        self.budget.trees.fetch_sub(1, Ordering::Relaxed);
+        close_files(&self.lsm, &self.budget);
+    }
+}
+
+/// A scan that ends at the first error.
+struct Records {
+    records: Option<Box<dyn DoubleEndedIterator<Item = lsm_tree::Result<(Slice, Slice)>> + Send>>,
+    tree: Arc<Tree>,
+    prefix: usize,
+}
+
+impl Iterator for Records {
+    type Item = (Vec<u8>, Slice);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let records = self.records.as_mut()?;
+        let (key, value) = self.tree.attempt(|| records.next().transpose())??;
+        Some((key[self.prefix..].to_vec(), value))
+    }
+}
+
+impl DoubleEndedIterator for Records {
+    fn next_back(&mut self) -> Option<Self::Item> {
+        let records = self.records.as_mut()?;
+        let (key, value) = self.tree.attempt(|| records.next_back().transpose())??;
+        Some((key[self.prefix..].to_vec(), value))
+    }
+}
+
+fn config(path: &Path, budget: &Budget, sequence: &SequenceNumberCounter) -> Config {
+    // Only the few files of the first level hold their indexes and filters outside the block cache.
+    let (first_level, other_levels) = (|| PinningPolicy::new([true, false]), || PinningPolicy::new([false, true]));
+    Config::new(path, sequence.clone(), SequenceNumberCounter::default())
+        .use_cache(Arc::clone(&budget.blocks))
+        .use_descriptor_table(Some(Arc::clone(&budget.files)))
+        .index_block_pinning_policy(first_level())
+        .filter_block_pinning_policy(first_level())
+        .index_block_partitioning_policy(other_levels())
+        .filter_block_partitioning_policy(other_levels())
+}
+
+/// Removes the files of a tree from the shared table of open files, where they would retain their space after a deletion.
+fn close_files(lsm: &AnyTree, budget: &Budget) {
+    let close = || {
+        lsm.current_version()
+            .iter_tables()
+            .for_each(|file| budget.files.remove_for_table(&(lsm.id(), file.id()).into()));
+        Ok(())
+    };
+    guarded(close).ok();
+}
+
+/// Runs an operation of the library, which can panic on corrupt files.
+fn guarded<T>(operation: impl FnOnce() -> lsm_tree::Result<T>) -> io::Result<T> {
+    match catch_unwind(AssertUnwindSafe(operation)) {
+        Ok(Ok(result)) => Ok(result),
+        Ok(Err(lsm_tree::Error::Io(error))) => Err(classify(error)),
+        Ok(Err(error)) => Err(corrupt(&format!("{error:?}"))),
+        Err(payload) => Err(corrupt(&panics::message(&*payload))),
+    }
+}
+
+/// Distinguishes the errors of damaged files from those of the machine, such as a full disk.
+fn classify(error: io::Error) -> io::Error {
+    let is_damage = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::UnexpectedEof | ErrorKind::InvalidInput);
+    if is_damage || error.raw_os_error() == Some(EIO) { corrupt(&error.to_string()) } else { error }
+}
+
+pub(super) fn corrupt(reason: &str) -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, reason)
+}
+
+/// Whether an error is that of a corrupt or stalled store, as opposed to a full or read-only disk.
+pub(crate) fn is_repaired_by_rebuild(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::TimedOut)
+}
+
+/// Runs something that blocks, and lets other tasks use another thread meanwhile.
+fn blocking<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
+        _ => work(),
+    }
+}

@@ -1,0 +1,337 @@
+//! A store with one value for each key, in memory or on disk.
+//!
+//! In memory, a [`KeyValueStore`] holds all values. On disk it is a write-back cache: a key is loaded before it is used, changes go to
+//! the disk together with the changelog, and the cache is emptied when it has outgrown its budget.
+
+use std::fmt;
+use std::iter::Peekable;
+use std::sync::{Mutex, PoisonError};
+
+use topology_codec::{Decode, Encode};
+
+use super::disk::{self, Disk, ENTRIES, MAX_NAME, Scan};
+use super::key_value::KeyValueStore;
+use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
+
+/// Values by the bytes of their keys.
+pub(crate) struct KeyedStore<V> {
+    cache: KeyValueStore<V>,
+    backing: Option<Box<Backing>>,
+    fingerprint: StateFingerprint,
+    /// A reusable buffer for a changelog value.
+    value: Vec<u8>,
+}
+
+/// The part of a store that is on disk.
+struct Backing {
+    /// The section of the whole store, and that of its entries.
+    store: Disk,
+    entries: Disk,
+    /// How many keys are on disk and not in the cache.
+    uncached: usize,
+    /// The estimated size of the cache.
+    cached_bytes: usize,
+}
+
+/// A position in [`KeyedStore::next`].
+#[derive(Default)]
+pub(crate) struct Position {
+    slot: usize,
+    merge: Option<Box<Mutex<Merge>>>,
+}
+
+/// The remaining entries of a store on disk.
+struct Merge {
+    /// The local names and slots of the cached entries, the first one last.
+    cached: Vec<(Vec<u8>, usize)>,
+    on_disk: Peekable<Scan>,
+}
+
+impl<V: Encode + Decode + Clone> KeyedStore<V> {
+    pub(crate) fn new(fingerprint: StateFingerprint) -> Self {
+        Self { cache: KeyValueStore::default(), backing: None, fingerprint, value: Vec::new() }
+    }
+
+    /// A store on a disk that has `len` keys.
+    pub(crate) fn on(store: Disk, len: usize, fingerprint: StateFingerprint) -> Self {
+        let backing = Backing { entries: store.section(&[ENTRIES]), store, uncached: len, cached_bytes: 0 };
+        Self { backing: Some(Box::new(backing)), ..Self::new(fingerprint) }
+    }
+
+    /// See [`Store::attach`](super::store::Store::attach).
+    pub(crate) fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        let len: Option<i64> = disk.summary(self.fingerprint)?;
+        *self = Self::on(disk, len.unwrap_or_default().try_into().map_err(|_| IncompatibleState)?, self.fingerprint);
+        self.check_first_value()
+    }
+
+    /// Checks that the values on disk have this type, as a restore from the changelog would.
+    pub(crate) fn check_first_value(&self) -> Result<(), IncompatibleState> {
+        let first = self.backing.as_ref().and_then(|backing| backing.entries.scan(&[]).next());
+        first.map_or(Ok(()), |(_, record)| {
+            disk::read_timestamped::<V>(self.fingerprint, &record).map(drop).ok_or(IncompatibleState)
+        })
+    }
+
+    /// See [`Store::checkpoint`](super::store::Store::checkpoint).
+    pub(crate) fn checkpoint(&self) {
+        if let Some(backing) = &self.backing {
+            backing.store.write_summary(self.fingerprint, &i64::try_from(self.len()).unwrap_or(i64::MAX));
+        }
+    }
+
+    pub(crate) fn is_on_disk(&self) -> bool {
+        self.backing.is_some()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.cache.len() + self.backing.as_ref().map_or(0, |backing| backing.uncached)
+    }
+
+    /// The value of a key, and its timestamp.
+    #[inline]
+    pub(crate) fn get(&mut self, key: &[u8]) -> Option<(&V, i64)> {
+        self.fetch(key);
+        self.cache.get(key)
+    }
+
+    /// See [`KeyValueStore::update`].
+    #[inline]
+    pub(crate) fn update(&mut self, key: &[u8], time: i64, change: impl FnOnce(&mut V)) -> (&V, i64)
+    where
+        V: Default,
+    {
+        self.fetch(key);
+        self.cache.update(key, time, V::default, change)
+    }
+
+    /// Replaces or removes a value. Returns the previous value.
+    #[inline]
+    pub(crate) fn replace(&mut self, key: &[u8], time: i64, value: Option<V>) -> Option<&V> {
+        self.fetch(key);
+        self.cache.replace(key, time, value)
+    }
+
+    /// The value that the latest change of the current record replaced.
+    pub(crate) fn previous(&self) -> Option<&V> {
+        self.cache.previous()
+    }
+
+    /// The size of a key's changelog value in bytes.
+    pub(crate) fn encoded_len(&mut self, key: &[u8]) -> usize {
+        self.fetch(key);
+        self.value.clear();
+        if let Some((value, _)) = self.cache.get(key) {
+            self.fingerprint.write(value, &mut self.value);
+        }
+        self.value.len()
+    }
+
+    pub(crate) fn keep(&mut self) {
+        self.cache.keep();
+    }
+
+    pub(crate) fn undo(&mut self) {
+        self.cache.undo();
+    }
+
+    /// Emits the values that the record in flight has set.
+    pub(crate) fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.cache.uncommitted(self.fingerprint.encoding(&mut self.value, sink));
+    }
+
+    /// Emits every key that changed since the last call, and empties the cache if it is full.
+    pub(crate) fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.write_changes(sink);
+        if self.backing.as_ref().is_some_and(|backing| backing.cached_bytes > backing.store.cache_limit()) {
+            self.empty_cache();
+        }
+    }
+
+    /// As [`changes`](Self::changes), for a store that shares its cache budget with others. Returns the size of its cache.
+    pub(crate) fn write_changes(&mut self, sink: ChangeSink<'_>) -> usize {
+        let Some(backing) = &mut self.backing else {
+            self.cache.changes(self.fingerprint.encoding(&mut self.value, sink));
+            return 0;
+        };
+        self.cache.changes(self.fingerprint.encoding(&mut self.value, &mut |key, value, time| {
+            backing.write(key, value, time);
+            backing.cached_bytes += disk::cached_size::<V>(key.len() + value.map_or(0, <[u8]>::len));
+            sink(key, value, time);
+        }));
+        backing.cached_bytes
+    }
+
+    /// Drops the cached values of a store on disk. It must have emitted all its changes.
+    pub(crate) fn empty_cache(&mut self) {
+        if let Some(backing) = self.backing.as_mut().filter(|_| self.cache.slot_count() > 0) {
+            (backing.uncached, backing.cached_bytes) = (backing.uncached + self.cache.len(), 0);
+            self.cache = KeyValueStore::default();
+        }
+    }
+
+    /// Deletes the store, and visits the keys that its changelog has a value for.
+    pub(crate) fn delete(self, mut visit: impl FnMut(&[u8])) {
+        let Some(backing) = self.backing else { return self.cache.logged().for_each(visit) };
+        for (name, _) in backing.entries.scan(&[]) {
+            backing.entries.remove(&name);
+            visit(&backing.entries.key_of(&name));
+        }
+    }
+
+    /// Emits every key that has a value, unless the store is on disk.
+    pub(crate) fn emit_all(&mut self, sink: ChangeSink<'_>) {
+        if self.backing.is_none() {
+            self.cache.emit_all(self.fingerprint.encoding(&mut self.value, sink));
+        }
+    }
+
+    /// Applies a changelog record. `see` receives the old and the new value.
+    pub(crate) fn restore(
+        &mut self,
+        (key, bytes, time): (&[u8], Option<&[u8]>, i64),
+        see: Option<&mut dyn FnMut(Option<&V>, Option<&V>)>,
+    ) -> Result<(), IncompatibleState> {
+        let value: Option<V> = bytes.map(|bytes| self.fingerprint.read(bytes)).transpose()?;
+        // A standby replica that was active before has cached values, which would hide those on disk.
+        self.empty_cache();
+        let Some(backing) = &mut self.backing else {
+            see.into_iter().for_each(|see| see(self.cache.get(key).map(|(old, _)| old), value.as_ref()));
+            self.cache.restore(key, value, time);
+            return Ok(());
+        };
+        let old = backing.entries.get(&backing.entries.name(key));
+        if let Some(see) = see {
+            let old = old.as_ref().and_then(|record| backing.decode::<V>(self.fingerprint, record));
+            see(old.as_ref().map(|(old, _)| old), value.as_ref());
+        }
+        if old.is_some() || bytes.is_some() {
+            backing.write(key, bytes, time);
+        }
+        backing.uncached = (backing.uncached + usize::from(bytes.is_some())).saturating_sub(usize::from(old.is_some()));
+        Ok(())
+    }
+
+    /// Reserves capacity for the keys of a snapshot. Only stores in memory have snapshots.
+    pub(crate) fn expect(&mut self, keys: usize) {
+        self.cache.expect(keys);
+    }
+
+    /// Loads a snapshot entry.
+    pub(crate) fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+        self.cache.append(key, self.fingerprint.read(value)?, time);
+        Ok(())
+    }
+
+    /// Finishes loading a snapshot.
+    pub(crate) fn loaded(&mut self) {
+        self.cache.index();
+    }
+
+    /// Visits the value of a key and its timestamp, without caching them.
+    pub(crate) fn peek(&self, key: &[u8], visit: impl FnOnce(&V, i64)) {
+        if let Some(backing) = self.backing.as_ref().filter(|_| !self.cache.has(key)) {
+            let record = backing.entries.get(&backing.entries.name(key));
+            if let Some((value, time)) = record.and_then(|record| backing.decode(self.fingerprint, &record)) {
+                visit(&value, time);
+            }
+        } else if let Some((value, time)) = self.cache.get(key) {
+            visit(value, time);
+        }
+    }
+
+    /// Visits every key with its value.
+    pub(crate) fn each(&self, mut visit: impl FnMut(&[u8], &V)) {
+        let mut position = Position::default();
+        while self.next(&mut position, |key, value, _| visit(key, value)).is_some() {}
+    }
+
+    /// Visits the entry at a position, and advances that. On disk the order is that of the keys, whatever is cached.
+    pub(crate) fn next<T>(&self, position: &mut Position, visit: impl FnOnce(&[u8], &V, i64) -> T) -> Option<T> {
+        let Some(backing) = &self.backing else {
+            let (slot, (key, value, time)) =
+                (position.slot..self.cache.slot_count()).find_map(|slot| Some((slot, self.cache.at(slot)?)))?;
+            position.slot = slot + 1;
+            return Some(visit(key, value, time));
+        };
+        let merge = position.merge.get_or_insert_with(|| Box::new(Mutex::new(self.merge(backing))));
+        let Merge { cached, on_disk } = merge.get_mut().unwrap_or_else(PoisonError::into_inner);
+        while let Some((name, record)) =
+            on_disk.next_if(|(name, _)| cached.last().is_none_or(|(first, _)| name < first))
+        {
+            let key = backing.entries.key_of(&name);
+            if !self.cache.has(&key) {
+                let (value, time) = backing.decode(self.fingerprint, &record)?;
+                return Some(visit(&key, &value, time));
+            }
+        }
+        let (key, value, time) = self.cache.at(cached.pop()?.1)?;
+        Some(visit(key, value, time))
+    }
+
+    fn merge(&self, backing: &Backing) -> Merge {
+        let named = |slot| Some((backing.entries.name(self.cache.at(slot)?.0).into_owned(), slot));
+        let mut cached: Vec<_> = (0..self.cache.slot_count()).filter_map(named).collect();
+        cached.sort_unstable_by(|one, other| other.cmp(one));
+        Merge { cached, on_disk: backing.entries.scan(&[]).peekable() }
+    }
+
+    /// Loads the keys on disk that start with `prefix`, and visits them.
+    pub(crate) fn fetch_prefix(&mut self, prefix: &[u8], mut visit: impl FnMut(&[u8])) {
+        let Some(backing) = &mut self.backing else { return };
+        for (name, record) in backing.entries.scan(&prefix[..prefix.len().min(MAX_NAME)]) {
+            let key = backing.entries.key_of(&name);
+            if key.starts_with(prefix) {
+                if !self.cache.has(&key) {
+                    backing.load(&mut self.cache, self.fingerprint, (&key, &record));
+                }
+                visit(&key);
+            }
+        }
+    }
+
+    /// Loads a key from the disk, unless it is cached.
+    #[inline]
+    fn fetch(&mut self, key: &[u8]) {
+        if let Some(backing) = &mut self.backing
+            && !self.cache.has(key)
+            && let Some(record) = backing.entries.get(&backing.entries.name(key))
+        {
+            backing.load(&mut self.cache, self.fingerprint, (key, &record));
+        }
+    }
+}
+
+impl Backing {
+    fn write(&self, key: &[u8], value: Option<&[u8]>, time: i64) {
+        let name = self.entries.name(key);
+        match value {
+            Some(value) => self.entries.put(&name, &disk::timestamped(time, value)),
+            None => self.entries.remove(&name),
+        }
+    }
+
+    fn decode<V: Decode>(&self, fingerprint: StateFingerprint, record: &[u8]) -> Option<(V, i64)> {
+        self.entries.check(disk::read_timestamped(fingerprint, record))
+    }
+
+    fn load<V: Decode + Clone>(
+        &mut self,
+        cache: &mut KeyValueStore<V>,
+        fingerprint: StateFingerprint,
+        (key, record): (&[u8], &[u8]),
+    ) {
+        if let Some((value, time)) = self.decode(fingerprint, record) {
+            cache.restore(key, Some(value), time);
+            self.uncached = self.uncached.saturating_sub(1);
+            self.cached_bytes += disk::cached_size::<V>(key.len() + record.len());
+        }
+    }
+}
+
+impl<V> fmt::Debug for KeyedStore<V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let uncached = self.backing.as_ref().map(|backing| backing.uncached);
+        f.debug_struct("KeyedStore").field("cache", &self.cache).field("uncached", &uncached).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,132 @@
+//! Opens, checks and checkpoints the stores that a task or a standby replica has on disk.
+
+use std::io;
+
+use super::changelog_reader::LogExtent;
+use super::disk::checkpoint::{LocalStore, Sealed};
+use super::disk::directory::StateDirectory;
+use super::restore::RestorePositions;
+use super::snapshot::ChangelogPosition;
+use super::store::Store;
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+impl<S: State> Checkpointed<S> {
+    /// Whether any of its stores belongs on disk.
+    pub(crate) fn needs_disk(&mut self) -> bool {
+        let mut needs_disk = false;
+        self.state.each(&mut |_, store| needs_disk |= S::is_on_disk() || store.is_on_disk());
+        needs_disk
+    }
+
+    /// Opens the stores that belong on disk and are not open yet. Each starts from its checkpoint if `changelogs` has the extent of
+    /// its changelog and completes that checkpoint; their positions are returned.
+    ///
+    /// After an error the state must be dropped.
+    pub(crate) fn open_disks(
+        &mut self,
+        directory: &StateDirectory,
+        partition: i32,
+        changelogs: &[LogExtent],
+    ) -> io::Result<RestorePositions> {
+        let (mut positions, mut outcome) = (RestorePositions::new(), Ok(()));
+        self.each_with_disk(|changelog, store, disk| {
+            if disk.is_some() || outcome.is_err() || !(S::is_on_disk() || store.is_on_disk()) {
+                return;
+            }
+            let extent = changelogs.iter().find(|extent| extent.topic == changelog);
+            outcome =
+                LocalStore::open(directory, &format!("{changelog}-{partition}"), extent, store).map(|(local, at)| {
+                    positions.extend(at.map(|position| (changelog, position)));
+                    *disk = Some(local);
+                });
+        });
+        outcome.map(|()| positions)
+    }
+
+    /// Puts the tables of an offline task, and all stores that belong on disk, into temporary files.
+    pub(crate) fn spill(&mut self, directory: &StateDirectory, partition: i32) -> io::Result<()> {
+        let mut outcome = Ok(());
+        self.each_with_disk(|changelog, store, disk| {
+            // On disk, a store with a clock emits results of the same time in another order, which a replay must not change.
+            if outcome.is_ok() && (S::is_on_disk() || !store.has_clock()) {
+                let opened = LocalStore::open(directory, &format!("{changelog}-{partition}.replay"), None, store);
+                outcome = opened.map(|(local, _)| disk.insert(local).discard());
+            }
+        });
+        outcome
+    }
+
+    /// The first error of any store on disk.
+    pub(crate) fn check_disks(&self) -> io::Result<()> {
+        self.disks.iter().flatten().try_for_each(LocalStore::check)
+    }
+
+    /// Deletes the files of all stores when the state is dropped.
+    pub(crate) fn discard_disks(&self) {
+        self.disks.iter().flatten().for_each(LocalStore::discard);
+    }
+
+    /// Records that the store of a changelog has all of it now.
+    pub(crate) fn mark_complete(&mut self, changelog: &str) {
+        self.each_with_disk(|own, _, disk| {
+            disk.iter_mut().filter(|_| own == changelog).for_each(LocalStore::mark_complete)
+        });
+    }
+
+    /// Starts a checkpoint of each store that is due for one, unless `position` returns `None` for its changelog. Otherwise that
+    /// returns how much of the changelog the store contains, if a restore may continue from there.
+    pub(crate) fn seal_due(
+        &mut self,
+        mut position: impl FnMut(&'static str) -> Option<Option<ChangelogPosition>>,
+    ) -> Vec<Sealed> {
+        let mut sealed = Vec::new();
+        if self.has_disks() {
+            self.each_with_disk(|changelog, store, disk| {
+                if let Some((disk, position)) = disk.as_mut().zip(position(changelog))
+                    && disk.is_due()
+                {
+                    sealed.push(disk.seal(store, position));
+                }
+            });
+        }
+        sealed
+    }
+
+    /// Whether any store is open on disk.
+    pub(crate) fn has_disks(&self) -> bool {
+        self.disks.iter().any(Option::is_some)
+    }
+
+    /// Writes a checkpoint of each store whose position is known, and waits for it. All changes must be committed.
+    pub(crate) fn write_checkpoints(&mut self, positions: &RestorePositions) {
+        self.each_with_disk(|changelog, store, disk| {
+            if let Some((disk, position)) = disk.as_mut().zip(position_of(positions, changelog)) {
+                disk.mark_complete();
+                if let Err(error) = disk.write(store, position) {
+                    tracing::warn!("cannot write a checkpoint, so more state will be restored from Kafka: {error}");
+                }
+            }
+        });
+    }
+
+    /// The changelogs of the stores that are in memory.
+    pub(crate) fn in_memory(&mut self) -> Vec<&'static str> {
+        let mut changelogs = Vec::new();
+        self.each_with_disk(|changelog, _, disk| changelogs.extend(disk.is_none().then_some(changelog)));
+        changelogs
+    }
+
+    /// Visits every store, with its changelog and its tree if it is open.
+    fn each_with_disk(&mut self, mut visit: impl FnMut(&'static str, &mut dyn Store, &mut Option<LocalStore>)) {
+        let mut disks = std::mem::take(&mut self.disks);
+        let mut remaining = disks.iter_mut();
+        self.each(&mut |changelog, store| remaining.next().into_iter().for_each(|disk| visit(changelog, store, disk)));
+        self.disks = disks;
+    }
+}
+
+/// The position of one changelog.
+pub(crate) fn position_of(positions: &RestorePositions, changelog: &str) -> Option<ChangelogPosition> {
+    positions.iter().find(|(topic, _)| *topic == changelog).map(|(_, position)| *position)
+}

@@ -1,0 +1,220 @@
+//! The entries of a time-indexed store on disk.
+//!
+//! The entries of a key are adjacent, in the order of their sort keys, after a header. A range scan cannot use Bloom filters, so the
+//! header lists the sort keys of a key that has few entries, and those are read one by one. A new key costs one filter lookup.
+
+use std::ops::RangeInclusive;
+
+use hashbrown::HashMap;
+use topology_codec::{Cursor, Decode, Encode};
+
+use super::SortKey;
+use crate::streams::state::disk::time_index::{Item, TimeIndex};
+use crate::streams::state::disk::{self, Disk, ENTRIES, Slice};
+
+/// How many sort keys a header lists.
+const MAX_LISTED: usize = if cfg!(test) { 3 } else { 16 };
+/// The byte after the name of a key.
+const HEADER: u8 = 0;
+const ENTRY: u8 = 1;
+
+/// The part of a store that is on disk.
+pub(super) struct Backing<P> {
+    /// The section of the whole store, and that of its entries.
+    pub(super) store: Disk,
+    entries: Disk,
+    /// Its keys are a key followed by a sort key.
+    pub(super) index: TimeIndex,
+    /// The position of `next_between` in the index.
+    pub(super) position: Option<Item>,
+    /// The cached headers, by key.
+    headers: HashMap<Box<[u8]>, Header<P>>,
+    /// The estimated size of the cache, and the number of stores that share its budget.
+    pub(super) cached_bytes: usize,
+    sharers: usize,
+}
+
+/// The entries that a key has on disk.
+#[derive(Clone)]
+enum Header<P> {
+    Listed(Vec<P>),
+    Counted(i64),
+}
+
+/// The sort keys in a range, each with its record if that has been read already.
+pub(super) type Candidates<P> = Box<dyn DoubleEndedIterator<Item = (P, Option<Slice>)>>;
+
+impl<P: SortKey> Backing<P> {
+    pub(super) fn new(store: Disk, sharers: usize) -> Self {
+        let (entries, index) = (store.section(&[ENTRIES]), TimeIndex::on(&store));
+        Self { store, entries, index, position: None, headers: HashMap::new(), cached_bytes: 0, sharers }
+    }
+
+    pub(super) fn is_cache_full(&self) -> bool {
+        self.cached_bytes > self.store.cache_limit() / self.sharers
+    }
+
+    pub(super) fn empty_cache(&mut self) {
+        (self.headers, self.cached_bytes) = (HashMap::new(), 0);
+    }
+
+    pub(super) fn get(&self, key: &[u8], place: P) -> Option<Slice> {
+        self.entries.get(&self.entry_key(key, place))
+    }
+
+    /// Adds an entry to the time index.
+    pub(super) fn schedule(&mut self, due: i64, key: &[u8], place: P) {
+        self.index.insert(due, &with_place(key.to_vec(), place));
+    }
+
+    pub(super) fn unschedule(&mut self, due: i64, key: &[u8], place: P) {
+        self.index.remove(due, &with_place(key.to_vec(), place));
+    }
+
+    /// The entries of a key in a range.
+    pub(super) fn candidates(&mut self, key: &[u8], places: RangeInclusive<P>) -> Candidates<P> {
+        let listed: Vec<P> = match self.header(key) {
+            Header::Listed(all) => all.iter().copied().filter(|place| places.contains(place)).collect(),
+            Header::Counted(_) if places.is_empty() => Vec::new(),
+            Header::Counted(_) if places.start() == places.end() => {
+                let record = self.get(key, *places.start());
+                return Box::new(record.map(|record| (*places.start(), Some(record))).into_iter());
+            }
+            Header::Counted(_) => {
+                return Box::new(self.range(key, places).map(|(place, record)| (place, Some(record))));
+            }
+        };
+        Box::new(listed.into_iter().map(|place| (place, None)))
+    }
+
+    /// Scans the entries of a key in a range that is not empty.
+    pub(super) fn range(
+        &self,
+        key: &[u8],
+        places: RangeInclusive<P>,
+    ) -> impl DoubleEndedIterator<Item = (P, Slice)> + use<P> {
+        let [first, last] = [places.start(), places.end()].map(|place| self.entry_key(key, *place));
+        self.entries.range(&first, &last).filter_map(|(whole, record)| Some((split::<P>(&whole)?.1, record)))
+    }
+
+    /// Scans all entries, each with its key.
+    pub(super) fn all(&self) -> impl Iterator<Item = (Vec<u8>, P, Slice)> {
+        self.entries.scan(&[]).filter_map(|(whole, record)| {
+            let (length, rest) = whole.split_first_chunk()?;
+            let (name, rest) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
+            let (_, place) = split(rest.strip_prefix(&[ENTRY])?)?;
+            Some((self.entries.key_of(name).into_owned(), place, record))
+        })
+    }
+
+    /// Writes or removes an entry. `existed` is whether the disk has it.
+    pub(super) fn write(&mut self, (key, place): (&[u8], P), record: Option<&[u8]>, existed: bool) {
+        let entry = self.entry_key(key, place);
+        match record {
+            Some(record) => self.entries.put(&entry, record),
+            None if existed => self.entries.remove(&entry),
+            None => {}
+        }
+        if record.is_some() == existed {
+            return;
+        }
+        let header = self.header(key);
+        if existed {
+            header.remove(place)
+        } else {
+            header.insert(place)
+        }
+        match (header.to_bytes(), self.prefix(key, HEADER)) {
+            (Some(bytes), header) => self.entries.put(&header, &bytes),
+            (None, header) => self.entries.remove(&header),
+        }
+    }
+
+    fn header(&mut self, key: &[u8]) -> &mut Header<P> {
+        if !self.headers.contains_key(key) {
+            let bytes = self.entries.get(&self.prefix(key, HEADER));
+            let header = bytes.and_then(|bytes| self.entries.check(Header::read(&bytes)));
+            self.headers.insert(key.into(), header.unwrap_or(Header::Listed(Vec::new())));
+            self.cached_bytes += disk::cached_size::<Header<P>>(key.len());
+        }
+        self.headers.get_mut(key).expect("the header was just loaded")
+    }
+
+    fn prefix(&self, key: &[u8], kind: u8) -> Vec<u8> {
+        let name = self.entries.name(key);
+        let length = u16::try_from(name.len()).expect("local names are short");
+        let mut prefix = Vec::with_capacity(name.len() + 16);
+        prefix.extend_from_slice(&length.to_be_bytes());
+        prefix.extend_from_slice(&name);
+        prefix.push(kind);
+        prefix
+    }
+
+    fn entry_key(&self, key: &[u8], place: P) -> Vec<u8> {
+        with_place(self.prefix(key, ENTRY), place)
+    }
+}
+
+impl<P: SortKey> Header<P> {
+    fn insert(&mut self, place: P) {
+        match self {
+            Self::Listed(all) if all.len() < MAX_LISTED => {
+                all.insert(all.partition_point(|other| *other < place), place)
+            }
+            Self::Listed(all) => *self = Self::Counted(i64::try_from(all.len() + 1).unwrap_or(i64::MAX)),
+            Self::Counted(count) => *count += 1,
+        }
+    }
+
+    fn remove(&mut self, place: P) {
+        match self {
+            Self::Listed(all) => all.retain(|other| *other != place),
+            Self::Counted(..=1) => *self = Self::Listed(Vec::new()),
+            Self::Counted(count) => *count -= 1,
+        }
+    }
+
+    /// The number of listed sort keys followed by those, or the negated count. A key without entries has no header.
+    fn to_bytes(&self) -> Option<Vec<u8>> {
+        let mut out = Vec::new();
+        match self {
+            Self::Listed(all) => {
+                i64::try_from(all.len()).ok().filter(|count| *count > 0)?.encode(&mut out);
+                all.iter().rev().for_each(|place| place.write(&mut out));
+            }
+            Self::Counted(count) => (-count).encode(&mut out),
+        }
+        Some(out)
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let mut cursor = Cursor::new(bytes);
+        let (count, mut rest) = (i64::decode(&mut cursor).ok()?, cursor.rest());
+        let next = |_| {
+            let place;
+            (rest, place) = P::split(rest)?;
+            Some(place)
+        };
+        if count < 0 {
+            Some(Self::Counted(-count))
+        } else {
+            (0..count).map(next).collect::<Option<_>>().map(Self::Listed)
+        }
+    }
+}
+
+/// Appends a sort key so that the bytes sort as the keys do: its leading time has the sign bit inverted.
+fn with_place<P: SortKey>(mut key: Vec<u8>, place: P) -> Vec<u8> {
+    let start = key.len();
+    place.write(&mut key);
+    key.get_mut(start).into_iter().for_each(|sign| *sign ^= 0x80);
+    key
+}
+
+/// Splits what [`with_place`] has joined.
+pub(super) fn split<P: SortKey>(whole: &[u8]) -> Option<(&[u8], P)> {
+    let (key, _) = P::split(whole)?;
+    let mut place = whole[key.len()..].to_vec();
+    place.first_mut().into_iter().for_each(|sign| *sign ^= 0x80);
+    Some((key, P::split(&place)?.1))
+}

@@ -1,0 +1,90 @@
+//! Runs the fixture's processor with `store: disk`: a window, a deduplication, timers and a stream-stream join.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use fastrand::Rng;
+use topology_tests::kafka::Kafka;
+use topology_tests::{poll, project};
+
+use super::batch::{HOUR, Input, SECOND};
+use super::{GROUP, Project, expect_results, producer, write};
+use crate::admin;
+use crate::fleet::Fleet;
+use crate::kills::number;
+
+/// A copy of the fixture with only that processor, under a name of its own.
+fn on_disk() -> &'static Project {
+    static SHARED: OnceLock<Project> = OnceLock::new();
+    SHARED.get_or_init(|| {
+        let folder = project::fixture("watermarks", "services-watermarks-disk");
+        let path = folder.join("topology.yaml");
+        project::edit(&path, "  tally:\n", &format!("  tally-on-disk:\n    store: disk\n    group: {GROUP}\n"));
+        let manifest = fs::read_to_string(&path).expect("the manifest can be read");
+        fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
+        let project = Project::build(folder);
+        Project { program: project.program.with_file_name("tally-on-disk"), ..project }
+    })
+}
+
+/// Three instances share a state directory. `TOPOLOGY_TEST_KILLS` makes the run longer.
+pub(crate) fn state_on_disk_survives_kills_and_damage() {
+    let (project, kills) = (on_disk(), number("TOPOLOGY_TEST_KILLS", 4));
+    let kafka = Kafka::single(&[("group.min.session.timeout.ms", "1000")]);
+    project.apply(&kafka);
+    let hours = 2 * i64::try_from(kills).expect("there are not so many");
+    let input = Input::draw(hours * HOUR, SECOND, 4000).closed();
+    write(&producer(&kafka), &input);
+
+    let mut fleet = Fleet::start_program(&project.program, 3, &kafka);
+    let mut random = Rng::with_seed(number("TOPOLOGY_TEST_SEED", 7) as u64);
+    let progress = || admin::end(&kafka, "paid", 0);
+    for kill in 0..kills {
+        let before = progress();
+        poll::until("the join emits more results", 120, || {
+            let has_advanced = progress() > before + 200 || admin::is_done(&kafka, GROUP, "payments").is_ok();
+            if has_advanced { Ok(()) } else { Err(fleet.last_words()) }
+        });
+        if kill % 2 == 1 {
+            damage(fleet.state_dir(), &mut random);
+        }
+        fleet.kill(random.usize(..fleet.count()));
+    }
+
+    expect_results(&kafka, &input, || fleet.last_words());
+    (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
+    let log = fleet.end();
+    assert!(log.contains("restored state from a checkpoint on disk and "), "{log}");
+    let repairs = ["discarding a corrupt state store", "rebuilding a state store", "the local state is unusable"];
+    assert!(repairs.iter().any(|repair| log.contains(repair)), "{log}");
+}
+
+/// Flips a bit in every data file of a third of the stores, whether they are open or not.
+fn damage(state_dir: &Path, random: &mut Rng) {
+    let list = |folder: &Path| -> Vec<PathBuf> {
+        fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+    };
+    let stores = list(state_dir).into_iter().filter(|path| path.is_dir()).step_by(3);
+    for path in stores.flat_map(|store| list(&store.join("tables"))) {
+        // A compaction may have deleted it since.
+        let Ok(file) = File::options().read(true).write(true).open(path) else { continue };
+        let (at, mut byte) = (random.u64(..=file.metadata().expect("it is open").len()), [0]);
+        if file.read_exact_at(&mut byte, at).is_ok() {
+            file.write_all_at(&[byte[0] ^ (1 << random.u8(..8))], at).expect("it is writable");
+        }
+    }
+}
+
+pub(crate) fn an_unusable_state_directory_stops_the_service() {
+    let (project, cluster) = (on_disk(), admin::cluster());
+    project.apply(&cluster);
+    let file = project.folder.join("topology.yaml");
+    let not_a_directory = [("TOPOLOGY_STATE_DIR", file.to_str().expect("it is text"))];
+    for (environment, reason) in [(&[][..], "TOPOLOGY_STATE_DIR is not set"), (&not_a_directory, "topology.yaml")] {
+        let mut service = project.start(&cluster, environment);
+        let (code, log) = (service.wait_end(), service.last_words());
+        assert!(code == 1 && log.contains("TOPOLOGY_STATE_DIR") && log.contains(reason), "{code}: {log}");
+    }
+}
