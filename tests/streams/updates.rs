@@ -23,6 +23,10 @@ const START: i64 = 1_767_225_600_000;
 const WINDOW: &str = r#"{"type": "record", "name": "Win", "fields": [
     {"name": "start", "type": {"type": "long", "logicalType": "timestamp-millis"}}, {"name": "n", "type": "long"}]}"#;
 
+const RANKS: &str = r#"{"type": "record", "name": "Ranks", "fields": [
+    {"name": "low", "type": ["null", "long"], "default": null}, {"name": "high", "type": ["null", "long"], "default": null},
+    {"name": "n", "type": "long", "default": 0}, {"name": "top", "type": {"type": "array", "items": "long"}, "default": []}]}"#;
+
 /// A format that state stores cannot hold as it is.
 const TOTAL: &str = r#"{"$schema": "http://json-schema.org/draft-07/schema#", "title": "Total", "type": "object",
     "properties": {"n": {"type": "integer"}}, "required": ["n"], "additionalProperties": false}"#;
@@ -102,7 +106,7 @@ topology: updates
 version: 1
 runtime: { path: ../.. }
 allow: { topic::no-producer: tests write them, topic::no-consumer: tests read them }
-schemas: { win: win.avsc, total: total.json }
+schemas: { win: win.avsc, ranks: ranks.avsc, total: total.json }
 topics:
   sales: { key: string, value: long }
   stock: { key: string, value: long, cleanup: compact }
@@ -124,7 +128,9 @@ topics:
 fn flows_over_updates_compile_and_equal_a_batch_computation_in_any_order_of_stages() {
     let folder = binary::repository().join("target/update-semantics");
     fs::create_dir_all(&folder).expect("the folder is writable");
-    for (file, text) in [("topology.yaml", manifest().as_str()), ("win.avsc", WINDOW), ("total.json", TOTAL)] {
+    for (file, text) in
+        [("topology.yaml", manifest().as_str()), ("win.avsc", WINDOW), ("ranks.avsc", RANKS), ("total.json", TOTAL)]
+    {
         fs::write(folder.join(file), text).expect("the folder is writable");
     }
     project::lock(&folder);

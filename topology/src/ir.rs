@@ -40,7 +40,7 @@ use crate::name::{TopicName, TopologyName};
 use crate::source::{FileId, Location, Spanned};
 
 pub use access::{Access, Grant, Granted};
-pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
+pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Results, Window, WindowShape};
 pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
 };

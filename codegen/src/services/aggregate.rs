@@ -1,9 +1,9 @@
 //! The accumulators of an aggregation, and the results computed from them.
 
-use proc_macro2::{Ident, TokenStream};
+use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::avro::{NamedKind, Type};
-use topology::ir::{Aggregate, Function, Outcome, Payload, Results, SchemaId, Stage};
+use topology::ir::{Aggregate, Function, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId};
 use topology::rust::RustType;
 
 use super::fields::{self, Field};
@@ -26,6 +26,8 @@ pub(crate) struct Result<'a> {
     stored: TokenStream,
     /// The item type of a list target: as expressions name it, and qualified with `events::`.
     item: Option<[TokenStream; 2]>,
+    /// Whether its accumulator stores all values, in order to retract them.
+    stores_all: bool,
 }
 
 /// The functions generated for the expressions of one result.
@@ -35,6 +37,9 @@ pub(crate) struct Functions {
     /// For a fold: merging two results, and retracting a record.
     pub(crate) merge: Ident,
     pub(crate) remove: Ident,
+    /// For its condition, and for what `max_by` or `min_by` compares.
+    pub(crate) filter: Ident,
+    pub(crate) rank: Ident,
 }
 
 /// The destination of a result in the output.
@@ -47,12 +52,18 @@ pub(crate) enum Target {
 
 impl<'a> Result<'a> {
     /// Every value of an aggregate.
-    pub(crate) fn all(names: &Names<'_>, aggregate: &'a Aggregate, stages: &StageNames, stage: usize) -> Vec<Self> {
+    pub(crate) fn all(
+        (names, stages): (&Names<'_>, &StageNames),
+        processor: &Processor,
+        aggregate: &'a Aggregate,
+        stage: usize,
+    ) -> Vec<Self> {
         let functions = |function, position| {
-            let [merge, remove] = ["merge", "remove"].map(|what| stages.beside(what, stage, position));
-            Functions { own: function, merge, remove }
+            let [merge, remove, filter, rank] =
+                ["merge", "remove", "filter", "rank"].map(|what| stages.beside(what, stage, position));
+            Functions { own: function, merge, remove, filter, rank }
         };
-        match &aggregate.results {
+        let all = match &aggregate.results {
             Results::Value(outcome) => {
                 vec![Self::whole(names, aggregate.into.value, outcome, functions(stages.stage(stage), 0))]
             }
@@ -65,7 +76,10 @@ impl<'a> Result<'a> {
                 });
                 fields.collect()
             }
-        }
+        };
+        all.into_iter()
+            .map(|one| Self { stores_all: processor.stores_all_values(StageId(stage), one.outcome), ..one })
+            .collect()
     }
 
     fn whole(names: &Names<'_>, into: Payload, outcome: &'a Outcome, functions: Functions) -> Self {
@@ -78,6 +92,7 @@ impl<'a> Result<'a> {
             kept,
             stored: names.owned(into),
             item: None,
+            stores_all: false,
         }
     }
 
@@ -87,7 +102,7 @@ impl<'a> Result<'a> {
         let written = |rust_type| [names.rust_type(rust_type), names.qualified(rust_type)];
         let item = kept.and_then(item).map(written);
         let [kept, stored] = kept.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
-        Self { functions, outcome, target: Target::Field(field), avro, kept, stored, item }
+        Self { functions, outcome, target: Target::Field(field), avro, kept, stored, item, stores_all: false }
     }
 
     /// Whether its target can be null.
@@ -97,11 +112,17 @@ impl<'a> Result<'a> {
 
     /// Whether its argument may be null, in which case the function ignores the record.
     pub(crate) fn skips_nulls(&self) -> bool {
-        let Outcome::Function { function, .. } = self.outcome else { return false };
+        let Some(function) = self.outcome.typed_as() else { return false };
         match function {
             Function::Count | Function::CountDistinct | Function::Sum => true,
             // These have no result while all values are null.
-            Function::Average | Function::Min | Function::Max | Function::First | Function::Last => self.is_nullable(),
+            Function::Average
+            | Function::Min
+            | Function::Max
+            | Function::First
+            | Function::Last
+            | Function::MinBy
+            | Function::MaxBy => self.is_nullable(),
             Function::Collect => {
                 let item = self.avro.as_ref().and_then(|(rust_type, _)| item(not_null(rust_type)));
                 !matches!(item, Some(RustType::Option(..)))
@@ -110,10 +131,15 @@ impl<'a> Result<'a> {
         }
     }
 
+    /// Whether what `max_by` or `min_by` compares may be null, in which case the function ignores the record.
+    pub(crate) fn skips_null_ranks(&self) -> bool {
+        self.is_nullable() || self.outcome.limit().is_some()
+    }
+
     /// The type of an aggregate function's argument.
     pub(crate) fn argument(&self, function: Function) -> TokenStream {
         let kept = &self.kept;
-        match function {
+        match self.outcome.typed_as().unwrap_or(function) {
             Function::Count => quote!(impl ::core::marker::Sized),
             Function::Average => quote!(impl ::topology_runtime::stream::aggregate::Number),
             Function::CountDistinct => quote!(impl ::core::hash::Hash),
@@ -121,7 +147,14 @@ impl<'a> Result<'a> {
                 let item = self.item.as_ref().map_or(kept, |[item, _]| item);
                 quote!(impl Into<#item>)
             }
-            Function::Sum | Function::Min | Function::Max | Function::First | Function::Last | Function::Fold => {
+            Function::Sum
+            | Function::Min
+            | Function::Max
+            | Function::First
+            | Function::Last
+            | Function::Fold
+            | Function::MinBy
+            | Function::MaxBy => {
                 quote!(impl Into<#kept>)
             }
         }
@@ -143,7 +176,17 @@ impl<'a> Result<'a> {
             let name = ident(name);
             quote!(aggregate::#name<#kept>)
         };
+        let item = self.item.as_ref().map_or(kept, |[_, item]| item);
         Some(match function {
+            Function::CountDistinct if self.stores_all => quote!(aggregate::DistinctRows),
+            Function::Min if self.stores_all => of("MinOfRows"),
+            Function::Max if self.stores_all => of("MaxOfRows"),
+            Function::MinBy | Function::MaxBy => {
+                let value = if self.outcome.limit().is_some() { item } else { kept };
+                let limit = Literal::u32_unsuffixed(self.outcome.limit().map_or(1, Into::into));
+                let is_retractable = self.stores_all;
+                quote!(aggregate::Top<#value, #limit, #is_retractable>)
+            }
             Function::Count => quote!(aggregate::Count),
             Function::Average => quote!(aggregate::Average),
             Function::CountDistinct => quote!(aggregate::CountDistinct),
@@ -153,10 +196,7 @@ impl<'a> Result<'a> {
             Function::First => of("First"),
             Function::Last => of("Last"),
             Function::Fold => of("Fold"),
-            Function::Collect => {
-                let item = self.item.as_ref().map_or(kept, |[_, item]| item);
-                quote!(aggregate::Collect<#item>)
-            }
+            Function::Collect => quote!(aggregate::Collect<#item>),
         })
     }
 
@@ -167,16 +207,43 @@ impl<'a> Result<'a> {
             Some((_, schema)) => format!("{:x}", names.topology.avro.fingerprint(schema)),
             None => self.kept.to_string(),
         };
-        Some(format!("{} {meaning}", function.name()))
+        let selection = self.outcome.selection();
+        let schema = self.whole_schema(names).filter(|_| self.is_ranked()).map(|schema| format!(" {schema:x}"));
+        let retracts = if self.stores_all { " of rows" } else { "" };
+        Some(format!("{} {meaning}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
+    }
+
+    /// The fingerprint of an Avro schema that the accumulator itself must record, because [`form`](Self::form) has only its name.
+    pub(crate) fn recorded_schema(&self, names: &Names<'_>) -> Option<u64> {
+        self.whole_schema(names).filter(|_| !self.is_ranked() && self.outcome.input().is_some())
+    }
+
+    fn whole_schema(&self, names: &Names<'_>) -> Option<u64> {
+        let Target::Whole(Payload::Schema(schema)) = self.target else { return None };
+        Some(names.topology.avro.fingerprint(&Type::Named(names.topology[schema].avro_root()?)))
+    }
+
+    fn is_ranked(&self) -> bool {
+        matches!(self.outcome, Outcome::Function { ranking: Some(_), .. })
     }
 
     /// The statement that adds a record to the variable `kept`.
     pub(crate) fn add(&self, arguments: &TokenStream) -> Option<TokenStream> {
         let (name, own) = (self.name(), &self.functions.own);
         if self.is_fold() {
-            return Some(quote!(kept.#name.add(|before| expressions::#own(#arguments, before));));
+            return Some(
+                self.filtered(quote!(kept.#name.add(|before| expressions::#own(#arguments, before));), arguments),
+            );
         }
-        self.update("add", arguments)
+        Some(self.filtered(self.update("add", arguments)?, arguments))
+    }
+
+    /// Runs a statement only for the records that pass the function's `filter`.
+    fn filtered(&self, statement: TokenStream, arguments: &TokenStream) -> TokenStream {
+        let Outcome::Function { function, filter: Some(_), .. } = self.outcome else { return statement };
+        let (name, filter) = (self.name(), &self.functions.filter);
+        let prepare = (*function == Function::Sum && self.is_nullable()).then(|| quote!(kept.#name.make_nullable();));
+        quote!(#prepare if expressions::#filter(#arguments) { #statement })
     }
 
     /// The statement that prepares the variable `kept` for retractions, if the function can round.
@@ -194,7 +261,9 @@ impl<'a> Result<'a> {
         } else {
             self.update("remove", arguments)
         };
-        statement.filter(|_| self.outcome.can_forget())
+        statement
+            .filter(|_| self.outcome.can_forget() || self.stores_all)
+            .map(|statement| self.filtered(statement, arguments))
     }
 
     /// The statement that calls a method of the accumulator with the argument of a function other than `fold`.
@@ -205,6 +274,17 @@ impl<'a> Result<'a> {
         let value = quote!(expressions::#own(#arguments));
         let time = matches!(function, Function::First | Function::Last).then(|| quote!(time,));
         Some(match function {
+            Function::MinBy | Function::MaxBy => {
+                let rank = &self.functions.rank;
+                let order =
+                    if *function == Function::MinBy { quote!(::core::cmp::Reverse(rank)) } else { quote!(rank) };
+                let optional = |value: TokenStream, is_nullable: bool| {
+                    if is_nullable { quote!(#value.into_option()) } else { quote!(Some(#value)) }
+                };
+                let rank = optional(quote!(expressions::#rank(#arguments)), self.skips_null_ranks());
+                let value = optional(value, self.skips_nulls());
+                quote!(if let Some((rank, value)) = Option::zip(#rank, #value) { kept.#name.#method(&#order, value); })
+            }
             Function::Count if argument.is_none() => quote!(kept.#name.#method();),
             Function::Count => quote!(#value.unless_null(|_| kept.#name.#method());),
             Function::CountDistinct => quote!(kept.#name.#nullable(#value);),
@@ -251,6 +331,10 @@ impl<'a> Result<'a> {
         let (name, expression) = (self.name(), &self.functions.own);
         let is_optional = self.is_nullable();
         Some(match self.outcome {
+            Outcome::Function { .. } if self.outcome.limit().is_some() => {
+                let code = if is_optional { quote!(Some(kept.#name.values())) } else { quote!(kept.#name.values()) };
+                Value { field, code, is_converted: false }
+            }
             // All of its values may be null or retracted, and a stage of a cogroup may have had no record of the key.
             Outcome::Function { function, .. }
                 if is_optional && (function.needs_a_record() || *function == Function::Sum) =>

@@ -168,7 +168,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             })
         }));
         if let Operation::Aggregate(aggregate) = &stage.operation {
-            let results = Result::all(names, aggregate, stages, index).into_iter();
+            let results = Result::all((names, stages), processor, aggregate, index).into_iter();
             sites.extend(results.flat_map(|result| of_result(processor, (stage, aggregate), result, site)));
         }
     }
@@ -210,20 +210,22 @@ fn of_result<'a>(
     }
 }
 
-/// The expressions of an aggregate function: its argument, and a fold's `merge` and `remove`.
+/// The expressions of an aggregate function: its arguments, with and without names.
 fn of_function<'a>(
     result: &Result<'a>,
     title: &str,
     site: impl Fn(Ident, &'a Expression, Makes, String) -> Site<'a>,
 ) -> Vec<Site<'a>> {
-    let Outcome::Function { argument: Some(argument), function, merge, remove, .. } = result.outcome else {
+    let Outcome::Function { argument, function, merge, remove, filter, ranking, .. } = result.outcome else {
         return Vec::new();
     };
     let (functions, kept) = (&result.functions, &result.kept);
     let makes = if result.skips_nulls() { Makes::NullableArgument } else { Makes::Argument };
     let makes = || makes(result.argument(*function));
     let before = result.is_fold().then(|| quote!(Option<#kept>));
-    let own = Site { before, ..site(functions.own.clone(), argument, makes(), title.to_owned()) };
+    let own = argument
+        .as_ref()
+        .map(|argument| Site { before, ..site(functions.own.clone(), argument, makes(), title.to_owned()) });
     let merge = merge.as_ref().map(|merge| Site {
         event: Payload::Nothing,
         instead: Some(quote!(before: #kept, other: #kept)),
@@ -233,7 +235,15 @@ fn of_function<'a>(
         before: Some(kept.clone()),
         ..site(functions.remove.clone(), remove, makes(), format!("the `remove` of {title}"))
     });
-    [Some(own), merge, remove].into_iter().flatten().collect()
+    let filter = filter
+        .as_ref()
+        .map(|filter| site(functions.filter.clone(), filter, Makes::Condition, format!("the `filter` of {title}")));
+    let rank = ranking.as_ref().map(|ranking| {
+        let makes = if result.skips_null_ranks() { Makes::NullableArgument } else { Makes::Argument };
+        let makes = makes(quote!(impl ::topology_runtime::stream::aggregate::Rank));
+        site(functions.rank.clone(), &ranking.by, makes, format!("the order of {title}"))
+    });
+    [own, merge, remove, filter, rank].into_iter().flatten().collect()
 }
 
 /// A field of a stage's output record.

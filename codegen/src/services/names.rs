@@ -84,7 +84,7 @@ pub(crate) struct StageNames {
     fields: Vec<Vec<String>>,
     /// For each stage, the functions for the records of each stage of its `cogroup`.
     members: Vec<Vec<String>>,
-    /// For each suffix in [`BESIDE`] and each stage, the fold functions of the whole value or of each field.
+    /// For each suffix in [`BESIDE`] and each stage, those functions of the whole value or of each field.
     beside: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
 
@@ -133,7 +133,7 @@ const DERIVED: [&str; 13] = [
 ];
 
 /// The suffixes of the functions for a fold's named arguments.
-const BESIDE: [&str; 2] = ["merge", "remove"];
+const BESIDE: [&str; 4] = ["merge", "remove", "filter", "rank"];
 
 impl StageNames {
     /// Names the functions of a processor.
@@ -273,7 +273,7 @@ impl StageNames {
         ident(&self.fields[stage][field])
     }
 
-    /// The `merge` or `remove` function of the fold at position `field`.
+    /// The function for a further argument, such as `merge`, of the aggregate function at position `field`.
     pub(crate) fn beside(&self, what: &str, stage: usize, field: usize) -> Ident {
         ident(&self.beside[what][stage][field])
     }

@@ -148,6 +148,90 @@ pub(super) const QUERIES: &[Query] = &[
             }))
         },
     },
+    Query {
+        stages: &[
+            "shifted: { from: sales, window: { tumbling: 30s, offset: 7s, grace: 10s }, aggregate: sum(event), into: long }",
+            "outer: { from: shifted, window: { tumbling: 1m, offset: 37s, grace: 10s }, into: win, aggregate: { start: window.start, n: sum(event) } }",
+            "outer-keys: { from: outer, key_by: 'format!(\"{key}@{}\", start.0)' }",
+            "by-outer: { from: outer-keys, map: n, into: long }",
+        ],
+        batch: |input| {
+            groups(input.sales.iter().map(|(key, time, value)| (window_key(key, (time + 23) / 60 * 60 - 23), *value)))
+        },
+    },
+    // Filters, ranks and extremes. `digits` puts several results into one number.
+    Query {
+        stages: &[
+            "chosen: { from: sales, into: ranks, aggregate: { low: 'sum(event, filter = event < -6)', high: 'min(event, filter = event > 5)', n: count(filter = event % 2 == 0) } }",
+            "chosen-digits: { from: chosen, into: long, map: (low.unwrap_or(1) * 100 + high.unwrap_or(1)) * 100 + n }",
+        ],
+        batch: |input| {
+            each(|key| {
+                let values = || input.sales.iter().filter(|sale| sale.0 == key).map(|sale| sale.2);
+                let low = values().filter(|value| *value < -6).reduce(|sum, value| sum + value).unwrap_or(1);
+                let high = values().filter(|value| *value > 5).min().unwrap_or(1);
+                values().next().map(|_| digits([low, high, values().map(|value| i64::from(value % 2 == 0)).sum()]))
+            })
+        },
+    },
+    Query {
+        stages: &[
+            "nearest: { from: sales, into: long, aggregate: 'min_by(event, (event.abs(), std::cmp::Reverse(event)))' }",
+        ],
+        batch: |input| {
+            each(|key| {
+                input
+                    .sales
+                    .iter()
+                    .filter(|sale| sale.0 == key)
+                    .map(|sale| sale.2)
+                    .min_by_key(|value| (value.abs(), -value))
+            })
+        },
+    },
+    Query {
+        stages: &[
+            "best-sales: { from: sales, window: { session: 10s, grace: 10s, emit: final }, into: ranks, aggregate: { top: 'max_by(event, event, limit = 2)' } }",
+            "best-sum: { from: best-sales, into: long, aggregate: sum(top.iter().sum::<i64>()) }",
+        ],
+        batch: |input| {
+            let mut sales = input.sales.clone();
+            sales.sort();
+            let sessions = sales.chunk_by(|one, next| one.0 == next.0 && next.1 - one.1 <= 10);
+            groups(
+                sessions
+                    .map(|session| (session[0].0.clone(), largest(session.iter().map(|sale| sale.2), 2).iter().sum())),
+            )
+        },
+    },
+    Query {
+        stages: &[
+            "all-sums: { from: sums, key_by: '\"all\"' }",
+            "leaders: { from: all-sums, into: ranks, aggregate: { top: 'max_by(event, event, limit = 3, filter = event != 0)' } }",
+            "leader-digits: { from: leaders, into: long, map: 'top.iter().fold(0, |all, one| all * 100 + one)' }",
+        ],
+        batch: |input| {
+            let top = largest(sums(input).into_values().filter(|sum| *sum != 0), 3);
+            input.sales.iter().take(1).map(|_| ("all".to_owned(), Some(digits(top.clone())))).collect()
+        },
+    },
+    Query {
+        stages: &[
+            "all-stock: { from: stock, key_by: '\"all\"' }",
+            "spread: { from: all-stock, into: ranks, aggregate: { low: min(event), high: max(event), n: count_distinct(event / 5) } }",
+            "spread-digits: { from: spread, into: long, map: (low.unwrap_or(0) * 100 + high.unwrap_or(0)) * 100 + n }",
+        ],
+        batch: |input| {
+            let rows = || input.stock.values().copied();
+            let distinct = sum_by_key(rows().map(|row| ((row / 5).to_string(), 0))).values().map(|_| 1).sum();
+            rows()
+                .min()
+                .zip(rows().max())
+                .map(|(low, high)| ("all".to_owned(), Some(digits([low, high, distinct]))))
+                .into_iter()
+                .collect()
+        },
+    },
     // Merges.
     Query { stages: &["both: { merge: [many, few] }"], batch: |input| select(&input.stock, |_| true) },
     Query {
@@ -274,6 +358,18 @@ pub(super) const SEQUENCES: &str = "      a diamond emits no intermediate result
 /// `SELECT key, SUM(value) GROUP BY key`. A group whose rows were all retracted keeps the value 0, and is not compared.
 fn groups(rows: impl Iterator<Item = (String, i64)>) -> Expected {
     sum_by_key(rows).into_iter().map(|(key, sum)| (key, Some(sum))).collect()
+}
+
+fn digits(values: impl IntoIterator<Item = i64>) -> i64 {
+    values.into_iter().fold(0, |all, one| all * 100 + one)
+}
+
+/// `ORDER BY value DESC LIMIT limit`.
+fn largest(values: impl Iterator<Item = i64>, limit: usize) -> Vec<i64> {
+    let mut values: Vec<i64> = values.collect();
+    values.sort_unstable_by(|one, other| other.cmp(one));
+    values.truncate(limit);
+    values
 }
 
 fn sum_by_key(rows: impl Iterator<Item = (String, i64)>) -> Rows {

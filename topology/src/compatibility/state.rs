@@ -7,14 +7,16 @@
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::num::NonZeroU32;
+use std::time::Duration;
 
-use schema::avro::Type;
+use schema::avro::{NamedKind, Type};
 use serde_json::Value;
 
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::ir::{
-    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, Topology, WindowShape,
+    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, StageId, Topology,
+    WindowShape,
 };
 use crate::name::{StageName, TopicName};
 
@@ -32,6 +34,7 @@ struct Keeper<'t> {
     topology: &'t Topology,
     service: &'t Service,
     processor: &'t Processor,
+    id: StageId,
     stage: &'t Stage,
     /// Those of its changelog, unless that goes on with what it has.
     partitions: Option<NonZeroU32>,
@@ -54,7 +57,7 @@ fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
         topology.flow_topics(service).into_iter().filter_map(move |topic| {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let partitions = (!topic.keeps_partitions).then_some(topic.partitions);
-            Some((topic.name, Keeper { topology, service, processor, stage: processor.stage(id), partitions }))
+            Some((topic.name, Keeper { topology, service, processor, id, stage: processor.stage(id), partitions }))
         })
     });
     of_service.collect()
@@ -133,6 +136,9 @@ impl Keeper<'_> {
                 "Existing keys are no longer found, so every key restarts with empty state.",
             ));
         }
+        if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() {
+            return Some(("different result types, filters or retractions", STOPS));
+        }
         let follows = "If a function has changed, the service refuses to start. If only an argument has changed, new \
                        results are added to the old ones.";
         (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))
@@ -170,9 +176,9 @@ impl Keeper<'_> {
         .help(format!("write `was: {old}` to keep the existing state"))
     }
 
-    fn windows(&self) -> Option<WindowShape> {
+    fn windows(&self) -> Option<(WindowShape, Duration)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return None };
-        aggregate.window.as_ref().map(|window| window.shape)
+        aggregate.window.as_ref().map(|window| (window.shape, window.offset))
     }
 
     /// The values that it keeps whole.
@@ -185,6 +191,23 @@ impl Keeper<'_> {
             operation => vec![operation.declared_state().unwrap_or(self.stage.value)],
         };
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
+    }
+
+    /// What determines the accumulator of each function of an aggregate, beside that function.
+    fn accumulators(&self) -> Vec<String> {
+        let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
+        let (avro, into) = (&self.topology.avro, aggregate.into.value);
+        let field_type = |name: &str| {
+            let root = self.topology[*self.topology.schemas_of(into).first()?].avro_root()?;
+            let NamedKind::Record(fields) = &avro.get(root).kind else { return None };
+            Some(format!("{:x}", avro.fingerprint(&fields.iter().find(|field| *field.name == *name)?.schema)))
+        };
+        let functions = aggregate.results.iter().filter(|(_, outcome)| outcome.input().is_some());
+        let accumulators = functions.map(|(field, outcome)| {
+            let result = field.map_or_else(|| Some(described(self.topology, into)), |field| field_type(&field.value));
+            format!("{result:?}{} {}", outcome.selection(), self.processor.stores_all_values(self.id, outcome))
+        });
+        accumulators.collect()
     }
 
     /// The functions of an aggregate with their stages and arguments, however these are laid out.

@@ -415,8 +415,9 @@ processors: { all: { flow: { a: { source: a }, b: { source: b }, both: { cogroup
         code: "flow::function-arguments",
         severity: Severity::Error,
         summary: "An aggregate function with too many or too few arguments.",
-        why: "Every function takes one expression, which is evaluated for each record; for `count` it is optional. \
-              Only `fold` takes more: the named arguments `merge` and `remove`.",
+        why: "A function takes one expression, which is evaluated for each record. For `count` it is optional, and `min_by` \
+              and `max_by` take a second one. The named arguments are `filter` for any function, `limit` for `min_by` and \
+              `max_by`, and `merge` and `remove` for `fold`.",
         example: "\
 topics: { a: { key: string, value: string } }
 processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: sum(), into: long } } } }

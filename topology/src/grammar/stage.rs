@@ -65,6 +65,7 @@ pub(crate) const WINDOW: Shape = Shape {
         key("tumbling", Type::Duration, "The size of fixed windows that do not overlap."),
         key("hopping", Type::Duration, "The size of overlapping windows, which advance by `every`."),
         key("every", Type::Duration, "The advance interval of a hopping window."),
+        key("offset", Type::Duration, "Shifts the starts of tumbling or hopping windows from UTC. Default: 0."),
         key("sliding", Type::Duration, "The size of a sliding window."),
         key("session", Type::Duration, "The inactivity gap that ends a session window."),
         key("grace", Type::Duration, "How long a window accepts out-of-order records after its end. Default: 0."),

@@ -1,5 +1,6 @@
 //! The `aggregate` stage: its functions and its window.
 
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use super::Payload;
@@ -41,9 +42,22 @@ pub enum Outcome {
         merge: Option<Expression>,
         /// The expression that retracts a record from the result of a fold, if declared.
         remove: Option<Expression>,
+        /// The condition that selects the records of this function, if declared.
+        filter: Option<Expression>,
+        /// How `max_by` and `min_by` order the records.
+        ranking: Option<Box<Ranking>>,
     },
     /// A Rust expression over `key` and `window`, which all records have in common.
     Shared(Expression),
+}
+
+/// The order of `max_by` or `min_by`.
+#[derive(Clone, Debug)]
+pub struct Ranking {
+    /// The expression that is compared.
+    pub by: Expression,
+    /// The length of the result, if that is a list (top N).
+    pub limit: Option<NonZeroU32>,
 }
 
 /// An aggregate function.
@@ -69,6 +83,10 @@ pub enum Function {
     CountDistinct,
     /// A custom expression over each record and the previous result.
     Fold,
+    /// The value of the record with the smallest rank, or a list of the first few.
+    MinBy,
+    /// The value of the record with the largest rank, or a list of the first few.
+    MaxBy,
 }
 
 /// The window of an aggregation.
@@ -78,6 +96,8 @@ pub struct Window {
     pub declared: Location,
     /// The window type and size.
     pub shape: WindowShape,
+    /// How much later than a multiple of their advance interval tumbling and hopping windows start. Default: 0.
+    pub offset: Duration,
     /// The grace period: how long after its end a window accepts out-of-order records. Default: 0.
     pub grace: Duration,
     /// When results are emitted. Default: on every update.
@@ -122,12 +142,14 @@ pub enum Emit {
 
 impl Function {
     /// Every function by its name in expressions.
-    pub const ALL: [(&'static str, Self); 10] = [
+    pub const ALL: [(&'static str, Self); 12] = [
         ("count", Self::Count),
         ("sum", Self::Sum),
         ("avg", Self::Average),
         ("min", Self::Min),
         ("max", Self::Max),
+        ("min_by", Self::MinBy),
+        ("max_by", Self::MaxBy),
         ("first", Self::First),
         ("last", Self::Last),
         ("collect", Self::Collect),
@@ -137,7 +159,12 @@ impl Function {
 
     /// Whether the function supports retraction without a `remove` expression.
     pub fn can_forget(self) -> bool {
-        matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect)
+        matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect | Self::MinBy | Self::MaxBy)
+    }
+
+    /// Whether it supports retraction only over a table. Over other updates, its existing state has no values to retract.
+    pub fn retracts_only_table_rows(self) -> bool {
+        matches!(self, Self::Min | Self::Max | Self::CountDistinct)
     }
 
     /// Whether the function has no result before its first record.
@@ -158,6 +185,28 @@ impl Outcome {
             Self::Function { input, .. } => Some(*input),
             Self::Shared(_) => None,
         }
+    }
+
+    /// The N of a top N.
+    pub fn limit(&self) -> Option<NonZeroU32> {
+        match self {
+            Self::Function { ranking, .. } => ranking.as_ref()?.limit,
+            Self::Shared(_) => None,
+        }
+    }
+
+    /// The function whose argument and result have the same types: `collect` for a top N.
+    pub fn typed_as(&self) -> Option<Function> {
+        let Self::Function { function, .. } = self else { return None };
+        Some(if self.limit().is_some() { Function::Collect } else { *function })
+    }
+
+    /// Its `filter` and its order, however they are laid out; empty if it has neither.
+    pub fn selection(&self) -> String {
+        let Self::Function { filter, ranking, .. } = self else { return String::new() };
+        let filter = filter.iter().map(|filter| format!(" filter {}", filter.words()));
+        let rank = ranking.iter().map(|ranking| format!(" by {}", ranking.by.words()));
+        filter.chain(rank).chain(self.limit().map(|limit| format!(" limit {limit}"))).collect()
     }
 
     /// Whether it supports retraction.

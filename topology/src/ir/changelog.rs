@@ -36,6 +36,8 @@ pub struct Updates {
     pub is_table: bool,
     /// The size of the tumbling window that contains the event times of all versions of a row.
     pub period: Option<Duration>,
+    /// The offset of that window.
+    pub offset: Duration,
 }
 
 /// What identifies a row of an updating output.
@@ -93,6 +95,7 @@ impl Updates {
             is_queryable: true,
             is_table: false,
             period: None,
+            offset: Duration::ZERO,
         }
     }
 
@@ -109,7 +112,9 @@ impl Updates {
     /// Whether all versions of a row fall into the same windows, so that each window can retract what it has counted.
     pub fn stay_within(self, window: &Window) -> bool {
         let (Some(period), WindowShape::Regular { size, every }) = (self.period, window.shape) else { return false };
-        [size, every].iter().all(|length| length.as_millis().is_multiple_of(period.as_millis()))
+        [size, every, window.offset.abs_diff(self.offset)]
+            .iter()
+            .all(|length| length.as_millis().is_multiple_of(period.as_millis()))
     }
 }
 
@@ -208,7 +213,12 @@ fn aggregated(id: StageId, aggregate: &Aggregate) -> Option<Updates> {
         WindowShape::Regular { size, every } if size == every => Some(size),
         _ => None,
     };
-    (window.emit == Emit::Eager).then(|| Updates { row_key: RowKey::Window, period, ..Updates::stored(id).derived() })
+    (window.emit == Emit::Eager).then(|| Updates {
+        row_key: RowKey::Window,
+        period,
+        offset: window.offset,
+        ..Updates::stored(id).derived()
+    })
 }
 
 /// A row that no longer passes a filter is deleted.
@@ -225,7 +235,7 @@ fn merged(id: StageId, inputs: impl Iterator<Item = ChangelogMode> + Clone) -> O
         retractions_lost_in: all.retractions_lost_in.or(one.retractions_lost_in),
         deletion: all.deletion.max(one.deletion),
         is_table: all.is_table || one.is_table,
-        period: all.period.filter(|_| all.period == one.period),
+        period: all.period.filter(|_| (all.period, all.offset) == (one.period, one.offset)),
         ..all
     })?;
     let all = Updates { row_key: RowKey::Merged, ..all.derived() };

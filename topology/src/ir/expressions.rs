@@ -100,8 +100,11 @@ impl Operation {
             Self::Process { step, keeps, into } => vec![(step, ExpressionRole::Process { state: keeps, into })],
             Self::Aggregate(aggregate) => {
                 let parts = aggregate.results.iter().flat_map(|(_, outcome)| match outcome {
-                    Outcome::Function { argument, merge, remove, .. } => [argument, merge, remove].map(Option::as_ref),
-                    Outcome::Shared(expression) => [Some(expression), None, None],
+                    Outcome::Function { argument, merge, remove, filter, ranking, .. } => {
+                        let rank = ranking.as_ref().map(|ranking| &ranking.by);
+                        [argument.as_ref(), merge.as_ref(), remove.as_ref(), filter.as_ref(), rank]
+                    }
+                    Outcome::Shared(expression) => [Some(expression), None, None, None, None],
                 });
                 parts.flatten().map(|part| (part, ExpressionRole::Aggregate)).collect()
             }

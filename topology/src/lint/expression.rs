@@ -32,7 +32,8 @@ use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{
-    Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, SchemaId, Stage, Topology,
+    Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, SchemaId, Stage, StageId,
+    Topology,
 };
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
@@ -50,7 +51,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let rust = RustTypes::new(&topology.avro);
     let types = Types::of(topology, &rust);
     for (service, processor) in topology.processors() {
-        for (stage, has_headers) in processor.flow.iter().zip(processor.sees_headers()) {
+        for (index, (stage, has_headers)) in processor.flow.iter().zip(processor.sees_headers()).enumerate() {
             // What an expression sees is what its stage reads: another stage, or a topic.
             let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
@@ -61,7 +62,12 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                 check_role((processor, stage), (expression, role), &scope, findings);
             }
             if let Operation::Aggregate(aggregate) = &stage.operation {
-                outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), findings);
+                outcomes(
+                    (processor, StageId(index)),
+                    aggregate,
+                    &processor.inputs(stage).map(over).collect::<Vec<_>>(),
+                    findings,
+                );
             }
         }
     }
@@ -145,7 +151,13 @@ fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnosti
 }
 
 /// What an aggregate takes of each record, and what it says of all. `scopes` are those of the stages that it reads.
-fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings: &mut Vec<Diagnostic>) {
+fn outcomes(
+    (processor, id): (&Processor, StageId),
+    aggregate: &Aggregate,
+    scopes: &[Scope<'_>],
+    findings: &mut Vec<Diagnostic>,
+) {
+    let stage = processor.stage(id);
     let Some(scope) = scopes.first() else { return };
     let of_all =
         |also| Scope { event: Payload::Nothing, record: None, is_of_all: true, has_headers: false, also, ..*scope };
@@ -154,15 +166,31 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings
     findings.extend(aggregate::format(stage, aggregate, scope.types));
     for (field, outcome) in aggregate.results.iter() {
         match outcome {
-            Outcome::Function { function, input, argument, merge, remove } => {
+            Outcome::Function { function, input, argument, merge, remove, filter, ranking } => {
                 let also: &[&str] = if *function == Function::Fold { &["before"] } else { &[] };
                 let of_record = Scope { also, ..scopes[*input] };
+                if let Some((condition, made)) =
+                    filter.as_ref().and_then(|one| Some((one, made(one, &scopes[*input], findings)?)))
+                {
+                    findings.extend(self::filter(stage, condition, &made, scope.types));
+                }
+                let rank =
+                    ranking.as_ref().and_then(|ranking| Some((&ranking.by, made(&ranking.by, &of_record, findings)?)));
+                findings.extend(rank.iter().filter_map(|(by, made)| aggregate::rank(*function, by, made, scope.types)));
+                let empty_by = aggregate::may_be_empty((processor, id), outcome, rank.as_ref());
                 let named =
                     [(remove, &of_record), (merge, &of_results)].into_iter().filter(|(named, _)| named.is_some());
                 for (argument, scope) in iter::once((argument, &of_record)).chain(named) {
                     let argument = argument.as_ref();
                     let takes = argument.and_then(|argument| made(argument, scope, findings));
-                    let call = Call { function: *function, argument, takes, field };
+                    let call = Call {
+                        function: *function,
+                        typed_as: outcome.typed_as().unwrap_or(*function),
+                        empty_by,
+                        argument,
+                        takes,
+                        field,
+                    };
                     findings.extend(aggregate::check(&call, stage, aggregate.into.value, scope.types));
                 }
                 findings.extend(aggregate::sessions(outcome, stage, aggregate.window.as_ref()));

@@ -32,9 +32,9 @@ const FUNCTION: Rule = Rule {
     code: "flow::not-retractable",
     severity: Severity::Error,
     summary: "An aggregate function over a table that does not support retraction.",
-    why: "When a row is updated or deleted, its old value must be retracted from the result. A function such as `min` \
-          cannot do that without storing all values. A `fold` supports retraction if it has a `remove` expression.",
-    example: stores!("table", "aggregate: min(event)"),
+    why: "When a row is updated or deleted, its old value must be retracted from the result. A function such as `last` \
+          cannot do that, because rows have no order. A `fold` supports retraction if it has a `remove` expression.",
+    example: stores!("table", "aggregate: last(event)"),
     fix: stores!("table", "aggregate: sum(event)"),
 };
 
@@ -128,12 +128,17 @@ fn window(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnost
 
 fn function(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnostic> {
     let lasting = aggregate.results.iter().find_map(|(field, outcome)| match outcome {
-        Outcome::Function { function, argument, .. } if !outcome.can_forget() => Some((field, *function, argument)),
+        Outcome::Function { function, argument, .. }
+            if !outcome.can_forget() && !function.retracts_only_table_rows() =>
+        {
+            Some((field, *function, argument))
+        }
         _ => None,
     });
     let (field, function, argument) = lasting?;
     let place = argument.as_ref().map(|argument| argument.location).or(field.map(|field| field.location));
-    let forgetting = Function::ALL.into_iter().filter(|(_, function)| function.can_forget());
+    let forgetting =
+        Function::ALL.into_iter().filter(|(_, function)| function.can_forget() || function.retracts_only_table_rows());
     let names: Vec<String> = forgetting.map(|(name, _)| format!("`{name}`")).collect();
     let finding = FUNCTION
         .finding(format!("`{}` of stage `{}` does not support retraction", function.name(), stage.name))

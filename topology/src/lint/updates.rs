@@ -172,9 +172,9 @@ impl<'p> Site<'p> {
         }
         let retracts = self.retractions.are_consumed_by(self.id);
         let function = aggregate.results.iter().find_map(|(_, outcome)| {
-            let Outcome::Function { function, argument, .. } = outcome else { return None };
-            let is_right =
-                (retracts && outcome.can_forget()) || self.ignores_earlier(*function, argument.as_ref(), input);
+            let Outcome::Function { function, argument, filter, .. } = outcome else { return None };
+            let is_right = (retracts && outcome.can_forget())
+                || (filter.is_none() && self.ignores_earlier(*function, argument.as_ref(), input));
             (outcome.input() == Some(input.position) && !is_right).then_some(*function)
         })?;
         let is_windowed = aggregate.window.as_ref().is_some_and(|window| !input.updates.stay_within(window));
@@ -184,6 +184,7 @@ impl<'p> Site<'p> {
             _ if is_windowed => format!("put the `window` and the functions on the input of `{}`", input.origin.name),
             _ if input.updates.retractions_lost_in.is_some() => self.restore_retractions(input),
             Function::Fold => "add `remove = ...` to the `fold`, such as `remove = before - amount`".to_owned(),
+            _ if function.retracts_only_table_rows() => to_table(input.origin),
             _ => format!("use `collect`, and compute `{}` from the list in a `map`", function.name()),
         };
         let (function, name) = (function.name(), &self.stage.name);

@@ -15,6 +15,7 @@
 //! * [`mod@test`]: manifest tests.
 
 mod aggregate;
+mod arguments;
 mod decided;
 mod enrich;
 mod functions;

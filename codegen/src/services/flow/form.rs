@@ -28,8 +28,11 @@ impl Flow<'_> {
                 self.processor.inputs(stage).map(|side| self.meaning(side.value)).collect::<Vec<_>>().join("\n")
             }
             Operation::Aggregate(aggregate) => {
-                let results = Result::all(self.names, aggregate, self.stages, id.0);
-                let shape = aggregate.window.as_ref().map(|window| format!("{:?}", window.shape));
+                let results = Result::all((self.names, self.stages), self.processor, aggregate, id.0);
+                let shape = aggregate.window.as_ref().map(|window| match window.offset.as_millis() {
+                    0 => format!("{:?}", window.shape),
+                    offset => format!("{:?} + {offset}", window.shape),
+                });
                 results.iter().filter_map(|result| result.form(self.names)).chain(shape).collect::<Vec<_>>().join("\n")
             }
             _ => return None,

@@ -30,7 +30,7 @@ impl Flow<'_> {
     fn range_check(&self, index: usize) -> Option<TokenStream> {
         let stage = &self.processor.flow[index];
         let Operation::Aggregate(aggregate) = &stage.operation else { return None };
-        let results = Result::all(self.names, aggregate, self.stages, index);
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         results.iter().filter_map(|result| result.range_check(stage)).reduce(|all, check| quote!(#all.and(#check)))
     }
 }

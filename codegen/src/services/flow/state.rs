@@ -129,7 +129,7 @@ impl Flow<'_> {
     /// The definition of a stage's per-key accumulator.
     fn kept(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
         let name = self.state.kept[index].as_ref()?;
-        let results = Result::all(self.names, aggregate, self.stages, index);
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         let fields: Vec<(Ident, TokenStream)> =
             results.iter().filter_map(|result| Some((result.name(), result.keeper()?))).collect();
         let (names, types): (Vec<_>, Vec<_>) = fields.into_iter().unzip();
@@ -154,6 +154,8 @@ impl Flow<'_> {
         // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
             ["out", "cursor"].map(|name| ident(&if names.is_empty() { format!("_{name}") } else { name.to_owned() }));
+        let schemas = results.iter().filter_map(|result| result.recorded_schema(self.names));
+        let schemas: Vec<Literal> = schemas.map(Literal::u64_unsuffixed).collect();
         Some(quote! {
             #[doc = #doc]
             #[derive(Clone, Debug, Default)]
@@ -166,12 +168,14 @@ impl Flow<'_> {
 
             impl Encode for #name {
                 fn encode(&self, #out: &mut Vec<u8>) {
+                    #(aggregate::write_schema(#schemas, #out);)*
                     #(self.#names.encode(#out);)*
                 }
             }
 
             impl Decode for #name {
                 fn decode(#cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+                    #(aggregate::check_schema(#schemas, #cursor)?;)*
                     Ok(Self { #(#names: Decode::decode(#cursor)?),* })
                 }
             }
@@ -343,7 +347,11 @@ impl Flow<'_> {
                     None => (quote!(stream::Table<#key, #kept>), quote!(stream::Table::new(#form))),
                     Some(window) => {
                         let (store, shape) = shape(window);
-                        (quote!(stream::#store<#key, #kept>), quote!(stream::#store::new(#form, #shape)))
+                        let offset = (!window.offset.is_zero()).then(|| milliseconds(window.offset)).into_iter();
+                        (
+                            quote!(stream::#store<#key, #kept>),
+                            quote!(stream::#store::new(#form, #shape) #(.with_offset(#offset))*),
+                        )
                     }
                 }
             }

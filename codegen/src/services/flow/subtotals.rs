@@ -35,7 +35,7 @@ impl Flow<'_> {
     /// Whether accumulators can be merged in any order. This depends only on the inputs of the state fingerprint, so a
     /// stage that resumes from its state can also read the partial aggregates that were in flight.
     fn adds_up(&self, index: usize, aggregate: &Aggregate) -> bool {
-        let results = Result::all(self.names, aggregate, self.stages, index);
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         let mut functions = results.iter().filter_map(|result| match result.outcome {
             Outcome::Function { function, .. } => Some((*function, result.kept.to_string())),
             Outcome::Shared(_) => None,
@@ -82,7 +82,7 @@ impl Flow<'_> {
         let (function, kept) = (self.stages.subtotal(index), self.state.kept(index)?);
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
         let arguments = self.arguments(StageId(stage));
-        let results = Result::all(self.names, aggregate, self.stages, index);
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         let adds = results.iter().filter_map(|result| result.add(&arguments));
         let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));
         let body = quote! {
@@ -164,6 +164,7 @@ impl Flow<'_> {
 /// single record.
 fn takes_plain_values(aggregate: &Aggregate) -> bool {
     aggregate.results.iter().all(|(_, outcome)| match outcome {
+        Outcome::Function { filter: Some(_), .. } => false,
         Outcome::Function { argument: Some(argument), .. } => {
             argument.parse().is_ok_and(|argument| is_plain(&argument))
         }

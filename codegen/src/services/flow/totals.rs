@@ -12,7 +12,7 @@ use crate::services::made::Value;
 
 impl Flow<'_> {
     pub(super) fn aggregate(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {
-        let results = Result::all(self.names, aggregate, self.stages, index);
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         let positions = 0..self.processor.flow[index].inputs.len();
         let functions = positions.map(|position| self.adding((index, position), aggregate, &results));
         let made = self.made(index, from, aggregate, &results);

@@ -220,7 +220,9 @@ impl<'n> Draw<'n> {
             let field = match function.split('(').next()?.rsplit('.').next()? {
                 "count" | "count_distinct" => self.pick(&["count", "time", "total", "time_or_null"])?.to_owned(),
                 "avg" => self.pick(&["value", "value_or_null"])?.to_owned(),
-                "collect" => self.pick(&["header", "kept", "rows", "holes", "kept_or_null"])?.to_owned(),
+                name if name == "collect" || function.contains("limit = ") => {
+                    self.pick(&["header", "kept", "rows", "holes", "kept_or_null"])?.to_owned()
+                }
                 _ if !from.has_field(argument) => {
                     self.pick(&["name_or_null", "time_or_null", "out", "row_or_null", "next"])?.to_owned()
                 }
@@ -236,6 +238,9 @@ impl<'n> Draw<'n> {
         Some(match function {
             "count" if self.one_in(2) => format!("{stage}count()"),
             "fold" if !from.has_field("before") => format!("{stage}fold({argument}, merge = other, remove = before)"),
+            "min" | "max" if self.one_in(2) => format!("{stage}{function}_by({argument}, {})", self.variable(from)?),
+            "collect" if self.one_in(2) => format!("{stage}max_by({argument}, {}, limit = 2)", self.variable(from)?),
+            _ if self.one_in(4) => format!("{stage}{function}({argument}, filter = true)"),
             _ => format!("{stage}{function}({argument})"),
         })
     }

@@ -5,10 +5,17 @@
 //! * `sum`: the accumulator of sums, and its encoding.
 //! * `exact`: sums of floating-point numbers that can be retracted.
 //! * `number`: the numeric types of results.
+//! * `rows`: the minimum, the maximum and the distinct count of values that can be retracted.
+//! * `top`: `max_by` and `min_by`. `rank`: what they compare.
+//! * `schema`: the schema of an accumulator that holds a whole record.
 
 mod exact;
 mod number;
+mod rank;
+mod rows;
+mod schema;
 mod sum;
+mod top;
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
@@ -18,7 +25,11 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use crate::record::nullable::Nullable;
 
 pub use number::{Number, OutOfRange};
+pub use rank::Rank;
+pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};
+pub use schema::{check_schema, write_schema};
 pub use sum::Sum;
+pub use top::Top;
 
 /// Implements `Encode` and `Decode` as the sequence of a type's fields.
 macro_rules! encoded {

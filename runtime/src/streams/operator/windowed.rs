@@ -23,6 +23,8 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 /// Values by key and window.
 pub struct Windows<K, V> {
     windows: TimeWindows,
+    /// How much later than a multiple of their interval the windows start.
+    offset: i64,
     open: BTreeMap<i64, KeyedStore<V>>,
     /// Has a section for each window, if the store is on disk.
     disk: Option<Disk>,
@@ -65,6 +67,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     pub fn new(fingerprint: u32, windows: TimeWindows) -> Self {
         Self {
             windows,
+            offset: 0,
             open: BTreeMap::new(),
             disk: None,
             closed: Vec::new(),
@@ -79,13 +82,20 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         }
     }
 
+    /// Shifts the starts of the windows by so many milliseconds.
+    #[must_use]
+    pub fn with_offset(self, offset: i64) -> Self {
+        Self { offset, ..self }
+    }
+
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (windows, now) = (self.windows, self.clock.pass(time));
+        let (windows, offset, now) = (self.windows, self.offset, self.clock.pass(time));
         self.close();
         windows
-            .starts(time)
+            .starts(time.saturating_sub(offset))
+            .map(move |start| start + offset)
             .filter(move |start| !windows.is_closed(*start, now))
             .map(move |start| Window::new(start, windows.size))
     }

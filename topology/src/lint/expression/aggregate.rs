@@ -8,13 +8,17 @@ use super::scope::Types;
 use super::target;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{Aggregate, Function, Outcome, Payload, Stage, Window, WindowShape};
+use crate::ir::{Aggregate, Function, Outcome, Payload, Processor, Stage, StageId, Window, WindowShape};
 use crate::rust::RustType;
 use crate::source::{Location, Spanned};
 
 /// One function of an aggregate, with what it takes of each record.
 pub(super) struct Call<'a> {
     pub(super) function: Function,
+    /// The function that has the same types.
+    pub(super) typed_as: Function,
+    /// Where and why it may have no record, apart from its argument.
+    pub(super) empty_by: Option<(Location, &'static str)>,
     pub(super) argument: Option<&'a Expression>,
     /// The type of the argument, if it is known.
     pub(super) takes: Option<Made>,
@@ -58,11 +62,37 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
     )
 }
 
+/// Where and why a function may be left without any record. `rank` is the second argument of `max_by` or `min_by`.
+pub(super) fn may_be_empty(
+    (processor, id): (&Processor, StageId),
+    outcome: &Outcome,
+    rank: Option<&(&Expression, Made)>,
+) -> Option<(Location, &'static str)> {
+    let Outcome::Function { filter, .. } = outcome else { return None };
+    let filtered = filter.as_ref().map(|filter| (filter.location, "no record may pass this"));
+    let null = rank.filter(|(_, made)| made.is_nullable()).map(|(by, _)| (by.location, "this may be null"));
+    let input = processor.stage(id).inputs.first().filter(|_| processor.stores_all_values(id, outcome));
+    filtered.or(null).or(input.map(|input| (input.location, "all rows of a key may be retracted")))
+}
+
+/// Checks that the second argument of `max_by` or `min_by` can be compared.
+pub(super) fn rank(function: Function, by: &Expression, made: &Made, types: &Types<'_>) -> Option<Diagnostic> {
+    use RustType as R;
+    let Made::Rust(rust) = made.not_null()? else { return None };
+    let is_ordered = matches!(rust, R::Bool | R::String | R::Bytes | R::Logical(_)) || is_number(&rust);
+    (!is_ordered).then(|| {
+        AGGREGATE_TYPE
+            .finding(format!("`{}` cannot compare its second argument", function.name()))
+            .label(by.location, format!("this evaluates to {}", made.describe(types)))
+            .help("pass a number, a string, a time, or a tuple of those")
+    })
+}
+
 pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
     let wanted = wanted(call.field, into, types)?;
     let place = call.field.map(|field| field.location);
     let place = place.or(call.argument.map(|argument| argument.location)).unwrap_or(stage.declared);
-    let finding = unfit(call.function, &wanted, types, place).or_else(|| unstorable(&wanted, types, place));
+    let finding = unfit(call, &wanted, types, place).or_else(|| unstorable(&wanted, types, place));
     finding.or_else(|| takes_other(call, &wanted, types)).or_else(|| without_value(call, stage, into, types))
 }
 
@@ -72,7 +102,7 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
         (Some(field), Payload::Schema(schema)) => target(field, schema, types)?,
         _ => (types.payload(into)?, None),
     };
-    if !call.function.needs_a_record() || matches!(rust_type, RustType::Option(..)) {
+    if !call.typed_as.needs_a_record() || matches!(rust_type, RustType::Option(..)) {
         return None;
     }
     let name = call.function.name();
@@ -86,9 +116,19 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
                 .help("make the field nullable: a union of `null` and its current type"),
         );
     }
-    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Made::is_nullable))?;
     let target =
         if call.field.is_some() { "make the field nullable" } else { "aggregate into a record with a nullable field" };
+    if let Some((place, reason)) = call.empty_by {
+        return Some(
+            AGGREGATE_TYPE
+                .finding(format!("`{name}` of stage `{}` may have no value, and its result cannot be null", stage.name))
+                .label(place, reason)
+                .label(declared.unwrap_or(stage.declared), "the result cannot be null")
+                .note(format!("As in SQL, `{name}` of no records is null."))
+                .help(target),
+        );
+    }
+    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Made::is_nullable))?;
     Some(
         AGGREGATE_TYPE
             .finding(format!("`{name}` of stage `{}` may be null, and its result cannot be", stage.name))
@@ -126,18 +166,18 @@ fn wanted(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> 
     })
 }
 
-fn unfit(function: Function, wanted: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
-    let (fits, makes) = match function {
+fn unfit(call: &Call<'_>, wanted: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
+    let (fits, makes) = match call.typed_as {
         Function::Count | Function::CountDistinct | Function::Sum => (is_number(wanted), "a number"),
         Function::Average => (*wanted == RustType::F64, "a `double`"),
         Function::Collect => (matches!(wanted, RustType::Vec(_)), "a list"),
         Function::Min | Function::Max => (has_order(wanted, types), "an ordered type"),
-        Function::First | Function::Last | Function::Fold => (true, ""),
+        Function::First | Function::Last | Function::Fold | Function::MinBy | Function::MaxBy => (true, ""),
     };
     let display = types.rust.display(wanted);
     (!fits).then(|| {
         AGGREGATE_TYPE
-            .finding(format!("`{}` returns {makes}, not `{display}`", function.name()))
+            .finding(format!("`{}` returns {makes}, not `{display}`", call.function.name()))
             .label(place, format!("expected `{display}`"))
             .help("choose another function, or change the result type")
     })
@@ -146,7 +186,7 @@ fn unfit(function: Function, wanted: &RustType, types: &Types<'_>, place: Locati
 /// Whether a function takes something else of each record than it needs.
 fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<Diagnostic> {
     let (argument, made) = (call.argument?, call.takes.as_ref()?);
-    let wanted = match (call.function, wanted) {
+    let wanted = match (call.typed_as, wanted) {
         (Function::Collect, RustType::Vec(item)) => item,
         _ => wanted,
     };

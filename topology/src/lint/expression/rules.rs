@@ -185,8 +185,8 @@ pub(super) const AGGREGATE_TYPE: Rule = Rule {
     severity: Severity::Error,
     summary: "An aggregate function whose result type does not match its field.",
     why: "`count` and `count_distinct` return an integer, `avg` a `double`, `sum` a number and `collect` a list. The \
-          other functions return the type of their argument. If the argument may be null, `avg`, `min`, `max`, \
-          `first` and `last` need a nullable field.",
+          other functions return the type of their argument. They need a nullable field if their argument may be \
+          null, if they have a `filter`, or if all their rows can be retracted.",
     example: aggregate!("avg(event.len() as f64)"),
     fix: aggregate!("sum(event.len() as i64)"),
 };

@@ -4,25 +4,20 @@ use std::time::Duration;
 
 use syn::ext::IdentExt as _;
 use syn::punctuated::Punctuated;
-use syn::spanned::Spanned as _;
 use syn::{Expr, Ident, Token};
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, either};
 use super::super::time::{self, duration};
-use super::mapping;
+use super::{arguments, mapping};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
 use crate::grammar::stage::WINDOW;
 use crate::ir::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
-use crate::source::{Location, Spanned};
+use crate::source::Spanned;
 use crate::syntax::Kind;
 
-/// The code of findings about what functions take.
-const ARGUMENTS: &str = "flow::function-arguments";
-/// The arguments of a `fold` that have names.
-const NAMED: [&str; 2] = ["merge", "remove"];
 const SHAPES: [&str; 4] = ["tumbling", "hopping", "sliding", "session"];
 /// What all records of an aggregate have in common.
 const SHARED: [&str; 2] = ["key", "window"];
@@ -84,7 +79,7 @@ fn outcome(field: &Field<'_>, members: &[String], findings: &mut Findings) -> Op
         findings.push(no_member(&call, &expression, members));
         return None;
     };
-    called((*function, input), &call, &expression, findings)
+    arguments::resolve((*function, input), call.arguments, &expression, findings)
 }
 
 impl<'e> Call<'e> {
@@ -113,71 +108,6 @@ fn no_member(call: &Call<'_>, expression: &Expression, members: &[String]) -> Di
         .label(place, "the input stage is missing")
         .note("Each function of a cogroup aggregates the records of one input.")
         .help(format!("write {}", either(&calls)))
-}
-
-fn called(
-    (function, input): (Function, usize),
-    call: &Call<'_>,
-    expression: &Expression,
-    findings: &mut Findings,
-) -> Option<Outcome> {
-    let has_name = |argument: &&Expr| function == Function::Fold && named(argument).is_some();
-    let (with_name, others): (Vec<&Expr>, Vec<&Expr>) = call.arguments.iter().partition(has_name);
-    if others.len() > 1 || (others.is_empty() && function != Function::Count) {
-        findings.push(wrong_count(function, others.len()).label(expression.location, "this call"));
-        return None;
-    }
-    let part = |argument: &Expr| expression.part(argument.span().byte_range());
-    let mut beside = [const { None }; NAMED.len()];
-    for (name, value) in with_name.into_iter().filter_map(named) {
-        let at = expression.locate(name.span().byte_range());
-        let Some(position) = NAMED.iter().position(|known| name == known) else {
-            let nearest = findings.nearest(&name.to_string(), NAMED.into_iter());
-            findings.push(unknown_argument(name, at, nearest));
-            return None;
-        };
-        if beside[position].replace(part(value)).is_some() {
-            let finding = Diagnostic::error(ARGUMENTS, format!("`fold` has the argument `{name}` twice"));
-            findings.push(finding.label(at, "repeated here").help("keep one of them"));
-            return None;
-        }
-    }
-    let [merge, remove] = beside;
-    let argument = others.first().map(|argument| part(argument));
-    Some(Outcome::Function { function, input, argument, merge, remove })
-}
-
-/// An argument with a name, which Rust's syntax has as an assignment.
-fn named(argument: &Expr) -> Option<(&Ident, &Expr)> {
-    let Expr::Assign(assign) = argument else { return None };
-    let Expr::Path(name) = &*assign.left else { return None };
-    Some((name.path.get_ident()?, &assign.right))
-}
-
-fn wrong_count(function: Function, count: usize) -> Diagnostic {
-    let name = function.name();
-    let (message, example) = match function {
-        Function::Count => (
-            format!("`{name}` takes at most one expression, not {count} arguments"),
-            "`count()` for all records, or `count(discount)` for those where it is not null".to_owned(),
-        ),
-        Function::Fold => (
-            format!("`{name}` takes one positional argument, not {count}"),
-            "a call such as `fold(amount, merge = before + other)`".to_owned(),
-        ),
-        _ => (format!("`{name}` takes one expression, not {count} arguments"), format!("`{name}(amount)`")),
-    };
-    Diagnostic::error(ARGUMENTS, message).help(format!("write {example}"))
-}
-
-fn unknown_argument(name: &Ident, at: Location, nearest: Option<&'static str>) -> Diagnostic {
-    let finding = Diagnostic::error(ARGUMENTS, format!("`fold` has no argument `{name}`"))
-        .label(at, "no such argument")
-        .note("`merge` combines two results, and `remove` retracts a record from a result.");
-    match nearest {
-        Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(at, nearest),
-        None => finding.help("remove it, or write `==` to compare"),
-    }
 }
 
 fn unknown_function(
@@ -230,6 +160,7 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
         }
         _ => length.map(|size| WindowShape::Regular { size, every: size }),
     };
+    let offset = fields.get("offset").map_or(Some(Duration::ZERO), |field| offset(&field, (name, shape?), findings));
     let grace = fields.get("grace").map_or(Some(Duration::ZERO), |field| time::length(&field, findings));
     let emit = fields.get("emit").and_then(|field| field.word(findings));
     let emit = emit.map_or(Emit::Eager, |emit| emit.value);
@@ -238,8 +169,22 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
     Some(Window {
         declared,
         shape: shape?,
+        offset: offset?,
         grace: grace?,
         emit,
         late: late.unwrap_or(Spanned::new(Lateness::Drop, declared)),
     })
+}
+
+/// The `offset` of a window, whose type is called `name`.
+fn offset(field: &Field<'_>, (name, shape): (&str, WindowShape), findings: &mut Findings) -> Option<Duration> {
+    let WindowShape::Regular { every, .. } = shape else {
+        let message = format!("`offset` of {} cannot be used with `{name}`", field.subject);
+        let finding = field.point(Diagnostic::error("flow::misplaced-key", message), "this key");
+        findings.push(finding.note("Only tumbling and hopping windows start at fixed times.").help("remove `offset`"));
+        return None;
+    };
+    // Whole intervals change no window.
+    let offset = time::length(field, findings)?.as_millis().checked_rem(every.as_millis())?;
+    u64::try_from(offset).ok().map(Duration::from_millis)
 }

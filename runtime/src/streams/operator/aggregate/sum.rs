@@ -58,6 +58,11 @@ impl<T: Number> Sum<T> {
         }
     }
 
+    /// Makes a new sum null until it has a value, whatever the type of its values.
+    pub fn make_nullable(&mut self) {
+        self.values = self.known_values();
+    }
+
     /// Adds a value to a sum that is null while all of its values are.
     pub fn add_nullable(&mut self, value: Nullable<impl Into<T>>) {
         if let Some(value) = self.counted(value) {

@@ -1,0 +1,136 @@
+//! Encodes what `max_by` and `min_by` compare as bytes with the same order, so that state need not know its type.
+
+use std::cmp::Reverse;
+
+use topology_codec::{
+    Date, Decimal, LocalTimestampMicros, LocalTimestampMillis, LocalTimestampNanos, TimeMicros, TimeMillis,
+    TimestampMicros, TimestampMillis, TimestampNanos, Uuid,
+};
+
+/// What `max_by` and `min_by` can compare. NaN is larger than any other number.
+#[diagnostic::on_unimplemented(
+    message = "`max_by` and `min_by` cannot compare `{Self}`",
+    note = "pass a number, a string, a time, or a tuple of those; an `Option` needs a nullable result, and cannot be in a tuple"
+)]
+pub trait Rank {
+    /// Appends bytes that sort as the value does. Those of one value are never a prefix of another's.
+    fn write_rank(&self, out: &mut Vec<u8>);
+}
+
+/// Implements `Rank` for types that are ordered as something else.
+macro_rules! ranked_as {
+    ($($($name:ty),+ => |$value:ident| $rank:expr;)*) => {$(
+        ranked_as!(@each [$($name),+] $value $rank);
+    )*};
+    (@each [$($name:ty),+] $value:ident $rank:expr) => {$(
+        impl Rank for $name {
+            fn write_rank(&self, out: &mut Vec<u8>) {
+                let $value = self;
+                $rank.write_rank(out);
+            }
+        }
+    )+};
+}
+
+// All integers have one encoding, so a field can be widened.
+ranked_as! {
+    bool, i8, i16, i32, i64, u8, u16, u32, u64 => |number| i128::from(*number);
+    usize => |number| *number as i128;
+    f32 => |number| f64::from(*number);
+    str, String => |text| text.as_bytes();
+    Vec<u8> => |bytes| bytes.as_slice();
+    Uuid => |id| id.to_bytes().as_slice();
+    Date, TimeMillis, TimeMicros, TimestampMillis, TimestampMicros, TimestampNanos => |time| time.0;
+    LocalTimestampMillis, LocalTimestampMicros, LocalTimestampNanos => |time| time.0;
+}
+
+impl Rank for i128 {
+    /// The number of significant bytes, which sorts lower for a negative number, and then those bytes.
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        let (bytes, sign) = (self.to_be_bytes(), if *self < 0 { u8::MAX } else { 0 });
+        let significant = &bytes[bytes.iter().take_while(|byte| **byte == sign).count()..];
+        out.push((0x80 + significant.len().to_le_bytes()[0]) ^ sign);
+        out.extend_from_slice(significant);
+    }
+}
+
+impl Rank for f64 {
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        const SIGN: u64 = 1 << 63;
+        // The addition makes both zeros equal.
+        let bits = if self.is_nan() { !SIGN } else { (self + 0.0).to_bits() };
+        out.extend_from_slice(&(if bits & SIGN == 0 { bits | SIGN } else { !bits }).to_be_bytes());
+    }
+}
+
+impl Rank for [u8] {
+    /// Two zeros end it, so a zero in it is escaped.
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        for byte in self {
+            out.push(*byte);
+            out.extend((*byte == 0).then_some(1));
+        }
+        out.extend_from_slice(&[0, 0]);
+    }
+}
+
+impl<const SCALE: u32> Rank for Decimal<SCALE> {
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        self.unscaled().write_rank(out);
+    }
+}
+
+impl<T: Rank + ?Sized> Rank for &T {
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        (**self).write_rank(out);
+    }
+}
+
+impl<T: Rank> Rank for Reverse<T> {
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        let start = out.len();
+        self.0.write_rank(out);
+        out[start..].iter_mut().for_each(|byte| *byte = !*byte);
+    }
+}
+
+macro_rules! tuples {
+    ($(($($name:ident $position:tt),+))*) => {$(
+        impl<$($name: Rank),+> Rank for ($($name,)+) {
+            fn write_rank(&self, out: &mut Vec<u8>) {
+                $(self.$position.write_rank(out);)+
+            }
+        }
+    )*};
+}
+
+tuples!((A 0, B 1)(A 0, B 1, C 2)(A 0, B 1, C 2, D 3));
+
+/// The bytes of a rank.
+pub(super) fn bytes(rank: &impl Rank) -> Vec<u8> {
+    let mut out = Vec::new();
+    rank.write_rank(&mut out);
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Also in reverse, and with something after each value that must not decide.
+    #[track_caller]
+    fn assert_ascending<T: Rank + std::fmt::Debug>(values: &[T]) {
+        for pair in values.windows(2) {
+            assert!(bytes(&(&pair[0], i64::MAX)) < bytes(&(&pair[1], i64::MIN)), "{pair:?}");
+            assert!(bytes(&(Reverse(&pair[0]), i64::MIN)) > bytes(&(Reverse(&pair[1]), i64::MAX)), "{pair:?}");
+        }
+    }
+
+    #[test]
+    fn bytes_sort_as_their_values() {
+        assert_ascending(&[i128::MIN, -65_537, -65_536, -257, -256, -255, -2, -1, 0, 1, 255, 256, 65_536, i128::MAX]);
+        assert_ascending(&[f64::NEG_INFINITY, -1.5, -1e-320, 0.0, 1e-320, 2.0, f64::INFINITY, -f64::NAN]);
+        assert_ascending(&["", "\0", "\0\0", "\0a", "\u{1}", "a", "a\0", "aa", "b", "é"]);
+        assert_eq!((bytes(&-0.0), bytes(&7_i32)), (bytes(&0.0), bytes(&7_u64)));
+    }
+}
