@@ -5,6 +5,7 @@
 //! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`], [`telemetry`]: observability.
 //! * [`token`]: HTTP authentication.
 //! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors. [`group_protocol`]: KIP-848.
+//! * [`memory_limit`]: a warning before the process runs out of memory.
 //! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
 //! * [`backoff`], [`panics`]: retry delays, and panics in user code. [`admin_arguments`]: the command line.
 
@@ -17,6 +18,7 @@ pub(crate) mod group_protocol;
 mod http;
 pub(crate) mod logging;
 mod look_up;
+pub(crate) mod memory_limit;
 pub(crate) mod metrics;
 pub mod own_settings;
 pub(crate) mod panics;

@@ -5,10 +5,12 @@ use std::fs;
 use crate::shell;
 
 /// The product's source, as Git pathspecs. Tests and benchmarks run only on Linux.
-const SOURCES: [&str; 8] = [
+const SOURCES: [&str; 9] = [
     ":(glob)*/src/**/*.rs",
     "runtime/*.rs",
     ":!host/src/linux.rs",
+    // The runtime is copied into projects without `host`, and does nothing where these files are missing.
+    ":!runtime/src/service/memory_limit.rs",
     ":!benches",
     ":!tests",
     ":!xtask",

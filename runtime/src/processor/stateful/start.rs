@@ -16,7 +16,7 @@ use crate::eventsourcing::routes::CommandServer;
 use crate::processor::Processor;
 use crate::record::time::MaxClockSkew;
 use crate::schema::topic_schemas::TopicSchemas;
-use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline, embed};
+use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline, embed, memory_limit};
 use crate::streams::checkpoint::{CheckpointGuard, Recovery};
 use crate::streams::operator::global_table::{GlobalTable, Globals};
 use crate::streams::query::address::InstanceAddress;
@@ -59,6 +59,7 @@ impl Processor {
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
         let Self { mut application, streams, .. } = self;
+        let has_state = !streams.kept.is_empty() || !streams.globals.is_empty();
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
@@ -96,7 +97,10 @@ impl Processor {
         let routes = application.take_routes(&resources);
         let inputs = application.inputs.iter().map(|schemas| schemas.topic).collect();
         poller::spawn(&resources.ends, inputs, &config, service.ending())?;
-        let outcome = group::run(service, membership, routes).await;
+        let outcome = tokio::select! {
+            outcome = group::run(service, membership, routes) => outcome,
+            never = memory_limit::watch(service), if has_state => match never {},
+        };
         if let Some(snapshots) = snapshots {
             snapshots.finish(ShutdownDeadline::FLUSH).await;
         }
