@@ -50,6 +50,23 @@ fn a_stage_that_says_what_it_was_and_keeps_the_same_has_no_finding() {
 }
 
 #[test]
+fn another_schema_filter_or_offset_of_an_aggregation_is_reported() {
+    const STAGES: &str = "      signups: { source: users }
+      latest: { from: signups, aggregate: last(event), into: user }
+      large: { from: sales, aggregate: count(filter = event > 9), into: long }
+      days: { from: sales, window: { tumbling: 1d, offset: 5h }, aggregate: count(), into: long }
+";
+    let project = folder(&[("topology.yaml", &format!("{MANIFEST}{STAGES}")), ("user.avsc", USER)]);
+    committed(project.path());
+    write(project.path(), "topology.yaml", &format!("{MANIFEST}{}", STAGES.replace('9', "99").replace("5h", "4h")));
+    write(project.path(), "user.avsc", &USER.replace("}]", r#"}, {"name": "age", "type": "int", "default": 0}]"#));
+    let findings = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
+    for (stage, is_changed) in [("latest", true), ("large", true), ("days", true), ("totals", false)] {
+        assert_eq!(findings.contains(&format!("stage `{stage}` of `report` has")), is_changed, "{stage}: {findings}");
+    }
+}
+
+#[test]
 fn other_partitions_are_refused_under_an_aggregate_and_told_under_a_stage_whose_keys_move() {
     const BANK: &str = "\
 topology: bank

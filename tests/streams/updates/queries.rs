@@ -151,7 +151,7 @@ pub(super) const QUERIES: &[Query] = &[
     Query {
         stages: &[
             "shifted: { from: sales, window: { tumbling: 30s, offset: 7s, grace: 10s }, aggregate: sum(event), into: long }",
-            "outer: { from: shifted, window: { tumbling: 1m, offset: 37s, grace: 10s }, into: win, aggregate: { start: window.start, n: sum(event) } }",
+            "outer: { from: shifted, window: { tumbling: 1m, offset: -23s, grace: 10s }, into: win, aggregate: { start: window.start, n: sum(event) } }",
             "outer-keys: { from: outer, key_by: 'format!(\"{key}@{}\", start.0)' }",
             "by-outer: { from: outer-keys, map: n, into: long }",
         ],

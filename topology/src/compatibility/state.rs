@@ -137,7 +137,7 @@ impl Keeper<'_> {
             ));
         }
         if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() {
-            return Some(("different result types, filters or retractions", STOPS));
+            return Some(("a different result type, filter, rank, limit or kind of input", STOPS));
         }
         let follows = "If a function has changed, the service refuses to start. If only an argument has changed, new \
                        results are added to the old ones.";

@@ -20,6 +20,7 @@ pub struct Aggregate {
 
 /// The results of an aggregation.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
 pub enum Results {
     /// A single value.
     Value(Outcome),
@@ -29,6 +30,7 @@ pub enum Results {
 
 /// How one result of an aggregation is computed.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
 pub enum Outcome {
     /// An aggregate function over the records.
     Function {

@@ -231,7 +231,7 @@ impl<'p> Site<'p> {
         let is_filtered =
             self.path(input).any(|stage| matches!(stage.operation, Operation::Filter { .. } | Operation::Else));
         let function = aggregate.results.iter().find_map(|(_, outcome)| match outcome {
-            Outcome::Function { function, .. } if *function != Function::Sum => Some(function.name()),
+            Outcome::Function { function, filter: None, .. } if *function != Function::Sum => Some(function.name()),
             _ => None,
         })?;
         let (name, origin) = (&self.stage.name, &input.origin.name);

@@ -522,6 +522,10 @@ fn snapshots_of_flows() {
             "arguments of a fold",
             "      a: { source: orders }\n      b: { from: a, into: long, aggregate: 'fold(1, 2)' }\n      c: { from: a, into: long, aggregate: 'fold(1, merg = before + other)' }\n      d: { from: a, into: long, aggregate: 'fold(1, remove = 1, remove = 2)' }\n      e: { from: a, into: long, aggregate: 'fold(merge = before + other)' }\n",
         ),
+        flow(
+            "ranks and offsets",
+            "      a: { source: orders }\n      b: { from: a, into: long, aggregate: max_by(1) }\n      c: { from: a, into: long, aggregate: 'max_by(1, 1, limit = 0)' }\n      d: { from: a, into: long, aggregate: count(), window: { session: 1m, offset: 1s } }\n",
+        ),
         flow("branch", "      a: { source: orders }\n      b: { from: a, branch: [x] }\n"),
         flow(
             "else with from",

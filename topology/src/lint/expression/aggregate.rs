@@ -207,6 +207,10 @@ fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<
         ),
         (Function::Count | Function::CountDistinct, _) => return None,
         _ if !compares && converts(&value, wanted) != Some(false) => return None,
+        (Function::MinBy | Function::MaxBy, _) if matches!(wanted, RustType::Vec(_)) => (
+            format!("`{name}` returns one value, not a list"),
+            "add the length of the list, such as `limit = 10`".to_owned(),
+        ),
         _ => (
             format!("the argument of `{name}` does not match its result type"),
             format!("pass an expression of type `{}`", types.rust.display(wanted)),

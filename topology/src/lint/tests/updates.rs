@@ -38,6 +38,7 @@ fn a_stage_that_cannot_retract_is_a_warning() {
         &["tiers: { from: counts, key_by: event % 2 }", "result: { from: tiers, aggregate: max(event), into: long }"],
         &["result: { from: sums, window: { tumbling: 1h }, aggregate: sum(event), into: long }"],
         &["result: { from: minutes, window: { tumbling: 90s }, aggregate: sum(event), into: long }"],
+        &["result: { from: minutes, window: { tumbling: 1h, offset: 30s }, aggregate: sum(event), into: long }"],
         &["once: { from: sums, dedupe: 1m }", "result: { from: once, aggregate: sum(event), into: long }"],
         &["all: { merge: [sums, sales] }", "result: { from: all, aggregate: sum(event), into: long }"],
         &["result: { from: sales, join: sums, within: 1m, map: other, into: long }"],
@@ -54,6 +55,13 @@ fn a_stage_that_cannot_retract_is_a_warning() {
     assert_eq!(findings(&branches), ["flow::wrong-deletion"]);
     let shops = ["shops: { from: sums, key_by: \"&key[..2]\" }", "result: { from: shops, suppress: 1m }"];
     assert_eq!(findings(&shops), ["flow::suppress-of-several"]);
+}
+
+#[test]
+fn a_maximum_whose_rows_can_all_be_retracted_must_be_nullable() {
+    for stage in ["from: stock, aggregate: max(event)", "from: sums, aggregate: 'max_by(event, event)'"] {
+        assert_eq!(findings(&[&format!("result: {{ {stage}, into: long }}")]), ["flow::aggregate-type"], "{stage}");
+    }
 }
 
 #[test]

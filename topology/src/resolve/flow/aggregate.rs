@@ -9,6 +9,7 @@ use syn::{Expr, Ident, Token};
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, either};
 use super::super::time::{self, duration};
+use super::super::unit;
 use super::{arguments, mapping};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
@@ -184,7 +185,12 @@ fn offset(field: &Field<'_>, (name, shape): (&str, WindowShape), findings: &mut 
         findings.push(finding.note("Only tumbling and hopping windows start at fixed times.").help("remove `offset`"));
         return None;
     };
+    let negative = field.value.text().strip_prefix('-').and_then(|text| unit::duration(text).ok());
     // Whole intervals change no window.
-    let offset = time::length(field, findings)?.as_millis().checked_rem(every.as_millis())?;
+    let offset = match negative {
+        Some(earlier) => every.as_millis() - earlier.as_millis().checked_rem(every.as_millis())?,
+        None => time::length(field, findings)?.as_millis(),
+    };
+    let offset = offset.checked_rem(every.as_millis())?;
     u64::try_from(offset).ok().map(Duration::from_millis)
 }

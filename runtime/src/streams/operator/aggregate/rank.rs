@@ -10,7 +10,7 @@ use topology_codec::{
 /// What `max_by` and `min_by` can compare. NaN is larger than any other number.
 #[diagnostic::on_unimplemented(
     message = "`max_by` and `min_by` cannot compare `{Self}`",
-    note = "pass a number, a string, a time, or a tuple of those; an `Option` needs a nullable result, and cannot be in a tuple"
+    note = "pass a number, a string, a time, or a tuple of two to four of those; an `Option` needs a nullable result, and cannot be in a tuple"
 )]
 pub trait Rank {
     /// Appends bytes that sort as the value does. Those of one value are never a prefix of another's.
