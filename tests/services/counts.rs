@@ -2,6 +2,7 @@
 #![expect(clippy::print_stdout, reason = "a long run is made for its figures")]
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::thread;
 use std::time::Duration;
 
@@ -100,6 +101,29 @@ pub(crate) fn counts_come_through_faults_of_the_cluster() {
             counters.restart(random.usize(..counters.count()));
         }
     });
+}
+
+pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
+    let mut cluster = Embedded::start();
+    make_topics(&cluster);
+    write_rates(&cluster);
+    let (_, log) = survive("the embedded cluster", &mut cluster, ("counter on standby", 2), 1, |_, _, counters, _| {
+        let stores = poll::until("all active and standby stores have files", 120, || {
+            Some(counters.store_files()).filter(|stores| stores.len() >= 12).ok_or_else(|| counters.last_words())
+        });
+        for path in stores.iter().flatten() {
+            // A compaction may have deleted it since.
+            File::options().write(true).truncate(true).open(path).ok();
+        }
+        for repair in ["rebuilding a state store from its changelog", "rebuilding a state store of a standby replica"] {
+            poll::until(repair, 120, || {
+                let is_logged =
+                    (0..counters.count()).any(|instance| counters.instance(instance).said().contains(repair));
+                if is_logged { Ok(()) } else { Err(counters.last_words()) }
+            });
+        }
+    });
+    assert!(!log.contains("stopped standby replicas"), "{log}");
 }
 
 /// Half of the system is in Java here.

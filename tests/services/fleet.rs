@@ -64,9 +64,16 @@ impl Fleet {
         &self.instances[instance]
     }
 
-    /// The state directory that all instances share.
-    pub(crate) fn state_dir(&self) -> &Path {
-        self.state.path()
+    /// The data files of each store on disk that has any, in the state directory that all instances share.
+    pub(crate) fn store_files(&self) -> Vec<Vec<PathBuf>> {
+        let list = |folder: &Path| -> Vec<PathBuf> {
+            std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+        };
+        list(self.state.path())
+            .iter()
+            .map(|store| list(&store.join("tables")))
+            .filter(|files| !files.is_empty())
+            .collect()
     }
 
     /// Starts instances again that have ended by themselves, as a supervisor does. Says how many those were.

@@ -139,6 +139,10 @@ const CLAIMS: &[Claim] = &[
     ),
     ("kills_lose_and_double_nothing_on_apache_kafka", kills::kills_lose_and_double_nothing_on_apache_kafka),
     ("counts_come_through_kills_on_the_embedded_cluster", counts::counts_come_through_kills_on_the_embedded_cluster),
+    (
+        "corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt",
+        counts::corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt,
+    ),
     ("counts_come_through_kills_on_apache_kafka", counts::counts_come_through_kills_on_apache_kafka),
     (
         "accounts_come_through_kills_on_the_embedded_cluster",

@@ -99,7 +99,7 @@ impl<'d> Replay<'d> {
         let outputs = application.written.iter().map(|schemas| schemas.topic);
         let tables: Vec<&'static str> = outputs.filter(|topic| tables.iter().any(|table| table == topic)).collect();
         let folder = service.settings().state_dir().map_or_else(temp_dir, Path::to_owned);
-        let rows = StateDiff::of(&offline.state.changelogs, &tables, folder.join(format!("{group}-replay")));
+        let rows = StateDiff::of(&offline.state, &tables, folder.join(format!("{group}-replay")));
         let inputs = application.routes.iter().map(|route| route.schemas().topic);
         let (internal, sources): (Vec<_>, Vec<_>) = inputs.partition(|topic| application.own_topics.contains(topic));
         let open = |topics: &[&'static str]| {

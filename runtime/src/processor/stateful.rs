@@ -33,6 +33,8 @@ pub(super) type Resources = StreamResources;
 #[derive(Default)]
 pub(crate) struct Definition {
     changelogs: Vec<&'static str>,
+    /// Those of them whose values include their age.
+    dated: Vec<&'static str>,
     /// The state stores of each sub-topology.
     kept: Vec<StoreCatalog>,
     event_time: Declared,
@@ -73,6 +75,7 @@ impl Processor {
         let settings = self.application.enrich_config.settings.clone();
         self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
         self.application.exactly_once = true;
+        S::new().each(&mut |changelog, store| self.streams.dated.extend(store.has_dated_values().then_some(changelog)));
         for changelog in SubTopology::<S>::changelogs() {
             self.streams.changelogs.push(changelog.name());
             self.application.sink(changelog);

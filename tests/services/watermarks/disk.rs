@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use fastrand::Rng;
@@ -48,7 +47,7 @@ pub(crate) fn state_on_disk_survives_kills_and_damage() {
             if has_advanced { Ok(()) } else { Err(fleet.last_words()) }
         });
         if kill % 2 == 1 {
-            damage(fleet.state_dir(), &mut random);
+            damage(&fleet, &mut random);
         }
         fleet.kill(random.usize(..fleet.count()));
     }
@@ -62,12 +61,8 @@ pub(crate) fn state_on_disk_survives_kills_and_damage() {
 }
 
 /// Flips a bit in every data file of a third of the stores, whether they are open or not.
-fn damage(state_dir: &Path, random: &mut Rng) {
-    let list = |folder: &Path| -> Vec<PathBuf> {
-        fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
-    };
-    let stores = list(state_dir).into_iter().filter(|path| path.is_dir()).step_by(3);
-    for path in stores.flat_map(|store| list(&store.join("tables"))) {
+fn damage(fleet: &Fleet, random: &mut Rng) {
+    for path in fleet.store_files().into_iter().step_by(3).flatten() {
         // A compaction may have deleted it since.
         let Ok(file) = File::options().read(true).write(true).open(path) else { continue };
         let (at, mut byte) = (random.u64(..=file.metadata().expect("it is open").len()), [0]);

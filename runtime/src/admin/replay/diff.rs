@@ -14,8 +14,10 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 use super::sorter::{Entry, ExternalSorter};
 use crate::admin::writer::StateRecord;
 use crate::engine::RawRecord;
+use crate::processor::stateful::offline::OfflineState;
 use crate::record::owned::OwnedRecord;
 use crate::streams::checkpoint::is_reserved;
+use crate::streams::state::time_indexed::undated;
 use crate::streams::watermark::checkpoint::{self, Checkpoint};
 
 /// The number of bytes of rows held in memory before they spill to disk.
@@ -39,6 +41,8 @@ pub(super) struct StateDiff {
 struct Topic {
     name: &'static str,
     is_changelog: bool,
+    /// Whether its values include their age.
+    is_dated: bool,
 }
 
 /// The event-time progress of a store.
@@ -63,6 +67,8 @@ struct RowVersion {
     /// `None` for a tombstone.
     value: Option<Vec<u8>>,
     time: Option<i64>,
+    /// Whether the value includes its age at that time.
+    is_dated: bool,
     /// The round in which the value last changed.
     round: i64,
 }
@@ -82,11 +88,13 @@ pub(super) struct Difference {
 }
 
 impl StateDiff {
-    /// Creates a diff of these changelogs and tables. The names of spill files start with `path`.
-    pub(super) fn of(changelogs: &[&'static str], tables: &[&'static str], path: PathBuf) -> Self {
-        let topic = |is_changelog| move |&name: &&'static str| Topic { name, is_changelog };
+    /// Creates a diff of the changelogs of a processor, and of these tables. The names of spill files start with `path`.
+    pub(super) fn of(state: &OfflineState, tables: &[&'static str], path: PathBuf) -> Self {
+        let topic = |is_changelog| {
+            move |&name: &&'static str| Topic { name, is_changelog, is_dated: state.dated.contains(&name) }
+        };
         let mut topics: Vec<Topic> =
-            changelogs.iter().map(topic(true)).chain(tables.iter().map(topic(false))).collect();
+            state.changelogs.iter().map(topic(true)).chain(tables.iter().map(topic(false))).collect();
         topics.sort_unstable_by_key(|topic| topic.name);
         Self {
             topics,
@@ -117,7 +125,7 @@ impl StateDiff {
             self.checkpoints.entry((topic, record.partition)).or_default().rebuilt = rebuilt;
             return;
         }
-        let rebuilt = RowVersion { value: record.value, time: record.timestamp, round: self.round };
+        let rebuilt = self.version(topic, record.value, record.timestamp);
         let key = record.key.as_deref().unwrap_or_default();
         self.add(topic, record.partition, key, Row { rebuilt: Some(rebuilt), stored: None });
     }
@@ -135,7 +143,7 @@ impl StateDiff {
             }
             checkpoints.latest = checkpoints.latest.max(raw.timestamp);
         }
-        let stored = RowVersion { value: raw.value.map(<[u8]>::to_vec), time: None, round: self.round };
+        let stored = self.version(topic, raw.value.map(<[u8]>::to_vec), raw.timestamp);
         self.add(topic, raw.partition, raw.key.unwrap_or_default(), Row { rebuilt: None, stored: Some(stored) });
     }
 
@@ -151,6 +159,11 @@ impl StateDiff {
         all.map(|((topic, partition), both)| {
             (*topic, *partition, both.rebuilt.clone().map(|rebuilt| rebuilt.without_offsets().to_bytes()))
         })
+    }
+
+    fn version(&self, topic: &str, value: Option<Vec<u8>>, time: Option<i64>) -> RowVersion {
+        let is_dated = self.topics.iter().any(|other| other.is_dated && other.name == topic);
+        RowVersion { value, time, is_dated, round: self.round }
     }
 
     fn add(&mut self, topic: &'static str, partition: i32, key: &[u8], row: Row) {
@@ -259,7 +272,16 @@ impl Row {
     }
 
     fn differs(&self) -> bool {
-        self.rebuilt() != self.stored()
+        let [rebuilt, stored] = [&self.rebuilt, &self.stored].map(|side| side.as_ref()?.content());
+        rebuilt != stored
+    }
+}
+
+impl RowVersion {
+    /// What is compared; `None` for a tombstone.
+    fn content(&self) -> Option<(&[u8], i64, &[u8])> {
+        let value = self.value.as_deref()?;
+        Some(self.time.filter(|_| self.is_dated).and_then(|time| undated(value, time)).unwrap_or((&[], 0, value)))
     }
 }
 
@@ -273,7 +295,7 @@ impl Entry for Row {
         for (side, later) in [(&mut self.rebuilt, later.rebuilt), (&mut self.stored, later.stored)] {
             let Some(mut later) = later else { continue };
             // A repeated value is not a change.
-            if let Some(side) = side.as_ref().filter(|side| side.value == later.value) {
+            if let Some(side) = side.as_ref().filter(|side| side.content() == later.content()) {
                 later.round = side.round;
             }
             *side = Some(later);
@@ -298,6 +320,7 @@ impl Encode for RowVersion {
     fn encode(&self, out: &mut Vec<u8>) {
         encode::option(self.value.as_ref(), out, |value, out| encode::bytes(value, out));
         self.time.encode(out);
+        self.is_dated.encode(out);
         self.round.encode(out);
     }
 }
@@ -305,6 +328,11 @@ impl Encode for RowVersion {
 impl Decode for RowVersion {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let value = cursor.option("option", Cursor::bytes)?;
-        Ok(Self { value, time: Decode::decode(cursor)?, round: Decode::decode(cursor)? })
+        Ok(Self {
+            value,
+            time: Decode::decode(cursor)?,
+            is_dated: Decode::decode(cursor)?,
+            round: Decode::decode(cursor)?,
+        })
     }
 }

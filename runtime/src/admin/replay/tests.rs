@@ -16,6 +16,7 @@ use crate::record::owned::OwnedRecord;
 use crate::schema::format::{Long, Nullable, Utf8};
 use crate::schema::topic::Topic;
 use crate::service::context::ServiceInfo;
+use crate::streams::operator::dedupe::Deduplicate;
 use crate::streams::operator::table::Table;
 use crate::streams::operator::window::TimeWindows;
 use crate::streams::operator::windowed::Windows;
@@ -75,7 +76,7 @@ fn flow(then: Then) -> (Flow, StateDiff) {
     let partitions = HashMap::from([(BY_REGION.name().to_owned(), 12), (TOTALS.name().to_owned(), 1)]);
     let context = crate::testing::context(ServiceInfo { topology: "shop", name: "revenue" });
     let spill = SpillConfig::new(std::env::temp_dir(), 1000);
-    let rows = StateDiff::of(&offline.state.changelogs, &[TOTALS.name()], spill.folder.join("replay"));
+    let rows = StateDiff::of(&offline.state, &[TOTALS.name()], spill.folder.join("replay"));
     (Flow::of(&offline, context, partitions, spill), rows)
 }
 
@@ -129,6 +130,42 @@ async fn a_failed_record_is_skipped_only_if_the_error_policy_allows_it() {
     assert_eq!((lenient.skipped, difference(&mut rows, CHANGELOG)), (1, Difference::default()));
 }
 
+struct Seen(Deduplicate<Utf8>);
+
+impl State for Seen {
+    fn new() -> Self {
+        Self(Deduplicate::new(1, 1000))
+    }
+
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOG, &mut self.0);
+    }
+}
+
+#[test]
+fn entries_are_compared_by_their_own_time_and_not_by_that_of_their_commit() {
+    let processor = Processor::new(ServiceInfo { topology: "shop", name: "once" }, "once");
+    let processor = processor.part(SubTopology::<Seen>::new().input(SALES, |_, _, _, _| Ok(())));
+    let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
+    let mut rows = StateDiff::of(&offline.state, &[], std::env::temp_dir().join("replay"));
+    // An entry of this time, committed at that stream time.
+    let entry = |key: &str, time: i64, now: i64| {
+        let mut value = 1_u32.to_be_bytes().to_vec();
+        topology_codec::Encode::encode(&(now - time), &mut value);
+        OwnedRecord { value: Some(value), timestamp: Some(now), ..record(0, key, None) }
+    };
+    for (stored, rebuilt) in [
+        (entry("a", 5, 5), entry("a", 5, 90)),
+        (entry("b", 6, 6), entry("b", 6, 90)),
+        (entry("c", 7, 7), entry("c", 90, 90)),
+    ] {
+        rows.add_stored(CHANGELOG, &RawRecord::given(&stored));
+        rows.add_rebuilt(CHANGELOG, rebuilt);
+    }
+    rows.next_round();
+    assert_eq!(difference(&mut rows, CHANGELOG), Difference { rows: 3, changed: 1, ..Difference::default() });
+}
+
 const MINUTES_CHANGELOG: &str = "minutes-changelog";
 
 struct Minutes(Windows<Utf8, i64>);
@@ -175,7 +212,7 @@ async fn replayed_minutes(sales: &[(i32, i64)], ends: [i64; 2]) -> (Flow, StateD
         .sink(TOTALS);
     let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
     let spill = SpillConfig::new(std::env::temp_dir(), 1000);
-    let mut rows = StateDiff::of(&offline.state.changelogs, &[TOTALS.name()], spill.folder.join("replay"));
+    let mut rows = StateDiff::of(&offline.state, &[TOTALS.name()], spill.folder.join("replay"));
     let mut flow = Flow::of(&offline, crate::testing::context(INFO), HashMap::new(), spill);
     flow.set_cluster_ends(HashMap::from([(SALES.name(), ends.map(Some).to_vec())]));
     let mut offsets = [0; 2];

@@ -39,6 +39,8 @@ pub(crate) struct OfflineState {
     /// The content of the changelogs, and their names.
     pub(crate) kept: MemoryChangelogs,
     pub(crate) changelogs: Vec<&'static str>,
+    /// The changelogs whose values include their age.
+    pub(crate) dated: Vec<&'static str>,
     pub(crate) globals: Arc<Globals>,
     pub(crate) past: Option<EventLog>,
     pub(crate) calls: Arc<PendingReplies>,
@@ -56,6 +58,7 @@ impl Processor {
         let state = OfflineState {
             kept: MemoryChangelogs::default(),
             changelogs: streams.changelogs,
+            dated: streams.dated,
             globals: Arc::new(Globals(streams.globals)),
             past: streams.past,
             calls: Arc::new(PendingReplies::of_test()),

@@ -103,6 +103,10 @@ impl<K: Key> Store for Deduplicate<K> {
         self.store.attach(disk, 1)
     }
 
+    fn has_dated_values(&self) -> bool {
+        true
+    }
+
     fn checkpoint(&mut self) {
         self.store.checkpoint();
     }

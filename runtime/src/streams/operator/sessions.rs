@@ -197,6 +197,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
         self.store.attach(disk, 1)
     }
 
+    fn has_dated_values(&self) -> bool {
+        true
+    }
+
     fn checkpoint(&mut self) {
         self.store.checkpoint();
     }

@@ -304,6 +304,10 @@ where
         self.right.attach(disk.section(b"right"), 2)
     }
 
+    fn has_dated_values(&self) -> bool {
+        true
+    }
+
     fn checkpoint(&mut self) {
         self.left.checkpoint();
         self.right.checkpoint();

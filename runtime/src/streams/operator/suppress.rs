@@ -214,6 +214,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for Sup
         self.store.attach(disk, 1)
     }
 
+    fn has_dated_values(&self) -> bool {
+        true
+    }
+
     fn checkpoint(&mut self) {
         self.store.checkpoint();
     }

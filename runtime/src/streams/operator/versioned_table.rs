@@ -139,6 +139,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<
         self.store.attach(disk, 1)
     }
 
+    fn has_dated_values(&self) -> bool {
+        true
+    }
+
     fn checkpoint(&mut self) {
         self.store.checkpoint();
     }

@@ -33,6 +33,9 @@ struct Backing {
     cached_bytes: usize,
 }
 
+/// Receives the old and the new value of a key.
+type SeeChange<'a, V> = &'a mut dyn FnMut(Option<&V>, Option<&V>);
+
 /// A position in [`KeyedStore::next`].
 #[derive(Default)]
 pub(crate) struct Position {
@@ -186,11 +189,11 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         }
     }
 
-    /// Applies a changelog record. `see` receives the old and the new value.
+    /// Applies a changelog record.
     pub(crate) fn restore(
         &mut self,
         (key, bytes, time): (&[u8], Option<&[u8]>, i64),
-        see: Option<&mut dyn FnMut(Option<&V>, Option<&V>)>,
+        see: Option<SeeChange<'_, V>>,
     ) -> Result<(), IncompatibleState> {
         let value: Option<V> = bytes.map(|bytes| self.fingerprint.read(bytes)).transpose()?;
         // A standby replica that was active before has cached values, which would hide those on disk.

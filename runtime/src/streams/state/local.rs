@@ -5,9 +5,11 @@ use std::io;
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::{LocalStore, Sealed};
 use super::disk::directory::StateDirectory;
+use super::disk::is_repaired_by_rebuild;
 use super::restore::RestorePositions;
 use super::snapshot::ChangelogPosition;
 use super::store::Store;
+use crate::service::ServiceError;
 use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
@@ -129,4 +131,9 @@ impl<S: State> Checkpointed<S> {
 /// The position of one changelog.
 pub(crate) fn position_of(positions: &RestorePositions, changelog: &str) -> Option<ChangelogPosition> {
     positions.iter().find(|(topic, _)| *topic == changelog).map(|(_, position)| *position)
+}
+
+/// Distinguishes a store that a rebuild repairs from a disk that cannot be used.
+pub(crate) fn service_error(error: io::Error) -> ServiceError {
+    if is_repaired_by_rebuild(&error) { ServiceError::CorruptStore(error) } else { ServiceError::Disk(error) }
 }

@@ -17,12 +17,13 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::Sealed;
-use super::local::position_of;
+use super::local::{position_of, service_error};
 use super::restore::{
     ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, RestorePositions, StandaloneConsumer, ids, of_store,
 };
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
 use crate::librdkafka::{Batch, PartitionQueue, TopicId};
+use crate::record::error::Chain;
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::operator::global_table::follow::count;
@@ -158,8 +159,13 @@ impl<S: State> StandbyReplicas<S> {
             match StandbyFollower::begin(self, config, &topics) {
                 Ok(follower) => match follower.and_then(|follower| follower.run(self)) {
                     Ok(()) => backoff = Backoff::startup(),
+                    Err(ServiceError::CorruptStore(error)) => {
+                        tracing::warn!("rebuilding a state store of a standby replica from its changelog: {error}");
+                        thread::sleep(backoff.pause());
+                    }
                     Err(error) => {
                         self.slots().drop_replicas();
+                        let error = Chain(&error);
                         return tracing::warn!(
                             "stopped standby replicas, so state will be restored on assignment: {error}"
                         );
@@ -260,8 +266,14 @@ impl StandbyFollower {
                 if slots.generation != self.generation {
                     return Ok(());
                 }
-                if let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition) {
-                    replica.put(log, &batch)?;
+                if let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition)
+                    && let Err(error) = replica.put(log, &batch)
+                {
+                    // Closing its files can block, which must not delay an assignment.
+                    let faulty = slots.of.remove(&log.partition);
+                    drop(slots);
+                    drop(faulty);
+                    return Err(error);
                 }
             }
             if has_come {
@@ -323,7 +335,7 @@ impl<S: State> Replica<S> {
         }
         let position = position_of(&self.marks, topic);
         self.state.seal_due(|changelog| (changelog == topic).then_some(position)).into_iter().for_each(Sealed::flush);
-        self.state.check_disks().map_err(ServiceError::Disk)
+        self.state.check_disks().map_err(service_error)
     }
 }
 

@@ -52,6 +52,12 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn loaded(&mut self) {}
 
+    /// Whether its changelog values include their age, so that equal entries can have different bytes.
+    #[doc(hidden)]
+    fn has_dated_values(&self) -> bool {
+        false
+    }
+
     /// Whether it belongs on disk even if the other stores of its sub-topology do not.
     #[doc(hidden)]
     fn is_on_disk(&self) -> bool {

@@ -16,7 +16,7 @@ mod uncommitted;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use topology_codec::{Decode, Encode};
+use topology_codec::{Cursor, Decode, Encode};
 
 use super::clock::Clock;
 use super::disk::{self, Disk};
@@ -154,6 +154,14 @@ impl<V: Encode> Encode for Dated<'_, V> {
         self.0.encode(out);
         self.1.encode(out);
     }
+}
+
+/// What a changelog record with this timestamp means, whenever it was written: its fingerprint, and the time and bytes of its value.
+pub(crate) fn undated(record: &[u8], timestamp: i64) -> Option<(&[u8], i64, &[u8])> {
+    let (fingerprint, dated) = record.split_at_checked(size_of::<StateFingerprint>())?;
+    let mut cursor = Cursor::new(dated);
+    let age = i64::decode(&mut cursor).ok()?;
+    Some((fingerprint, timestamp.saturating_sub(age), cursor.rest()))
 }
 
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {

@@ -22,8 +22,7 @@ use crate::streams::state::changelog::{ChangelogBuffer, Changelogs};
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::checkpoint::Sealed;
 use crate::streams::state::disk::directory::StateDirectory;
-use crate::streams::state::disk::is_repaired_by_rebuild;
-use crate::streams::state::local::position_of;
+use crate::streams::state::local::{position_of, service_error};
 use crate::streams::state::restore;
 use crate::streams::state::standby::Replica;
 use crate::streams::sub_topology::State;
@@ -143,9 +142,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
             // The files of an offline task are temporary, so there is no commit to wait for.
             task_state.stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
         }
-        task_state.stores.check_disks().map_err(|error| {
-            if is_repaired_by_rebuild(&error) { ServiceError::CorruptStore(error) } else { ServiceError::Disk(error) }
-        })?;
+        task_state.stores.check_disks().map_err(service_error)?;
         let numbers: Result<Vec<usize>, SendError> = topics.into_iter().map(|topic| producer.number(topic)).collect();
         let numbers = numbers.map_err(ServiceError::Lost)?;
         for change in changes.iter() {

@@ -38,9 +38,11 @@ struct Checkpoint {
     /// `None` if the files must not be used again.
     position: Option<ChangelogPosition>,
     complete_at: i64,
-    /// Keys, each with its value and timestamp.
-    records: Vec<(Vec<u8>, (Option<Vec<u8>>, i64))>,
+    records: Vec<Record>,
 }
+
+/// A changelog key, with its value and timestamp.
+type Record = (Vec<u8>, (Option<Vec<u8>>, i64));
 
 impl LocalStore {
     /// Puts an empty store on disk. If there is a checkpoint of `changelog`, the store gets its content, and its position is returned.

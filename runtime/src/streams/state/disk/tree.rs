@@ -267,9 +267,11 @@ impl Drop for Tree {
     }
 }
 
+type FallibleScan = Box<dyn DoubleEndedIterator<Item = lsm_tree::Result<(Slice, Slice)>> + Send>;
+
 /// A scan that ends at the first error.
 struct Records {
-    records: Option<Box<dyn DoubleEndedIterator<Item = lsm_tree::Result<(Slice, Slice)>> + Send>>,
+    records: Option<FallibleScan>,
     tree: Arc<Tree>,
     prefix: usize,
 }
@@ -320,7 +322,7 @@ fn guarded<T>(operation: impl FnOnce() -> lsm_tree::Result<T>) -> io::Result<T> 
     match catch_unwind(AssertUnwindSafe(operation)) {
         Ok(Ok(result)) => Ok(result),
         Ok(Err(lsm_tree::Error::Io(error))) => Err(classify(error)),
-        Ok(Err(error)) => Err(corrupt(&format!("{error:?}"))),
+        Ok(Err(error)) => Err(corrupt(&format!("a file is damaged or missing ({error:?})"))),
         Err(payload) => Err(corrupt(&panics::message(&*payload))),
     }
 }

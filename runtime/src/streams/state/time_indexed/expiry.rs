@@ -176,7 +176,8 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
     /// The first version of a cached key in a range, which is then cached.
     fn first_version(&mut self, number: KeyId, places: RangeInclusive<i64>) -> Option<i64> {
         if self.backing.is_some() {
-            self.fetch(&self.interner.key(number).to_vec(), places.clone(), Needed::First);
+            let key = self.interner.key(number).to_vec();
+            self.fetch(&key, places.clone(), Needed::First);
         }
         self.entries.range(number, places).find(|(_, entry)| entry.value.is_some()).map(|(place, _)| place)
     }
