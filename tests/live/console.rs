@@ -56,9 +56,10 @@ const ACTION_PAGES: [&str; 2] = ["/topics/orders/produce", "/actions/move?name=b
 const VIOLATIONS: &str = "axe.run({ resultTypes: ['violations'] }).then(({ violations }) =>
   violations.flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => [id, ...target, failureSummary].join(': '))))";
 
-/// Counts the elements of a diagram that are replaced, and those that are updated.
+/// Counts the elements of a diagram that are replaced, and those that are updated. A lag that comes and goes is only text.
 const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
-  new MutationObserver((records) => records.forEach(({ type }) => seen[type === 'childList' ? 'drawn' : 'changed']++))
+  const draws = ({ addedNodes, removedNodes }) => [...addedNodes, ...removedNodes].some((node) => node instanceof Element);
+  new MutationObserver((records) => records.forEach((record) => seen[draws(record) ? 'drawn' : 'changed']++))
     .observe(document.querySelector('.picture'), { subtree: true, childList: true, characterData: true, attributes: true });";
 
 pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
