@@ -200,6 +200,22 @@ impl<'a> Result<'a> {
         })
     }
 
+    /// Whether its accumulator stores any number of values, and can spill them.
+    pub(crate) fn is_collection(&self) -> bool {
+        let Outcome::Function { function, .. } = self.outcome else { return false };
+        match function {
+            Function::Collect | Function::CountDistinct => true,
+            Function::MinBy | Function::MaxBy => self.stores_all,
+            // Spilled values are sorted by their `Rank`, which only scalar types have.
+            Function::Min | Function::Max => {
+                use RustType::{Bool, Bytes, F32, F64, I32, I64, Logical, String};
+                let value = self.avro.as_ref().map(|(rust_type, _)| not_null(rust_type));
+                self.stores_all && matches!(value, Some(Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String))
+            }
+            _ => false,
+        }
+    }
+
     /// The fingerprint input that determines whether stored state is still compatible.
     pub(crate) fn form(&self, names: &Names<'_>) -> Option<String> {
         let Outcome::Function { function, .. } = self.outcome else { return None };

@@ -11,6 +11,7 @@
 //! * `totals`: `aggregate` and `late` stages; `held`: `suppress` stages.
 //! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
 //! * `range`: checks that sums and counts fit their types.
+//! * `collections`: accumulators that spill large collections.
 //! * `keys`: keys that expressions compute.
 //! * `rows`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
 //! * `process`: user code with per-key state and timers.
@@ -24,6 +25,7 @@
 //! * `form`: the fingerprint that identifies the format of stored state.
 //! * `wiring`: which function reads which topic.
 
+mod collections;
 mod decide;
 mod diamond;
 mod enrich;

@@ -5,7 +5,7 @@
 //!
 //! * [`SubTopology`] declares the stages that share state, and [`watermark`] their event time.
 //! * [`Table`], [`VersionedTable`], [`Windows`], [`Sessions`] and [`Sliding`] are state stores, and [`aggregate`] has the functions that
-//!   update them.
+//!   update them. [`Incremental`] adds large collections to a store.
 //! * [`StreamJoin`] and [`ForeignKeyIndex`] join, [`Deduplicate`] drops duplicates, and [`SuppressBuffer`] delays updates.
 //! * [`Query`] is an interactive query.
 
@@ -19,6 +19,7 @@ pub use crate::streams::operator::change;
 pub use crate::streams::operator::change::{Change, unknown_row};
 pub use crate::streams::operator::dedupe::Deduplicate;
 pub use crate::streams::operator::foreign_key_join::ForeignKeyIndex;
+pub use crate::streams::operator::incremental::Incremental;
 pub use crate::streams::operator::partial_aggregate::{Subtotal, Total};
 pub use crate::streams::operator::process::{Ending, ProcessContext};
 pub use crate::streams::operator::retraction;

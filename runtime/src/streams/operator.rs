@@ -2,6 +2,7 @@
 //!
 //! * [`table`], [`versioned_table`], `global_table`: tables. [`change`], [`retraction`]: their updates.
 //! * [`aggregate`]: aggregate functions. [`partial_aggregate`]: pre-aggregation before a repartition topic.
+//! * [`incremental`]: aggregations with large collections.
 //! * [`window`], [`windowed`]: tumbling and hopping windows. [`sessions`], [`sliding`]: the other kinds.
 //! * [`stream_join`], [`foreign_key_join`]: joins.
 //! * [`dedupe`], [`suppress`]: drop duplicates, and delay updates.
@@ -12,6 +13,7 @@ pub mod change;
 pub mod dedupe;
 pub mod foreign_key_join;
 pub(crate) mod global_table;
+pub mod incremental;
 pub mod partial_aggregate;
 pub mod process;
 pub mod retraction;

@@ -4,7 +4,8 @@
 //!   events as stores encode them. [`clock`]: the stream time of a store.
 //! * [`keyed`]: one value for each key, built on [`key_value`].
 //! * [`time_indexed`]: several values for each key, built on [`interner`] and [`ordered`].
-//! * [`disk`]: where both keep what exceeds their caches. [`local`]: the stores that one task has there.
+//! * [`elements`]: the large collections of accumulators, in order.
+//! * [`disk`]: where they keep what exceeds their caches. [`local`]: the stores that one task has there.
 //! * [`small_key`], [`tag`]: how their indexes hold keys.
 //! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting from a
 //!   checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica where there is one.
@@ -13,6 +14,7 @@ pub(crate) mod changelog;
 pub(crate) mod changelog_reader;
 pub(crate) mod clock;
 pub(crate) mod disk;
+pub(crate) mod elements;
 pub(crate) mod entry;
 pub(crate) mod interner;
 pub mod key;

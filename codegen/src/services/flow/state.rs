@@ -149,7 +149,7 @@ impl Flow<'_> {
                 }
             }
         });
-        let total = self.total(index, name, &results);
+        let (total, accumulator) = (self.total(index, name, &results), self.accumulator(index, aggregate, name));
         let doc = format!(" The per-key accumulator of stage `{}`.", self.processor.flow[index].name);
         // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
@@ -165,6 +165,7 @@ impl Flow<'_> {
 
             #merge
             #total
+            #accumulator
 
             impl Encode for #name {
                 fn encode(&self, #out: &mut Vec<u8>) {
@@ -343,7 +344,7 @@ impl Flow<'_> {
             }
             Operation::Aggregate(aggregate) => {
                 let kept = self.state.kept[id.0].as_ref()?;
-                match &aggregate.window {
+                let store = match &aggregate.window {
                     None => (quote!(stream::Table<#key, #kept>), quote!(stream::Table::new(#form))),
                     Some(window) => {
                         let (store, shape) = shape(window);
@@ -353,7 +354,8 @@ impl Flow<'_> {
                             quote!(stream::#store::new(#form, #shape) #(.with_offset(#offset))*),
                         )
                     }
-                }
+                };
+                self.incremental(id.0, aggregate, store)
             }
             _ => return None,
         })

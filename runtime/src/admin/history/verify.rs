@@ -10,9 +10,8 @@ use super::{FailedEvent, History, ReplayedAggregates};
 use crate::admin::driver::Phase;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
+use crate::streams::state::store::RESERVED_PREFIX;
 
-/// The prefix of reserved changelog keys: checkpoints and command ids.
-const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";
 /// The maximum number of rounds. Running instances cause transient differences.
 const MAX_ROUNDS: usize = 3;
 

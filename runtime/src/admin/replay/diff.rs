@@ -17,6 +17,7 @@ use crate::engine::RawRecord;
 use crate::processor::stateful::offline::OfflineState;
 use crate::record::owned::OwnedRecord;
 use crate::streams::checkpoint::is_reserved;
+use crate::streams::state::store::RESERVED_PREFIX;
 use crate::streams::state::time_indexed::undated;
 use crate::streams::watermark::checkpoint::{self, Checkpoint};
 
@@ -125,8 +126,8 @@ impl StateDiff {
             self.checkpoints.entry((topic, record.partition)).or_default().rebuilt = rebuilt;
             return;
         }
-        let rebuilt = self.version(topic, record.value, record.timestamp);
         let key = record.key.as_deref().unwrap_or_default();
+        let rebuilt = self.version((topic, key), record.value, record.timestamp);
         self.add(topic, record.partition, key, Row { rebuilt: Some(rebuilt), stored: None });
     }
 
@@ -143,8 +144,9 @@ impl StateDiff {
             }
             checkpoints.latest = checkpoints.latest.max(raw.timestamp);
         }
-        let stored = self.version(topic, raw.value.map(<[u8]>::to_vec), raw.timestamp);
-        self.add(topic, raw.partition, raw.key.unwrap_or_default(), Row { rebuilt: None, stored: Some(stored) });
+        let key = raw.key.unwrap_or_default();
+        let stored = self.version((topic, key), raw.value.map(<[u8]>::to_vec), raw.timestamp);
+        self.add(topic, raw.partition, key, Row { rebuilt: None, stored: Some(stored) });
     }
 
     /// The watermark that a store has reached in the service.
@@ -161,8 +163,9 @@ impl StateDiff {
         })
     }
 
-    fn version(&self, topic: &str, value: Option<Vec<u8>>, time: Option<i64>) -> RowVersion {
-        let is_dated = self.topics.iter().any(|other| other.is_dated && other.name == topic);
+    fn version(&self, (topic, key): (&str, &[u8]), value: Option<Vec<u8>>, time: Option<i64>) -> RowVersion {
+        let is_dated =
+            !key.starts_with(RESERVED_PREFIX) && self.topics.iter().any(|other| other.is_dated && other.name == topic);
         RowVersion { value, time, is_dated, round: self.round }
     }
 

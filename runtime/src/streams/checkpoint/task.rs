@@ -105,6 +105,6 @@ pub(super) fn loss(summary: Option<StoreSummary>, log: LogIdentity, partition: i
 /// The changelog and the number of keys of each store.
 fn sizes<S: State>(state: &mut S) -> Vec<(&'static str, i64)> {
     let mut sizes = Vec::new();
-    state.each(&mut |changelog, store| sizes.push((changelog, i64::try_from(store.len()).unwrap_or(i64::MAX))));
+    state.each(&mut |changelog, store| sizes.push((changelog, i64::try_from(store.logged_len()).unwrap_or(i64::MAX))));
     sizes
 }

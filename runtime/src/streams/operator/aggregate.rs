@@ -5,11 +5,17 @@
 //! * `sum`: the accumulator of sums, and its encoding.
 //! * `exact`: sums of floating-point numbers that can be retracted.
 //! * `number`: the numeric types of results.
+//! * `collect`, `distinct`: lists, and distinct counts.
 //! * `rows`: the minimum, the maximum and the distinct count of values that can be retracted.
 //! * `top`: `max_by` and `min_by`. `rank`: what they compare.
+//! * `collection`: how those spill when they are large. `multiset`: the spilled form of `rows` and `top`.
 //! * `schema`: the schema of an accumulator that holds a whole record.
 
+mod collect;
+mod collection;
+mod distinct;
 mod exact;
+mod multiset;
 mod number;
 mod rank;
 mod rows;
@@ -17,13 +23,14 @@ mod schema;
 mod sum;
 mod top;
 
-use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-use crate::record::nullable::Nullable;
-
+pub use collect::Collect;
+pub(crate) use collection::Owner;
+pub use collection::{Accumulator, Collection};
+pub use distinct::CountDistinct;
 pub use number::{Number, OutOfRange};
 pub use rank::Rank;
 pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};
@@ -240,91 +247,6 @@ ends! {
     First <;
     /// `last(...)`: the value of the record with the latest event time. On a tie, the last to arrive wins.
     Last >=;
-}
-
-/// `collect(...)`: all values, in arrival order.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Collect<T>(Vec<T>);
-
-encoded!(Collect<T> { 0 });
-
-impl<T> Default for Collect<T> {
-    fn default() -> Self {
-        Self(Vec::new())
-    }
-}
-
-impl<T: Clone> Collect<T> {
-    /// Appends a value.
-    pub fn add(&mut self, value: impl Into<T>) {
-        self.0.push(value.into());
-    }
-
-    /// Retracts the first value that equals this one.
-    pub fn remove(&mut self, value: impl Into<T>)
-    where
-        T: PartialEq,
-    {
-        let value = value.into();
-        if let Some(place) = self.0.iter().position(|own| *own == value) {
-            self.0.remove(place);
-        }
-    }
-
-    /// Appends the values of a partial result.
-    pub fn merge(&mut self, other: Self) {
-        self.0.extend(other.0);
-    }
-
-    /// All values.
-    pub fn value(&self) -> Vec<T> {
-        self.0.clone()
-    }
-}
-
-/// `count_distinct(...)`: the number of distinct values. It stores an 8-byte hash of each.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct CountDistinct(BTreeSet<u64>);
-
-impl Encode for CountDistinct {
-    fn encode(&self, out: &mut Vec<u8>) {
-        self.0.iter().copied().collect::<Vec<u64>>().encode(out);
-    }
-}
-
-impl Decode for CountDistinct {
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-        Vec::decode(cursor).map(|hashes| Self(hashes.into_iter().collect()))
-    }
-}
-
-impl CountDistinct {
-    /// Adds a value.
-    pub fn add(&mut self, value: impl Hash) {
-        self.0.insert(hash(value));
-    }
-
-    /// Adds a value unless it is null.
-    pub fn add_nullable(&mut self, value: Nullable<impl Hash>) {
-        match value {
-            Nullable::Required(value) => self.add(value),
-            // Earlier releases hashed the whole `Option`, so their state has these hashes, and may have that of null.
-            Nullable::Optional(value) => {
-                self.0.remove(&hash(None::<()>));
-                self.0.extend(value.is_some().then(|| hash(value)));
-            }
-        }
-    }
-
-    /// Adds the values of a partial result.
-    pub fn merge(&mut self, other: Self) {
-        self.0.extend(other.0);
-    }
-
-    /// The number of distinct values.
-    pub fn value<T: Number>(&self) -> T {
-        T::of_count(i64::try_from(self.0.len()).unwrap_or(i64::MAX))
-    }
 }
 
 fn hash(value: impl Hash) -> u64 {

@@ -133,6 +133,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         None
     }
 
+    /// The starts of the closed windows whose tombstones are not in the changelog yet.
+    pub(super) fn closed_starts(&self) -> impl Iterator<Item = i64> {
+        self.closed.iter().map(|closed| closed.start)
+    }
+
     fn close(&mut self) {
         let (windows, now) = (self.windows, self.clock.now());
         while let Some(first) = self.open.first_entry().filter(|first| windows.is_closed(*first.key(), now)) {

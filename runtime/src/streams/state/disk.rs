@@ -42,6 +42,7 @@ const STORE: u8 = 2;
 const SUMMARY: u8 = 0;
 pub(crate) const ENTRIES: u8 = 1;
 pub(crate) const TIME_INDEX: u8 = 2;
+pub(crate) const ELEMENTS: u8 = 3;
 
 /// The longest key that is its own local name. The tree accepts at most 64 KiB, and Kafka much more.
 pub(crate) const MAX_NAME: usize = if cfg!(test) { 24 } else { 4096 };
@@ -81,12 +82,12 @@ impl Disk {
 
     /// The records whose keys start with `prefix`.
     pub(crate) fn scan(&self, prefix: &[u8]) -> Scan {
-        self.scan_from(prefix, &self.key(prefix))
+        self.scan_from(prefix, prefix)
     }
 
     /// The records from `first` on.
     pub(crate) fn tail(&self, first: &[u8]) -> Scan {
-        self.scan_from(first, &self.prefix)
+        self.scan_from(&[], first)
     }
 
     /// The records from `first` to `last`, inclusive.
@@ -94,7 +95,9 @@ impl Disk {
         self.tree.range(self.key(first), Bound::Included(self.key(last)), self.prefix.len())
     }
 
-    fn scan_from(&self, first: &[u8], within: &[u8]) -> Scan {
+    /// The records whose keys start with `prefix`, from `first` on.
+    pub(crate) fn scan_from(&self, prefix: &[u8], first: &[u8]) -> Scan {
+        let within = self.key(prefix);
         // Every prefix starts with a byte below 0xff, so it has a successor.
         let length = within.iter().rposition(|byte| *byte < u8::MAX).unwrap_or_default();
         let end = [&within[..length], &[within[length] + 1]].concat();

@@ -116,12 +116,21 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn len(&self) -> usize;
 
+    /// How many keys of its changelog have a value. A changelog that has lost records, but none of those, is complete.
+    #[doc(hidden)]
+    fn logged_len(&self) -> usize {
+        self.len()
+    }
+
     /// Whether it has no values.
     #[doc(hidden)]
     fn is_empty(&self) -> bool {
         self.len() == 0
     }
 }
+
+/// The start of the changelog keys that are no keys of records: checkpoints, schemas, command ids and the elements of collections.
+pub(crate) const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";
 
 /// A store that supports interactive queries. Only the stores of this crate implement it.
 pub trait Readable: Store {

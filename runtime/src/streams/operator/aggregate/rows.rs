@@ -1,11 +1,16 @@
 //! `min`, `max` and `count_distinct` over the rows of a table. Each counts how many rows have each value, so that it can retract any.
 
+use std::cmp::Reverse;
 use std::hash::Hash;
+use std::mem::take;
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-use super::{ADDED, Number, hash};
+use super::collection::{Collection, Owner, read_spilled, write_spilled};
+use super::multiset::{Multiset, Order, is_large};
+use super::{ADDED, Number, Rank, hash};
 use crate::record::nullable::Nullable;
+use crate::streams::state::elements::ElementStore;
 
 /// `min(...)` of values that can be retracted.
 pub type MinOfRows<T> = Extreme<T, false>;
@@ -18,6 +23,8 @@ pub type MaxOfRows<T> = Extreme<T, true>;
 pub struct Extreme<T, const IS_MAX: bool> {
     /// Distinct values in ascending order, each with its count. All unordered values count as one, which comes first.
     counts: Vec<(T, i64)>,
+    /// Replaces `counts` while there are many values.
+    spilled: Option<Box<Multiset<T>>>,
 }
 
 /// `count_distinct(...)` of values that can be retracted. It stores a hash and a count for each.
@@ -28,6 +35,9 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
     /// Adds a value.
     pub fn add(&mut self, value: impl Into<T>) {
         let value = value.into();
+        if let Some(spilled) = &mut self.spilled {
+            return spilled.changes.push((value, 1));
+        }
         match self.search(&value) {
             Ok(position) => self.counts[position].1 += 1,
             Err(position) => self.counts.insert(position, (value, 1)),
@@ -36,6 +46,9 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
 
     /// Retracts a value.
     pub fn remove(&mut self, value: impl Into<T>) {
+        if let Some(spilled) = &mut self.spilled {
+            return spilled.changes.push((value.into(), -1));
+        }
         let Ok(position) = self.search(&value.into()) else { return };
         self.counts[position].1 -= 1;
         if self.counts[position].1 == 0 {
@@ -45,7 +58,7 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
 
     /// Whether it has no values.
     pub fn is_empty(&self) -> bool {
-        self.counts.is_empty()
+        self.counts.is_empty() && self.spilled.is_none()
     }
 
     /// The value.
@@ -54,6 +67,9 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
     ///
     /// If it has none.
     pub fn value(&self) -> T {
+        if let Some(spilled) = &self.spilled {
+            return spilled.first.first().expect(ADDED).clone();
+        }
         let first = self.counts.iter().find(|(value, _)| !IS_MAX && is_ordered(value));
         first.or(self.counts.last()).expect(ADDED).0.clone()
     }
@@ -62,6 +78,37 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
         self.counts.binary_search_by(|(own, _)| {
             own.partial_cmp(value).unwrap_or_else(|| is_ordered(own).cmp(&is_ordered(value)))
         })
+    }
+}
+
+impl<T: Rank + PartialOrd + Encode + Decode + Clone, const IS_MAX: bool> Collection for Extreme<T, IS_MAX> {
+    fn settle(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore) {
+        if is_large(self.counts.iter().map(|(value, count)| (value, *count))) {
+            self.spilled = Some(Box::new(Multiset::new(origin, take(&mut self.counts))));
+        }
+        let write = |value: &T, out: &mut Vec<u8>| {
+            out.push(u8::from(!is_ordered(value)));
+            if IS_MAX { Reverse(value).write_rank(out) } else { value.write_rank(out) }
+        };
+        let order = Order { write, limit: 1 };
+        if let Some(values) = self.spilled.as_mut().and_then(|spilled| spilled.settle(&order, owner, elements)) {
+            self.spilled = None;
+            values.into_iter().for_each(|value| self.add(value));
+        }
+    }
+
+    fn origin(&self) -> Option<i64> {
+        Some(self.spilled.as_ref()?.origin)
+    }
+}
+
+impl Collection for DistinctRows {
+    fn settle(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore) {
+        self.0.settle(owner, origin, elements);
+    }
+
+    fn origin(&self) -> Option<i64> {
+        self.0.origin()
     }
 }
 
@@ -82,25 +129,27 @@ impl DistinctRows {
 
     /// The number of distinct values.
     pub fn value<T: Number>(&self) -> T {
-        T::of_count(i64::try_from(self.0.counts.len()).unwrap_or(i64::MAX))
+        let inline = i64::try_from(self.0.counts.len()).unwrap_or(i64::MAX);
+        T::of_count(self.0.spilled.as_ref().map_or(inline, |spilled| spilled.len))
     }
 }
 
 impl<T, const IS_MAX: bool> Default for Extreme<T, IS_MAX> {
     fn default() -> Self {
-        Self { counts: Vec::new() }
+        Self { counts: Vec::new(), spilled: None }
     }
 }
 
 impl<T: Encode, const IS_MAX: bool> Encode for Extreme<T, IS_MAX> {
     fn encode(&self, out: &mut Vec<u8>) {
+        write_spilled(self.spilled.as_ref(), out);
         self.counts.encode(out);
     }
 }
 
 impl<T: Decode, const IS_MAX: bool> Decode for Extreme<T, IS_MAX> {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-        Vec::decode(cursor).map(|counts| Self { counts })
+        Ok(Self { spilled: read_spilled(cursor)?, counts: Decode::decode(cursor)? })
     }
 }
 

@@ -3,6 +3,7 @@
 use topology_codec::Decimal;
 
 use super::*;
+use crate::record::nullable::Nullable;
 
 fn bytes(value: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::new();

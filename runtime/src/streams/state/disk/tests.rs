@@ -16,13 +16,13 @@ use crate::streams::state::snapshot::ChangelogPosition;
 
 const TOPIC: (i64, i64) = (1, 2);
 
-type Record = (Vec<u8>, Option<Vec<u8>>, i64);
+pub(crate) type Record = (Vec<u8>, Option<Vec<u8>>, i64);
 
 /// A state directory that is deleted on drop.
-struct Folder(PathBuf, StateDirectory);
+pub(crate) struct Folder(PathBuf, StateDirectory);
 
 impl Folder {
-    fn new(test: &str, budget: usize) -> Self {
+    pub(crate) fn new(test: &str, budget: usize) -> Self {
         let parent =
             Some(PathBuf::from("/dev/shm")).filter(|memory| memory.is_dir()).unwrap_or_else(std::env::temp_dir);
         let path = parent.join(format!("topology-disk-{test}-{}", std::process::id()));
@@ -31,7 +31,7 @@ impl Folder {
     }
 
     /// Opens a store whose changelog has `end` records. Returns it with the offset of its checkpoint.
-    fn open(&self, store: &mut dyn Store, end: usize) -> std::io::Result<(LocalStore, Option<usize>)> {
+    pub(crate) fn open(&self, store: &mut dyn Store, end: usize) -> std::io::Result<(LocalStore, Option<usize>)> {
         let changelog = LogExtent { topic: "changelog", id: Some(TOPIC), first: 0, end: end as i64 };
         let (local, position) = LocalStore::open(&self.1, "store", Some(&changelog), store)?;
         Ok((local, position.map(|position| position.next as usize)))
@@ -54,27 +54,27 @@ pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-fn at(next: usize) -> ChangelogPosition {
+pub(crate) fn at(next: usize) -> ChangelogPosition {
     ChangelogPosition { topic: TOPIC, next: next as i64 }
 }
 
-fn commit(store: &mut dyn Store, log: &mut Vec<Record>) {
+pub(crate) fn commit(store: &mut dyn Store, log: &mut Vec<Record>) {
     store.changes(&mut |key, value, time| log.push((key.to_vec(), value.map(<[u8]>::to_vec), time)));
 }
 
-fn restore(store: &mut dyn Store, records: &[Record]) {
+pub(crate) fn restore(store: &mut dyn Store, records: &[Record]) {
     for (key, value, time) in records {
         store.restore(key, value.as_deref(), *time).expect("the store has written it");
     }
 }
 
 /// The values that remain of a changelog after compaction.
-fn compacted(log: &[Record]) -> BTreeMap<&[u8], &[u8]> {
+pub(crate) fn compacted(log: &[Record]) -> BTreeMap<&[u8], &[u8]> {
     let last: BTreeMap<&[u8], _> = log.iter().map(|(key, value, _)| (key.as_slice(), value.as_deref())).collect();
     last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
 }
 
-fn dice(seed: u64) -> impl FnMut(i64) -> i64 {
+pub(crate) fn dice(seed: u64) -> impl FnMut(i64) -> i64 {
     let mut state = seed;
     move |sides| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

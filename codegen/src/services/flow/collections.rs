@@ -1,0 +1,48 @@
+//! Aggregations whose accumulators spill large collections, such as the values of `count_distinct`.
+
+use proc_macro2::{Ident, TokenStream};
+use quote::quote;
+use topology::ir::{Aggregate, Emit, WindowShape};
+
+use super::Flow;
+use crate::services::aggregate::Result;
+
+impl Flow<'_> {
+    /// The fields of an accumulator that can spill. Their positions are part of the changelog keys of their elements.
+    fn collections(&self, index: usize, aggregate: &Aggregate) -> Vec<Ident> {
+        if aggregate.window.as_ref().is_some_and(|window| matches!(window.shape, WindowShape::Sliding(_))) {
+            return Vec::new();
+        }
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+        results.iter().filter(|result| result.is_collection()).map(Result::name).collect()
+    }
+
+    /// Implements `aggregate::Accumulator` for the accumulator `name`, if it has collections.
+    pub(super) fn accumulator(&self, index: usize, aggregate: &Aggregate, name: &Ident) -> Option<TokenStream> {
+        let fields = self.collections(index, aggregate);
+        (!fields.is_empty()).then(|| {
+            quote! {
+                impl aggregate::Accumulator for #name {
+                    fn collections(&mut self, visit: &mut dyn FnMut(&mut dyn aggregate::Collection)) {
+                        #(visit(&mut self.#fields);)*
+                    }
+                }
+            }
+        })
+    }
+
+    /// Wraps the type and the constructor of an aggregation's store, if its accumulator has collections.
+    pub(super) fn incremental(
+        &self,
+        index: usize,
+        aggregate: &Aggregate,
+        (store, new): (TokenStream, TokenStream),
+    ) -> (TokenStream, TokenStream) {
+        if self.collections(index, aggregate).is_empty() {
+            return (store, new);
+        }
+        let is_final = aggregate.window.as_ref().is_some_and(|window| window.emit == Emit::Final);
+        let mode = is_final.then(|| quote!(.emitting_final()));
+        (quote!(stream::Incremental<#store>), quote!(stream::Incremental::new(#new) #mode))
+    }
+}

@@ -1,0 +1,175 @@
+//! The accumulator of `count_distinct` over a stream.
+//!
+//! A large set is a linear hash table whose buckets are elements. A value costs one lookup and rewrites one bucket, and the number of
+//! buckets depends only on the number of values.
+
+use std::hash::Hash;
+use std::mem::take;
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use super::collection::{Collection, Owner, encoded, read_element, read_spilled, write_spilled};
+use super::{Number, hash};
+use crate::record::nullable::Nullable;
+use crate::streams::state::elements::ElementStore;
+
+/// The largest set that stays in the accumulator.
+const MAX_INLINE: usize = 128;
+/// The average number of hashes in a bucket. It is part of the stored format.
+const BUCKET_SIZE: u64 = 16;
+
+/// `count_distinct(...)`: the number of distinct values. It stores an 8-byte hash of each.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CountDistinct {
+    /// The hashes that are not in a table, in ascending order.
+    hashes: Vec<u64>,
+    /// One if it is spilled. There are more only while the record in flight merges sessions.
+    tables: Vec<HashTable>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct HashTable {
+    origin: i64,
+    len: u64,
+}
+
+impl CountDistinct {
+    /// Adds a value.
+    pub fn add(&mut self, value: impl Hash) {
+        insert(&mut self.hashes, hash(value));
+    }
+
+    /// Adds a value unless it is null.
+    pub fn add_nullable(&mut self, value: Nullable<impl Hash>) {
+        match value {
+            Nullable::Required(value) => self.add(value),
+            // Earlier releases hashed the whole `Option`, so their state has these hashes, and may have that of null.
+            Nullable::Optional(value) => {
+                if let Ok(position) = self.hashes.binary_search(&null()) {
+                    self.hashes.remove(position);
+                }
+                if value.is_some() {
+                    self.add(value);
+                }
+            }
+        }
+    }
+
+    /// Adds the values of a partial result.
+    pub fn merge(&mut self, other: Self) {
+        self.tables.extend(other.tables);
+        self.hashes.extend(other.hashes);
+        self.hashes.sort_unstable();
+        self.hashes.dedup();
+    }
+
+    /// The number of distinct values.
+    pub fn value<T: Number>(&self) -> T {
+        let len = self.hashes.len() as u64 + self.tables.first().map_or(0, |table| table.len);
+        T::of_count(i64::try_from(len).unwrap_or(i64::MAX))
+    }
+}
+
+/// The hash of null. It never spills, so that `add_nullable` can remove it.
+fn null() -> u64 {
+    hash(None::<()>)
+}
+
+/// Inserts into a sorted set. Returns whether the hash is new.
+fn insert(hashes: &mut Vec<u64>, hash: u64) -> bool {
+    hashes.binary_search(&hash).map_err(|position| hashes.insert(position, hash)).is_err()
+}
+
+impl Collection for CountDistinct {
+    fn settle(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore) {
+        if self.tables.is_empty() && self.hashes.len() <= MAX_INLINE {
+            return;
+        }
+        self.tables.sort_by_key(|table| table.len);
+        let mut table = self.tables.pop().unwrap_or(HashTable { origin, len: 0 });
+        for smaller in self.tables.drain(..) {
+            let buckets = elements.take(&owner.prefix(smaller.origin));
+            self.hashes.extend(buckets.iter().flat_map(|(_, bucket)| read_element::<Vec<u64>>(bucket)));
+        }
+        let mut buckets = Buckets { prefix: owner.prefix(table.origin), elements };
+        for hash in take(&mut self.hashes) {
+            if hash == null() {
+                self.hashes.push(hash);
+            } else {
+                table.insert(hash, &mut buckets);
+            }
+        }
+        self.tables.push(table);
+    }
+
+    fn origin(&self) -> Option<i64> {
+        Some(self.tables.first()?.origin)
+    }
+}
+
+impl HashTable {
+    fn insert(&mut self, hash: u64, buckets: &mut Buckets<'_>) {
+        let count = self.bucket_count();
+        if !buckets.change(bucket_of(hash, count), |hashes| insert(hashes, hash)) {
+            return;
+        }
+        self.len += 1;
+        if self.bucket_count() > count {
+            // The new bucket has the number `count`, and takes some hashes from the one that stood in for it.
+            let mut moved = Vec::new();
+            buckets.change(bucket_of(count, count), |hashes| {
+                moved.extend(hashes.extract_if(.., |hash| bucket_of(*hash, count + 1) == count));
+                !moved.is_empty()
+            });
+            buckets.change(count, |hashes| {
+                *hashes = moved;
+                !hashes.is_empty()
+            });
+        }
+    }
+
+    fn bucket_count(self) -> u64 {
+        self.len / BUCKET_SIZE + 1
+    }
+}
+
+/// The lowest bits of a hash, with one bit less if that bucket does not exist yet.
+fn bucket_of(hash: u64, count: u64) -> u64 {
+    let mask = (count + 1).next_power_of_two() - 1;
+    if hash & mask < count { hash & mask } else { hash & (mask >> 1) }
+}
+
+struct Buckets<'e> {
+    prefix: Vec<u8>,
+    elements: &'e mut ElementStore,
+}
+
+impl Buckets<'_> {
+    /// Stores a bucket if `change` returns that it has changed it, and returns the same.
+    fn change(&mut self, number: u64, change: impl FnOnce(&mut Vec<u64>) -> bool) -> bool {
+        let mut name = self.prefix.clone();
+        number.cast_signed().encode(&mut name);
+        let stored = self.elements.get(&name);
+        let mut hashes: Vec<u64> = stored.as_deref().map(read_element).unwrap_or_default();
+        let has_changed = change(&mut hashes);
+        if has_changed {
+            self.elements.set(name, (!hashes.is_empty()).then(|| encoded(&hashes)), stored.is_some());
+        }
+        has_changed
+    }
+}
+
+impl Encode for CountDistinct {
+    fn encode(&self, out: &mut Vec<u8>) {
+        write_spilled(self.tables.first().map(|table| (table.origin, table.len.cast_signed())).as_ref(), out);
+        self.hashes.encode(out);
+    }
+}
+
+impl Decode for CountDistinct {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let table = read_spilled::<(i64, i64)>(cursor)?;
+        let table = table.map(|(origin, len)| HashTable { origin, len: len.cast_unsigned() });
+        Ok(Self { tables: Vec::from_iter(table), hashes: Decode::decode(cursor)? })
+    }
+}

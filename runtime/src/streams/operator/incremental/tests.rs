@@ -1,0 +1,303 @@
+//! Spilled collections have the results of plain Rust collections, through rollbacks and restores, at a bounded cost.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use topology_codec::{Cursor, DecodeError};
+
+use super::*;
+use crate::record::nullable::Nullable;
+use crate::schema::format::Utf8;
+use crate::stream::aggregate::{Collect, CountDistinct, DistinctRows, MaxOfRows, MinOfRows, Top};
+use crate::stream::{SessionWindows, TimeWindows};
+use crate::streams::state::disk::checkpoint::LocalStore;
+use crate::streams::state::disk::tests::{Folder, Record, at, commit, compacted, dice, restore};
+
+macro_rules! accumulator {
+    ($name:ident { $($field:ident: $type:ty),* }) => {
+        #[derive(Clone, Debug, Default)]
+        struct $name { $($field: $type),* }
+
+        impl Accumulator for $name {
+            fn collections(&mut self, visit: &mut dyn FnMut(&mut dyn Collection)) {
+                $(visit(&mut self.$field);)*
+            }
+        }
+
+        impl Encode for $name {
+            fn encode(&self, out: &mut Vec<u8>) {
+                $(self.$field.encode(out);)*
+            }
+        }
+
+        impl Decode for $name {
+            fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+                Ok(Self { $($field: Decode::decode(cursor)?),* })
+            }
+        }
+    };
+}
+
+accumulator!(OfStream { distinct: CountDistinct, all: Collect<i64> });
+accumulator!(OfRows { low: MinOfRows<String>, high: MaxOfRows<f64>, distinct: DistinctRows, top: Top<i64, 3, true> });
+accumulator!(List { all: Collect<i64> });
+
+impl OfStream {
+    fn add(&mut self, value: i64) {
+        self.distinct.add(value);
+        self.all.add(value);
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.distinct.merge(other.distinct);
+        self.all.merge(other.all);
+    }
+
+    /// The list, after checking the count against it.
+    fn result(&self) -> Vec<i64> {
+        let all = self.all.value();
+        assert_eq!(self.distinct.value::<i64>(), BTreeSet::from_iter(&all).len() as i64);
+        all
+    }
+}
+
+fn text(value: i64) -> String {
+    format!("{value:05}")
+}
+
+fn number(value: i64) -> f64 {
+    if value % 7 == 0 { f64::NAN } else { value as f64 - 50.0 }
+}
+
+impl OfRows {
+    fn apply(&mut self, change: &Change<i64>) {
+        if let Some(old) = change.old {
+            self.low.remove(text(old));
+            self.high.remove(number(old));
+            self.distinct.remove_nullable(Nullable::Required(old));
+            self.top.remove(&(old / 2), old);
+        }
+        if let Some(new) = change.new {
+            self.low.add(text(new));
+            self.high.add(number(new));
+            self.distinct.add_nullable(Nullable::Required(new));
+            self.top.add(&(new / 2), new);
+        }
+    }
+
+    #[track_caller]
+    fn assert_is_of(&self, rows: &[i64]) {
+        assert_eq!((!self.low.is_empty()).then(|| self.low.value()), rows.iter().min().copied().map(text));
+        let high = rows.iter().copied().map(number).reduce(f64::max);
+        assert_eq!(format!("{:?}", (!self.high.is_empty()).then(|| self.high.value())), format!("{high:?}"));
+        assert_eq!(self.distinct.value::<i64>(), BTreeSet::from_iter(rows).len() as i64);
+        let mut top = rows.to_vec();
+        // The Avro encoding of `2n` sorts before that of `2n + 1`.
+        top.sort_by_key(|value| (-(value / 2), *value));
+        top.truncate(3);
+        assert_eq!(self.top.values(), top);
+    }
+}
+
+/// A store in memory or on disk, with its changelog.
+struct Subject<S> {
+    new: fn() -> S,
+    store: S,
+    log: Vec<Record>,
+    disk: Option<(Option<LocalStore>, Folder)>,
+}
+
+impl<S: Store> Subject<S> {
+    fn both(name: &str, new: fn() -> S) -> [Self; 2] {
+        [None, Some((None, Folder::new(name, 100_000)))].map(|disk| {
+            let mut subject = Self { new, store: new(), log: Vec::new(), disk };
+            subject.restart();
+            subject
+        })
+    }
+
+    /// Ends a record, and sometimes commits, writes a checkpoint or restarts. Returns whether the record counts.
+    fn settle(&mut self, dice: &mut impl FnMut(i64) -> i64) -> bool {
+        if dice(10) == 0 {
+            self.store.undo();
+            return false;
+        }
+        self.store.keep();
+        if dice(20) == 0 {
+            commit(&mut self.store, &mut self.log);
+            match (dice(12), &mut self.disk) {
+                (0, _) => self.restart(),
+                (1, Some((Some(local), _))) => {
+                    local.write(&mut self.store, at(self.log.len())).expect("it is writable")
+                }
+                _ => {}
+            }
+        }
+        true
+    }
+
+    fn restart(&mut self) {
+        let len = std::mem::replace(&mut self.store, (self.new)()).logged_len();
+        let mut next = 0;
+        if let Some((local, folder)) = &mut self.disk {
+            *local = None;
+            let (opened, position) = folder.open(&mut self.store, self.log.len()).expect("it is writable");
+            (*local, next) = (Some(opened), position.unwrap_or_default());
+        }
+        restore(&mut self.store, &self.log[next..]);
+        assert_eq!((self.store.logged_len(), compacted(&self.log).len()), (len, len));
+    }
+
+    /// Asserts that collections were spilled, and that nothing is left.
+    fn assert_emptied(mut self) {
+        self.store.keep();
+        commit(&mut self.store, &mut self.log);
+        assert!(self.log.iter().any(|(key, ..)| ElementStore::owns(key)));
+        assert_eq!(compacted(&self.log).into_keys().filter(|key| ElementStore::owns(key)).count(), 0);
+    }
+}
+
+#[test]
+fn retractions_match_the_remaining_rows() {
+    for mut subject in Subject::both("multisets", || Incremental::new(Table::<Utf8, OfRows>::new(1))) {
+        let (mut dice, mut rows) = (dice(1), [Vec::new(), Vec::new()]);
+        // The groups grow beyond the limit and shrink to nothing, twice.
+        for step in 0..3000 {
+            let (group, is_growing) = (dice(2) as usize, step % 1500 < 500);
+            let (key, mut after) = (["a", "ab"][group], rows[group].clone());
+            let old = (!after.is_empty() && (!is_growing || dice(3) == 0))
+                .then(|| after.remove(dice(after.len() as i64) as usize));
+            let change = Change { old, new: (is_growing || (step < 2500 && dice(3) == 0)).then(|| dice(300)), time: 1 };
+            after.extend(change.new);
+            let updated = subject.store.update_by(key, 1, &change, |kept| kept.apply(&change));
+            updated.expect("the group exists").0.assert_is_of(&after);
+            subject.store.previous().into_iter().for_each(|previous| previous.assert_is_of(&rows[group]));
+            if subject.settle(&mut dice) {
+                rows[group] = after;
+            }
+        }
+        subject.assert_emptied();
+    }
+}
+
+#[test]
+fn a_retraction_removes_the_first_equal_value_of_a_list() {
+    for mut subject in Subject::both("lists", || Incremental::new(Table::<Utf8, List>::new(1))) {
+        let (mut dice, mut list) = (dice(2), Vec::new());
+        for _ in 0..600 {
+            let (old, new, mut after) = ((dice(3) == 0).then(|| dice(40)), 40 + dice(2) - dice(40), list.clone());
+            let old = old.and_then(|old| Some(after.remove(after.iter().position(|value| *value == old)?)));
+            after.push(new);
+            let (kept, _) = subject.store.update("a", 1, |kept| {
+                old.into_iter().for_each(|old| kept.all.remove(old));
+                kept.all.add(new);
+            });
+            assert_eq!(kept.all.value(), after);
+            assert_eq!(subject.store.previous().map(|kept| kept.all.value()).unwrap_or_default(), list);
+            if subject.settle(&mut dice) {
+                list = after;
+            }
+            assert_eq!(subject.store.get("a").map(|kept| kept.all.value()).unwrap_or_default(), list);
+        }
+    }
+}
+
+#[test]
+fn hopping_windows_have_their_own_values_and_delete_them() {
+    let new = || {
+        let windows = TimeWindows { size: 800, every: 400, grace: 0 };
+        Incremental::new(Windows::<Utf8, OfStream>::new(1, windows)).emitting_final()
+    };
+    for mut subject in Subject::both("hops", new) {
+        let (mut dice, mut expected, mut results) = (dice(3), BTreeMap::<_, Vec<i64>>::new(), BTreeMap::new());
+        let mut finals = |store: &mut Incremental<Windows<Utf8, OfStream>>| {
+            while let Some(closed) = store.next_final() {
+                results.insert((closed.key, closed.window.start.0), closed.value.result());
+            }
+        };
+        for time in 1000..3000 {
+            let (key, value) = (["a", "ab"][dice(2) as usize], dice(600));
+            let windows: Vec<Window> = subject.store.of(time).collect();
+            for window in &windows {
+                subject.store.update(key, *window, time, |kept| kept.add(value));
+            }
+            finals(&mut subject.store);
+            if subject.settle(&mut dice) {
+                windows
+                    .iter()
+                    .for_each(|window| expected.entry((key.to_owned(), window.start.0)).or_default().push(value));
+            }
+        }
+        subject.store.values(b"a", &mut |window, kept, _| {
+            assert_eq!(kept.map(OfStream::result).as_ref(), expected.get(&("a".to_owned(), window.start.0)));
+        });
+        subject.store.pass(9000);
+        finals(&mut subject.store);
+        assert_eq!(results, expected);
+        subject.assert_emptied();
+    }
+}
+
+#[test]
+fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
+    const GAP: SessionWindows = SessionWindows { gap: 10, grace: 200 };
+    for mut subject in Subject::both("merges", || Incremental::new(Sessions::<Utf8, OfStream>::new(1, GAP))) {
+        let (mut dice, mut plain) = (dice(4), Sessions::<Utf8, OfStream>::new(1, GAP));
+        // Four bursts of any size, then the records that bridge them, and one that moves the start.
+        for round in 1..=4 {
+            let bursts = [0, 40, 20, 60].into_iter().flat_map(|time| vec![time; [5, 200, 300][dice(3) as usize]]);
+            for time in bursts.collect::<Vec<_>>().into_iter().chain([50, 10, -5, 30, -8]) {
+                let (time, value) = (round * 1000 + time, dice(2000));
+                let window = subject.store.of("a", time, OfStream::merge).next().expect("it is not late");
+                let result = subject.store.update("a", window, time, |kept| kept.add(value)).0.result();
+                assert_eq!(plain.of("a", time, OfStream::merge).next(), Some(window));
+                assert_eq!(result, plain.update("a", window, time, |kept| kept.add(value)).0.result());
+                // Otherwise the sessions expire without a final result.
+                while let Some(closed) = (round % 2 == 0).then(|| subject.store.next_final()).flatten() {
+                    assert_eq!(Some(closed.value.result()), plain.next_final().map(|closed| closed.value.result()));
+                }
+                if subject.settle(&mut dice) { plain.keep() } else { plain.undo() }
+            }
+        }
+        subject.store.pass(9000);
+        subject.assert_emptied();
+    }
+}
+
+#[test]
+fn the_changelog_bytes_of_a_record_do_not_grow_with_its_key() {
+    let windows = TimeWindows { size: 10, every: 10, grace: 0 };
+    let mut stream = Incremental::new(Windows::<Utf8, OfStream>::new(1, windows)).emitting_final();
+    let mut rows = Incremental::new(Table::<Utf8, OfRows>::new(1));
+    for value in 0..10_000 {
+        stream.update("a", Window::new(0, 10), 1, |kept| kept.add(value));
+        rows.update("a", 1, |kept| kept.apply(&Change { old: None, new: Some(value), time: 1 }));
+        for store in [&mut stream as &mut dyn Store, &mut rows] {
+            let mut bytes = 0;
+            store.keep();
+            store.changes(&mut |key, value, _| bytes += key.len() + value.map_or(0, <[u8]>::len));
+            assert!(value < 200 || bytes < 1500, "value {value} has caused {bytes} bytes");
+        }
+    }
+}
+
+#[test]
+fn inline_state_of_a_release_spills_at_its_next_update() {
+    let (mut released, mut log) = (Table::<Utf8, (Vec<u64>, Vec<i64>)>::new(1), Vec::new());
+    let mut count = CountDistinct::default();
+    (0..1000_i64).for_each(|value| count.add(value));
+    let mut bytes = Vec::new();
+    count.encode(&mut bytes);
+    let hashes = Vec::decode(&mut Cursor::new(&bytes)).expect("a set that was not settled is an array");
+    released.replace("a", 1, Some((hashes, (0..1000).collect())));
+    released.keep();
+    commit(&mut released, &mut log);
+
+    let mut store = Incremental::new(Table::<Utf8, OfStream>::new(1));
+    restore(&mut store, &log);
+    assert_eq!(store.update("a", 2, |kept| kept.add(7)).0.result(), Vec::from_iter((0..1000).chain([7])));
+    store.keep();
+    commit(&mut store, &mut log);
+    let (key, value, time) = log.last().expect("the accumulator comes last");
+    assert!(value.as_ref().is_some_and(|value| value.len() < 100));
+    assert!(released.restore(key, value.as_deref(), *time).is_err(), "a release must not misread it");
+}
