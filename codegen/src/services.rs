@@ -40,7 +40,9 @@ mod syntax;
 
 use quote::ToTokens as _;
 use topology::Topology;
-use topology::ir::{Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage};
+use topology::ir::{
+    Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage, StoredRows,
+};
 use topology::name::TopicName;
 
 use crate::crates::{ServiceCrates, events_package, service_crates};
@@ -133,6 +135,8 @@ pub struct Store<'t> {
     /// The fingerprint that prefixes each changelog value. A processor does not start with values that it [cannot
     /// read](Self::can_read).
     pub form: u32,
+    /// What it holds if that is rows with a schema, and the id under which its changelog records their schemas.
+    pub rows: Option<(StoredRows, u64)>,
     /// Whether the stage is an aggregate that retracts the results of another stage.
     retracts_results: bool,
 }
@@ -165,7 +169,8 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
         stores.extend(topology.flow_topics(service).into_iter().filter_map(|topic| {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let (form, retracts_results) = (flow.fingerprint(id)?, flow.retracts_results(id));
-            Some(Store { service, stage: processor.stage(id), changelog: topic.name, form, retracts_results })
+            let rows = topology.stored_rows(processor, id).zip(flow.schema_id(id));
+            Some(Store { service, stage: processor.stage(id), changelog: topic.name, form, rows, retracts_results })
         }));
     }
     stores

@@ -450,6 +450,13 @@ impl Display for Notice {
              function or window. Run `topology replay {processor}` to rebuild the state (add `--restart` under \
              `topology up`), or rename the stage to start with empty state"
         ),
+        Notice::StateSchemaChanged { service, stage, incompatibility } => {
+            state_schema_changed(service, stage.as_deref(), incompatibility.as_deref())
+        }
+        Notice::StateSchemaNotChecked { topic } => format!(
+            "Not checked whether the new schemas can read the state in {topic}, because reading it failed or took too long. Run \
+             `topology lint --against REV` with each revision that has written state"
+        ),
         Notice::RetractionsMissing { processor, stage } => format!(
             "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \
              includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \
@@ -541,5 +548,22 @@ fn attributes<'a>(text: &mut String, entries: impl IntoIterator<Item = (&'a str,
     let width = entries.iter().map(|(name, _)| name.len()).max().unwrap_or_default();
     for (name, value) in entries {
         line(text, 4, format!("{name:width$}  {value}"));
+    }
+}
+
+fn state_schema_changed(service: &str, stage: Option<&str>, incompatibility: Option<&str>) -> String {
+    let (kind, state, command, source) = match stage {
+        Some(stage) => ("Processor", format!("the state of stage {stage}"), "replay", "source topics"),
+        None => ("Aggregate", "its state".to_owned(), "aggregates rebuild", "events"),
+    };
+    match incompatibility {
+        Some(reason) => format!(
+            "{kind} {service} cannot read {state}: {reason}. Do not deploy it until `topology {command} {service}` has rebuilt \
+             the state (add `--restart` under `topology up`)"
+        ),
+        None => format!(
+            "{kind} {service} will convert {state} to the new schema. New fields have their defaults in existing values, unless \
+             `topology {command} {service}` computes them from the {source}"
+        ),
     }
 }

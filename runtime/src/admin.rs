@@ -3,7 +3,7 @@
 //! [`topology_codec::admin`] defines the requests and replies of the CLI.
 //!
 //! * [`driver`]: what all operations share. It logs in through [`connection`] and reads through [`reader`], and they
-//!   write through [`writer`].
+//!   write through [`writer`]. [`schemas`] maintains the schemas in the changelogs.
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
@@ -13,6 +13,7 @@ mod driver;
 mod connection;
 mod reader;
 mod writer;
+mod schemas;
 mod history;
 mod replay;
 mod arguments;

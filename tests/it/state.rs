@@ -39,6 +39,67 @@ fn a_stage_is_told_what_becomes_of_its_state() {
     insta::assert_snapshot!(transcript(project.path(), &AGAINST));
 }
 
+/// The severity and the message of each finding about state, after a replacement in a schema that the flow stores.
+fn evolution(stages: &str, (file, old, new): (&str, &str, &str)) -> Vec<String> {
+    const RECORD: &str = r#"{"type": "record", "name": "User", "fields": [{"name": "age", "type": "int", "default": 0},
+        {"name": "since", "type": {"type": "long", "logicalType": "timestamp-millis"}},
+        {"name": "debt", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}}]}"#;
+    const MESSAGE: &str = "syntax = \"proto3\";\nmessage Cart { int32 items = 1; }\n";
+    let manifest = MANIFEST
+        .replace("user.avsc }", "user.avsc, cart: cart.proto, town: town.json }")
+        .replace("topics:\n", "topics:\n  carts: { key: string, value: cart, cleanup: compact }\n  towns: { key: string, value: town, cleanup: compact }\n")
+        .replace("[sales, users]", "[sales, users, carts, towns]");
+    let manifest = format!("{manifest}      carts: {{ table: carts }}\n      towns: {{ table: towns }}\n{stages}");
+    let project =
+        folder(&[("topology.yaml", &manifest), ("user.avsc", RECORD), ("cart.proto", MESSAGE), ("town.json", TOWN)]);
+    committed(project.path());
+    topology_tests::project::edit(&project.path().join(file), old, new);
+    let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).stdout;
+    let report: serde_json::Value = serde_json::from_str(&report).expect("it is JSON");
+    let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
+    let text = |finding: &serde_json::Value| {
+        ["severity", "message"].map(|field| finding[field].as_str().unwrap_or_default()).join(": ")
+    };
+    findings.filter(|finding| finding["code"] == "flow::state-changed").map(text).collect()
+}
+
+#[test]
+fn only_an_incompatible_change_of_a_stored_schema_is_an_error() {
+    let optional = ("user.avsc", "[", r#"[{"name": "town", "type": "string", "default": ""}, "#);
+    let compatible = [
+        optional,
+        ("user.avsc", r#""precision": 9"#, r#""precision": 12"#),
+        ("user.avsc", r#", "logicalType": "timestamp-millis""#, ""),
+        ("cart.proto", "1;", "1; string coupon = 2;"),
+    ];
+    for change in compatible {
+        assert_eq!(evolution("", change), [""; 0], "{change:?}");
+    }
+    let incompatible = [
+        ("user.avsc", "[", r#"[{"name": "town", "type": "string"}, "#),
+        ("user.avsc", r#""scale": 2"#, r#""scale": 3"#),
+        ("user.avsc", "millis", "micros"),
+        ("cart.proto", "int32", "sint32"),
+        ("town.json", r#""land": {"type": "string"}"#, r#""land": {"type": "integer"}"#),
+    ];
+    for change in incompatible {
+        let stage = change.0.split('.').next().expect("it has a name");
+        assert_eq!(
+            evolution("", change),
+            [format!("error: stage `{stage}s` of `report` cannot read its existing state")]
+        );
+    }
+    let regrouped = "      ages: { from: users, key_by: age.to_string() }\n      peers: { from: ages, aggregate: count(), into: long }\n";
+    let referring =
+        "      buyers: { from: carts, join: towns, on: items.to_string(), into: string, map: other.name.clone() }\n";
+    insta::assert_debug_snapshot!([
+        evolution("", ("user.avsc", r#""int""#, r#""long""#)),
+        evolution("", ("user.avsc", r#""age""#, r#""years""#)),
+        evolution(regrouped, optional),
+        evolution(referring, ("cart.proto", "1;", "1; string coupon = 2;")),
+    ]);
+}
+
 #[test]
 fn a_stage_that_says_what_it_was_and_keeps_the_same_has_no_finding() {
     let project = folder(&[("topology.yaml", MANIFEST), ("user.avsc", USER)]);

@@ -88,11 +88,14 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
         (&1000.into(), &500.into())
     );
     // Another schema of what is kept would need the same as other rules.
-    let (schema, owner, other) =
-        (folder.join("schemas/account.avdl"), "union { null, string } owner = null;", "union { string, null } owner;");
+    let (schema, owner, other) = (
+        folder.join("schemas/account.avdl"),
+        "union { null, string } owner = null;",
+        "union { null, long } owner = null;",
+    );
     edit(&schema, owner, other);
     let planned = bank.run(&["plan"]).expect_code(0);
-    assert!(planned.stdout.contains("Aggregate account will not start"), "{}", planned.transcript());
+    assert!(planned.stdout.contains("Aggregate account cannot read its state"), "{}", planned.transcript());
     edit(&schema, other, owner);
     // What is kept follows the new rules from here on. Commands that fail have a topic.
     bank.run(&["apply", "--yes"]).expect_code(0);

@@ -232,7 +232,7 @@ fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, Str
 pub(crate) fn copy(cluster: &dyn Servers, records: &[OwnedMessage], topic: &str) {
     let producer: BaseProducer = client(cluster).create().expect("a client can be made");
     for record in records {
-        let mut copy = BaseRecord::<[u8], [u8]>::to(topic);
+        let mut copy = BaseRecord::<[u8], [u8]>::to(topic).partition(record.partition());
         (copy.key, copy.payload, copy.headers) = (record.key(), record.payload(), record.headers().cloned());
         producer.send(copy).expect("there is room");
     }

@@ -85,6 +85,11 @@ impl Fleet {
         ended.len()
     }
 
+    /// Replaces the executable that instances run from their next start on.
+    pub(crate) fn deploy(&mut self, program: &Path) {
+        self.program = Program::Generated(program.to_owned());
+    }
+
     /// Kills an instance as `kill -9` does, and starts it again.
     pub(crate) fn kill(&mut self, instance: usize) {
         self.replace(instance, Service::kill);

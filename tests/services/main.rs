@@ -13,6 +13,7 @@ mod commands;
 mod counts;
 mod embedding;
 mod ends;
+mod evolution;
 mod failures;
 mod fleet;
 mod flow_settings;
@@ -388,6 +389,9 @@ const CLAIMS: &[Claim] = &[
     ("watermarks::standalone::a_processor_is_replayed", || {
         watermarks::standalone::a_processor_is_replayed(&admin::cluster());
     }),
+    ("evolution::a_rolling_upgrade_converts_state_on_apache_kafka", evolution::a_rolling_upgrade_converts_state),
+    ("evolution::values_before_their_schema_are_converted", evolution::values_before_their_schema_are_converted),
+    ("evolution::an_aggregate_continues_with_a_new_schema", evolution::an_aggregate_continues_with_a_new_schema),
     ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
 ];
 

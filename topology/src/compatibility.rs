@@ -12,6 +12,7 @@ mod formats;
 mod partitioning;
 mod progress;
 mod state;
+mod stored;
 
 use std::collections::BTreeMap;
 
@@ -29,6 +30,7 @@ pub use formats::PRIMITIVE_CHANGED;
 pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
 pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND};
+pub use stored::{RowSchemas, Unreadable};
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
 pub(crate) const CODES: [&str; 9] = [

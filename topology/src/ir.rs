@@ -28,6 +28,7 @@ mod schedule;
 mod upstream;
 mod event_time;
 mod rebuild;
+mod stored;
 mod test;
 
 use std::collections::BTreeMap;
@@ -71,6 +72,7 @@ pub use service::{
     Service, ServiceKind, Start, Then,
 };
 pub use setting::{Setting, SettingKind};
+pub use stored::StoredRows;
 #[doc(hidden)]
 pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{

@@ -177,6 +177,8 @@ impl Job<'_> {
                 Notice::ProgressLeftBehind { .. }
                     | Notice::StateOutdated { .. }
                     | Notice::StageOutdated { .. }
+                    | Notice::StateSchemaChanged { .. }
+                    | Notice::StateSchemaNotChecked { .. }
                     | Notice::RetractionsMissing { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use codec::state_schema::WRITER_KEY;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::partitions::{Bounds, PartitionId};
@@ -17,8 +18,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const OFFSETS: i64 = 200;
 const PARTITIONS: usize = 8;
 
-/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are no state of the stage.
-const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
+/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are no state of the stage, and
+/// only the id of the writer's schemas is sampled.
+pub(super) const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 
 /// Records by topic and partition, in their order.
 pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
@@ -51,7 +53,7 @@ async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest
     };
     let mut reader = Reader::open(cluster, bounds.into_iter().map(range).collect())?;
     while let Some(record) = reader.next().await? {
-        if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT)) {
+        if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT) && key != WRITER_KEY) {
             continue;
         }
         latest.entry(record.place.topic.clone()).or_default().entry(record.place.partition).or_default().push(record);

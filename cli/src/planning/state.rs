@@ -1,27 +1,60 @@
 //! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
+mod recorded;
+
+use codec::state_schema::WRITER_KEY;
 use codegen::services::Store;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
+use records::Record;
 use topology::Topology;
 
 use super::latest;
 
-/// A notice for each stage whose state must be rebuilt.
+/// A notice for each stage whose state is converted or must be rebuilt.
 pub(super) async fn outdated(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let stores = codegen::services::stores(topology);
     let (latest, denied) =
         latest::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
-    let check = |store: &Store<'_>| {
+    let mut notices = Vec::new();
+    for store in &stores {
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
-        let mut last = partitions.filter_map(|records| records.iter().rev().find_map(|record| record.value.as_ref()));
-        if last.clone().any(|value| !store.can_read(value)) {
-            return Some(notice(store));
+        let mut tails = partitions.map(|records| Tail::of(records));
+        if let Some((rows, id)) = &store.rows {
+            let is_current = |tail: Tail<'_>| match tail.writer {
+                Some(writer) => writer == id.to_be_bytes(),
+                None => tail.value.is_none_or(|value| store.can_read(value)),
+            };
+            if !tails.all(is_current) {
+                notices.extend(Box::pin(recorded::check((topology, store, rows), observed, connection)).await);
+            }
+        } else if tails.clone().filter_map(|tail| tail.value).any(|value| !store.can_read(value)) {
+            notices.push(notice(store));
+        } else if tails.filter_map(|tail| tail.value).any(|value| store.lacks_retractions(value)) {
+            let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
+            notices.push(Notice::RetractionsMissing { processor, stage });
         }
-        let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
-        last.any(|value| store.lacks_retractions(value)).then_some(Notice::RetractionsMissing { processor, stage })
-    };
-    stores.iter().filter_map(check).chain(denied).collect()
+    }
+    notices.extend(denied);
+    notices
+}
+
+/// The end of a changelog partition.
+struct Tail<'r> {
+    /// The id of the schemas of the last commit, if its writer has recorded them.
+    writer: Option<&'r [u8]>,
+    value: Option<&'r [u8]>,
+}
+
+impl<'r> Tail<'r> {
+    fn of(records: &'r [Record]) -> Self {
+        let last = |is_writer: bool| {
+            let mut chosen =
+                records.iter().rev().filter(|record| (record.key.as_deref() == Some(WRITER_KEY)) == is_writer);
+            chosen.find_map(|record| record.value.as_deref())
+        };
+        Self { writer: last(true), value: last(false) }
+    }
 }
 
 fn notice(Store { service, stage, .. }: &Store<'_>) -> Notice {

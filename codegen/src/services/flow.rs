@@ -22,13 +22,14 @@
 //! * `sink`: topic selection and producing.
 //! * `subtotals`: partial aggregation before repartitioning.
 //! * `state`: state stores and internal topics.
-//! * `form`: the fingerprint that identifies the format of stored state.
+//! * `form`: the fingerprint that identifies the format of stored state; `evolution`: the schemas of stored rows.
 //! * `wiring`: which function reads which topic.
 
 mod collections;
 mod decide;
 mod diamond;
 mod enrich;
+mod evolution;
 mod form;
 mod held;
 mod join;

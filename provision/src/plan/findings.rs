@@ -189,6 +189,20 @@ pub enum Notice {
         /// The stage.
         stage: String,
     },
+    /// The state of a stage or an aggregate has other schemas than it declares now, which its changelog has recorded.
+    StateSchemaChanged {
+        /// The processor or aggregate.
+        service: String,
+        /// The stage; `None` for an aggregate.
+        stage: Option<String>,
+        /// Why the service cannot read the state; `None` if it can.
+        incompatibility: Option<String>,
+    },
+    /// A changelog has values of other schemas, and could not be read in time to check them.
+    StateSchemaNotChecked {
+        /// The changelog.
+        topic: String,
+    },
     /// An aggregate retracts the updates of its input, and its state was accumulated without retractions.
     RetractionsMissing {
         /// The processor.

@@ -17,6 +17,7 @@ use topology_codec::admin::{HistoryOutput, HistoryRequest};
 
 use super::driver::{Driver, Phase, ProcessError, blocking, error};
 use super::reader::MergingReader;
+use super::schemas::RecordedSchemas;
 use super::writer::{StateRecord, StateWriter};
 use crate::client::config;
 use crate::engine::{Failure, RawRecord};
@@ -28,6 +29,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{CheckpointRecord, Layout, Recovery, Rewrite};
 use crate::streams::state::changelog::MemoryChangelogs;
+use crate::streams::state::evolution::StoreSchema;
 
 /// The event log and the changelog of a service's aggregates.
 struct History {
@@ -36,6 +38,7 @@ struct History {
     /// The topic that holds the state of the aggregates.
     changelog: &'static str,
     layout: Layout,
+    schemas: Vec<StoreSchema>,
 }
 
 /// The result of replaying the whole event log. Aggregates are keyed by their changelog key.
@@ -69,7 +72,8 @@ pub(super) async fn run(
         ));
     };
     driver.service.look_up_optional(std::slice::from_ref(&event_log.schemas)).await?;
-    let history = History { driver, event_log, changelog: layout.changelogs[0], layout };
+    let (changelog, schemas) = (layout.changelogs[0], processor.streams.schemas);
+    let history = History { driver, event_log, changelog, layout, schemas };
     match request {
         HistoryRequest::Timeline(request) => history.timeline(&request).await,
         HistoryRequest::Rebuild { rebuild: true } => history.rebuild().await,
@@ -99,9 +103,11 @@ impl History {
         let topics = [TopicSchemas::of(Topic::<Bytes, Bytes>::new(topic))];
         let writer = StateWriter::connect(&config::producer_config(service, &topics), &topics, service)?;
         writer.producer.await_topics(service).await?;
+        let schemas = self.read_changelog(|_| {}).await?;
         // An instance may have started while the events were read.
         self.driver.require_inactive_group()?;
         let written = block_in_place(|| {
+            schemas.begin_rewrite(&writer)?;
             states.iter().try_for_each(|(key, (value, time))| {
                 // The changelog is co-partitioned with the commands, so the key determines the partition.
                 writer.write(StateRecord { topic, partition: None, key, value: Some(value), timestamp: Some(*time) })
@@ -111,9 +117,25 @@ impl History {
         writer.producer.flush().await.map_err(ServiceError::Lost)?;
         // Checkpoints declare the state complete, so they are written after it.
         let checkpoints = self.checkpoints()?;
-        block_in_place(|| writer.write_checkpoints(&checkpoints)).map_err(ServiceError::Lost)?;
+        let written =
+            block_in_place(|| schemas.end_rewrite(&writer).and_then(|()| writer.write_checkpoints(&checkpoints)));
+        written.map_err(ServiceError::Lost)?;
         writer.producer.flush().await.map_err(ServiceError::Lost)?;
         self.driver.send(&HistoryOutput::Totals { events, aggregates: states.len() as u64, differ: None })
+    }
+
+    /// Visits the records of the changelog, except its schemas, which are returned.
+    async fn read_changelog(&self, mut visit: impl FnMut(&RawRecord<'_>)) -> Result<RecordedSchemas, ServiceError> {
+        let mut reader = self.open(&self.driver.partitions(&[self.changelog])?)?;
+        let mut schemas = RecordedSchemas::new(&self.schemas, &self.driver)?;
+        let observe = |topic, raw: &RawRecord<'_>| {
+            if !schemas.observe(topic, raw) {
+                visit(raw);
+            }
+            Ok(())
+        };
+        self.driver.read(&mut reader, Phase::Comparing, observe).await?;
+        Ok(schemas)
     }
 
     /// The checkpoints of the rebuilt state.

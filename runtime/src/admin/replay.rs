@@ -25,6 +25,7 @@ use topology_codec::admin::{ReplayOutput, ReplayRequest};
 
 use super::driver::{Driver, Phase, ProcessError, RECORDS_PER_BATCH, blocking, error};
 use super::reader::MergingReader;
+use super::schemas::RecordedSchemas;
 use crate::client::producer::Producer;
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::engine::offline::SpillConfig;
@@ -58,7 +59,9 @@ pub(super) async fn run(
     driver.reports_progress = true;
     let mut replay = Replay::open(processor, &request.tables, &driver).await?;
     let difference = replay.compare().await?;
-    if request.swap && (difference.differing_rows() > 0 || replay.needs_checkpoints()?) {
+    if request.swap
+        && (difference.differing_rows() > 0 || replay.schemas.has_obsolete() || replay.needs_checkpoints()?)
+    {
         return replay.swap(difference).await;
     }
     Ok(())
@@ -72,6 +75,7 @@ struct Replay<'d> {
     flow: Flow,
     sources: MergingReader,
     rows: StateDiff,
+    schemas: RecordedSchemas,
     /// Reads the changelogs and tables.
     stored: MergingReader,
     recovery: Recovery,
@@ -90,6 +94,7 @@ impl<'d> Replay<'d> {
             error("the processor has no state to rebuild", "use `topology replay --from` to reprocess records")
         })?;
         let recovery = blocking(|| Recovery::new(layout, config, service.ending()))?;
+        let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let offline_config = OfflineConfig { horizon: MaxClockSkew::ONE_DAY, ..OfflineConfig::TEST };
         let offline = processor.into_offline(Producer::in_memory, offline_config);
         let application = &offline.application;
@@ -112,7 +117,7 @@ impl<'d> Replay<'d> {
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
         let outputs = offline.application.written;
-        Ok(Self { driver, outputs, repartitions, flow, sources, rows, stored, recovery, recovered })
+        Ok(Self { driver, outputs, repartitions, flow, sources, rows, schemas, stored, recovery, recovered })
     }
 
     /// Whether the service's checkpoints prevent it from starting. Only a swap replaces them.
@@ -162,7 +167,9 @@ impl<'d> Replay<'d> {
         self.drain().await?;
         blocking(|| self.stored.extend_to_ends())?;
         let add = |topic, raw: &RawRecord<'_>| {
-            self.rows.add_stored(topic, raw);
+            if !(self.rows.is_changelog(topic) && self.schemas.observe(topic, raw)) {
+                self.rows.add_stored(topic, raw);
+            }
             self.rows.take_error().map_or(Ok(()), |cause| Err(ProcessError::Fatal(spill_error(&cause))))
         };
         self.driver.read(&mut self.stored, Phase::Comparing, add).await

@@ -9,6 +9,8 @@
 //! * [`StreamJoin`] and [`ForeignKeyIndex`] join, [`Deduplicate`] drops duplicates, and [`SuppressBuffer`] delays updates.
 //! * [`Query`] is an interactive query.
 
+pub use topology_codec::state_schema::Layout;
+
 pub use super::aliases::*;
 pub use crate::engine::reply::{CommandRefusal, CommandReply};
 pub use crate::eventsourcing::decider::{AggregateState, Aggregates, Decider, Rejection, apply, decide};
@@ -37,6 +39,7 @@ pub use crate::streams::operator::window::{TimeWindows, Window};
 pub use crate::streams::operator::windowed::{Final, Windows};
 pub use crate::streams::query;
 pub use crate::streams::query::Query;
+pub use crate::streams::state::evolution::StoreSchema;
 pub use crate::streams::state::key;
 pub use crate::streams::state::key::Key;
 pub use crate::streams::state::store::{Readable, Span, Store};

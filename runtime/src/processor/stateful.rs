@@ -20,6 +20,7 @@ use crate::streams::checkpoint::{Layout, Repair};
 use crate::streams::operator::global_table::GlobalTable;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::resources::StreamResources;
+use crate::streams::state::evolution::StoreSchema;
 use crate::streams::state::key::Key;
 use crate::streams::sub_topology::{State, SubTopology};
 use crate::streams::task_factory::TaskFactory;
@@ -35,6 +36,8 @@ pub(crate) struct Definition {
     changelogs: Vec<&'static str>,
     /// Those of them whose values include their age.
     dated: Vec<&'static str>,
+    /// The schemas of those that hold whole rows.
+    pub(crate) schemas: Vec<StoreSchema>,
     /// The state stores of each sub-topology.
     kept: Vec<StoreCatalog>,
     event_time: Declared,
@@ -76,6 +79,7 @@ impl Processor {
         self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
         self.application.exactly_once = true;
         S::new().each(&mut |changelog, store| self.streams.dated.extend(store.has_dated_values().then_some(changelog)));
+        self.streams.schemas.extend(S::schemas());
         for changelog in SubTopology::<S>::changelogs() {
             self.streams.changelogs.push(changelog.name());
             self.application.sink(changelog);

@@ -16,7 +16,7 @@ mod run;
 mod same;
 
 use topology_codec::DecodeError;
-use topology_codec::dynamic::Arena;
+use topology_codec::dynamic::{Arena, NodeId};
 
 use compile::Compiler;
 use run::{Resolver, Step, StepId};
@@ -69,21 +69,50 @@ pub(crate) struct Plan {
 
 /// Compares a writer schema with the reader schema. `references` are the writer schema's references, in order.
 pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Result<Resolution, ResolutionError> {
-    let mut arena = Arena::default();
-    let writer = arena.parse(references, writer).map_err(|what| ResolutionError::Schema { whose: "writer's", what })?;
-    let reader = arena.parse(&[], reader).map_err(|what| ResolutionError::Schema { whose: "reader's", what })?;
+    let (arena, [writer, reader]) = parse(writer, references, reader)?;
     if same::are_same(&arena, writer, reader) {
         return Ok(Resolution::Same);
     }
-    let mut compiler = Compiler::new(&arena);
-    let start = compiler.step(writer, reader)?;
-    Ok(Resolution::Transcode(Plan { steps: compiler.into_steps(), start }))
+    Plan::compile(&arena, writer, reader).map(Resolution::Transcode)
+}
+
+fn parse(writer: &str, references: &[String], reader: &str) -> Result<(Arena, [NodeId; 2]), ResolutionError> {
+    let mut arena = Arena::default();
+    let writer = arena.parse(references, writer).map_err(|what| ResolutionError::Schema { whose: "writer's", what })?;
+    let reader = arena.parse(&[], reader).map_err(|what| ResolutionError::Schema { whose: "reader's", what })?;
+    Ok((arena, [writer, reader]))
 }
 
 impl Plan {
+    fn compile(arena: &Arena, writer: NodeId, reader: NodeId) -> Result<Self, ResolutionError> {
+        let mut compiler = Compiler::new(arena);
+        let start = compiler.step(writer, reader)?;
+        Ok(Self { steps: compiler.into_steps(), start })
+    }
+
     /// Re-encodes a writer's record with the reader schema.
     pub(crate) fn transcode(&self, body: &[u8]) -> Result<Vec<u8>, ResolutionError> {
         Resolver::new(&self.steps, body).whole(self.start)
+    }
+}
+
+#[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
+impl Plan {
+    /// A plan even for identical encodings, because only a plan finds the end of a record inside other data.
+    pub(crate) fn between(writer: &str, reader: &str) -> Result<Self, ResolutionError> {
+        let (arena, [writer, reader]) = parse(writer, &[], reader)?;
+        Self::compile(&arena, writer, reader)
+    }
+
+    /// Re-encodes the record at the start of `bytes`. Returns it with the number of bytes that it had.
+    pub(crate) fn transcode_first(&self, bytes: &[u8]) -> Result<(Vec<u8>, usize), ResolutionError> {
+        Resolver::new(&self.steps, bytes).first(self.start).map(|(record, rest)| (record, rest.offset()))
+    }
+
+    /// Whether the writer has a field that the reader does not.
+    pub(crate) fn drops_fields(&self) -> bool {
+        let drops = |record: &run::Record| record.fields.iter().any(|(_, slot)| slot.is_none());
+        self.steps.iter().any(|step| matches!(step, Step::Record(record) if drops(record)))
     }
 }
 

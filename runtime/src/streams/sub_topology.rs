@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::query::Query;
+use super::state::evolution::StoreSchema;
 use super::state::store::Store;
 use super::watermark::Watermark;
 use crate::engine::output::Output;
@@ -29,6 +30,11 @@ pub trait State: Send + Sync + 'static {
     /// Whether all its stores are on disk, with a cache in memory. Default: they are in memory.
     fn is_on_disk() -> bool {
         false
+    }
+
+    /// The schemas of the stores that hold whole rows. Default: none, so no store reads the values of another schema.
+    fn schemas() -> Vec<StoreSchema> {
+        Vec::new()
     }
 
     /// Registers every queryable stage with a query.

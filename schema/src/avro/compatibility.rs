@@ -25,6 +25,8 @@ use fields::Fields;
 pub(super) use fields::Record;
 pub use rules::RULES;
 
+pub(crate) use hazard::changes_unit;
+
 /// Every difference between the reader's and the writer's schema: first those of Java in its order, then the hazards.
 pub(crate) fn compare(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
     let mut differences = failures(reader, writer, direction);

@@ -80,6 +80,11 @@ impl Difference {
     pub fn suggestion(&self, direction: Direction) -> &str {
         self.help.as_deref().unwrap_or_else(|| self.rule.fix(direction))
     }
+
+    /// Whether the same number means something else to the reader: a decimal of another scale, or a time in another unit.
+    pub fn changes_unit(&self) -> bool {
+        avro::compatibility::changes_unit(self)
+    }
 }
 
 /// Every rule of every format.

@@ -10,8 +10,10 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use schema::avro::{NamedKind, Type};
+use schema::compatibility::Direction;
 use serde_json::Value;
 
+use super::stored::{RowSchemas, Unreadable};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::ir::{
@@ -29,6 +31,9 @@ pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 /// The code for an aggregate whose command topic has a new partition count.
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 
+/// The compatible changes of an Avro schema that alter stored values.
+const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
+
 /// A stage that keeps something.
 struct Keeper<'t> {
     topology: &'t Topology,
@@ -45,7 +50,10 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let left: Vec<&Keeper<'_>> =
         before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
     let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
-        Some(earlier) => keeper.moved(earlier).or_else(|| keeper.changed(earlier)),
+        Some(earlier) => {
+            let checks = [Keeper::moved, Keeper::incompatible, Keeper::changed, Keeper::evolved];
+            checks.iter().find_map(|check| check(keeper, earlier))
+        }
         None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
     };
     now.iter().filter_map(finding).collect()
@@ -94,27 +102,75 @@ impl Keeper<'_> {
         )
     }
 
+    /// A stored schema has a change that its readers cannot follow.
+    fn incompatible(&self, earlier: &Self) -> Option<Diagnostic> {
+        let reason @ Unreadable::Change { .. } = self.schemas()?.reads(&earlier.schemas()?).err()? else { return None };
+        let message = format!("stage `{}` of `{}` cannot read its existing state", self.stage.name, self.service.name);
+        let help =
+            format!("make the change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` and {}", self.rebuild());
+        Some(
+            Diagnostic::error(STATE_CHANGED, message)
+                .label(self.stage.declared, "this stage stores the schema")
+                .note(format!("The schema {reason}."))
+                .help(help),
+        )
+    }
+
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
         let (what, follows) = self.difference(earlier)?;
-        let service = &self.service.name;
-        let help = if self.service.is_aggregate() {
-            format!(
-                "run `topology aggregates rebuild {service}` when you deploy this change (add `--restart` under \
-                 `topology up`)"
-            )
-        } else {
-            format!(
-                "run `topology replay {service}` when you deploy this change (add `--restart` under `topology up`), \
-                 or rename the stage to start with empty state"
-            )
-        };
-        let message = format!("stage `{}` of `{service}` has {what} than its existing state", self.stage.name);
+        let message =
+            format!("stage `{}` of `{}` has {what} than its existing state", self.stage.name, self.service.name);
         Some(
             Diagnostic::warning(STATE_CHANGED, message)
                 .label(self.stage.declared, "this stage has changed")
                 .note(follows)
-                .help(help),
+                .help(self.rebuild()),
         )
+    }
+
+    /// A compatible change that loses stored data, or that rules out a rolling upgrade.
+    fn evolved(&self, earlier: &Self) -> Option<Diagnostic> {
+        let (now, before) = self.schemas().zip(earlier.schemas())?;
+        let stage = format!("stage `{}` of `{}`", self.stage.name, self.service.name);
+        let hazards = now.reads(&before).ok()?;
+        let finding = match hazards.iter().find(|hazard| LOSSY.contains(&hazard.rule.name)) {
+            Some(hazard) => Diagnostic::warning(STATE_CHANGED, format!("{stage} loses stored data: {}", hazard.what))
+                .note(hazard.rule.why)
+                .help(format!(
+                    "{}; or {}",
+                    hazard.suggestion(Direction::Backward).trim_end_matches('.'),
+                    self.rebuild()
+                )),
+            None => {
+                let reason = before.reads(&now).err()?;
+                Diagnostic::advice(
+                    STATE_CHANGED,
+                    format!("{stage} will write state that the previous version cannot read"),
+                )
+                .note(format!("The new version reads the existing state. For the previous one, {reason}."))
+                .help("stop all instances before the first new one starts; a rollback needs a rebuild of the state")
+            }
+        };
+        Some(finding.label(self.stage.declared, "this stage stores the schema"))
+    }
+
+    /// The remedy for state that the stage cannot continue with.
+    fn rebuild(&self) -> String {
+        let service = &self.service.name;
+        if self.service.is_aggregate() {
+            return format!(
+                "run `topology aggregates rebuild {service}` when you deploy this change (add `--restart` under \
+                 `topology up`)"
+            );
+        }
+        format!(
+            "run `topology replay {service}` when you deploy this change (add `--restart` under `topology up`), \
+             or rename the stage to start with empty state"
+        )
+    }
+
+    fn schemas(&self) -> Option<RowSchemas> {
+        Some(RowSchemas::declared(self.topology, &self.topology.stored_rows(self.processor, self.id)?))
     }
 
     /// What is different, and what follows from that.
@@ -126,7 +182,18 @@ impl Keeper<'_> {
             return Some(("a different operation or window", STOPS));
         }
         if self.values() != earlier.values() {
-            return Some(("a different schema", STOPS));
+            if self.schemas().zip(earlier.schemas()).is_none_or(|(now, before)| now.reads(&before).is_err()) {
+                return Some(("a different schema", STOPS));
+            }
+            if earlier.topology.stored_rows(earlier.processor, earlier.id).is_some_and(|rows| !rows.can_evolve) {
+                let follows = "The change is compatible, but the flow also retracts rows of this schema or joins them by a \
+                               foreign key, which relies on their encoding. The service refuses to start.";
+                return Some(("a different schema", follows));
+            }
+        }
+        if self.referring_rows() != earlier.referring_rows() {
+            let follows = "A foreign-key join identifies each row by a hash of its encoding, so it can miss updates for existing rows.";
+            return Some(("rows of a different schema", follows));
         }
         if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
             || self.reorders_key(earlier)
@@ -191,6 +258,13 @@ impl Keeper<'_> {
             operation => vec![operation.declared_state().unwrap_or(self.stage.value)],
         };
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
+    }
+
+    /// The Protobuf and JSON schemas of the left rows of a foreign-key join. An Avro schema is in the fingerprint of their table.
+    fn referring_rows(&self) -> Vec<String> {
+        let left = self.processor.inputs(self.stage).take(usize::from(self.stage.operation.refers()));
+        let schemas = left.flat_map(|left| self.topology.schemas_of(left.value)).map(|id| &self.topology[id]);
+        schemas.filter(|schema| schema.avro_root().is_none()).map(|schema| schema.document.normalized()).collect()
     }
 
     /// What determines the accumulator of each function of an aggregate, beside that function.

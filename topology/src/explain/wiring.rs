@@ -146,7 +146,8 @@ topics: { areas: { value: order } }
         summary: "A stateful stage whose schema, key type, functions, windows or partition count differ from an \
                   earlier revision.",
         why: "The existing state was written by the earlier flow. The service then refuses to start, does not find \
-              the state, or mixes old and new results. `topology replay` rebuilds the state.",
+              the state, or mixes old and new results. `topology replay` rebuilds the state. A compatible change of a stored \
+              schema needs no rebuild, and an incompatible one is an error.",
         example: "",
         fix: "",
     },

@@ -219,6 +219,7 @@ impl Flow<'_> {
         let first = part.stages.first().map(|stage| self.processor.stage(*stage).name.as_str()).unwrap_or_default();
         let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
         let on_disk = is_on_disk.then(|| quote! { fn is_on_disk() -> bool { true } });
+        let schemas = self.store_schemas(part, topics);
         let doc = format!(" The per-partition state of the sub-topology that starts at `{first}`.");
         quote! {
             #[doc = #doc]
@@ -233,6 +234,7 @@ impl Flow<'_> {
                 }
 
                 #on_disk
+                #schemas
 
                 fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
                     #(#shown)*

@@ -7,7 +7,6 @@ use topology_codec::Cursor;
 use topology_codec::admin::{AggregateDiff, HistoryOutput, VersionedState};
 
 use super::{FailedEvent, History, ReplayedAggregates};
-use crate::admin::driver::Phase;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
 use crate::streams::state::store::RESERVED_PREFIX;
@@ -32,7 +31,7 @@ impl History {
             let replayed = self.replay_all(self.open(&self.event_partitions()?)?).await?;
             let (events, aggregates) = (replayed.events, replayed.states.len() as u64);
             // Read the changelog second, so that it includes everything committed with these events.
-            let mut current = mismatches(replayed, self.read_changelog().await?);
+            let mut current = mismatches(replayed, self.stored_states().await?);
             // A difference caused by a running instance changes from round to round.
             let is_stable = |key: &Vec<u8>, mismatch: &Mismatch| previous.get(key) == Some(mismatch);
             if round == MAX_ROUNDS || current.iter().all(|(key, mismatch)| is_stable(key, mismatch)) {
@@ -47,19 +46,22 @@ impl History {
         }
     }
 
-    /// Reads the stored state of each aggregate.
-    async fn read_changelog(&self) -> Result<HashMap<Vec<u8>, Vec<u8>>, ServiceError> {
-        let (mut reader, mut stored) = (self.open(&self.driver.partitions(&[self.changelog])?)?, HashMap::new());
-        let store = |_, raw: &RawRecord<'_>| {
+    /// Reads the stored state of each aggregate, in the schema of this build.
+    async fn stored_states(&self) -> Result<HashMap<Vec<u8>, Vec<u8>>, ServiceError> {
+        let mut stored = HashMap::new();
+        let store = |raw: &RawRecord<'_>| {
             let key = raw.key.unwrap_or_default();
             match raw.value.filter(|_| !key.starts_with(RESERVED_PREFIX)) {
-                Some(value) => stored.insert(key.to_vec(), value.to_vec()),
+                Some(value) => stored.insert(key.to_vec(), (raw.partition, value.to_vec())),
                 None => stored.remove(key),
             };
-            Ok(())
         };
-        self.driver.read(&mut reader, Phase::Comparing, store).await?;
-        Ok(stored)
+        let mut schemas = self.read_changelog(store).await?;
+        let converted = stored.into_iter().map(|(key, (partition, value))| {
+            let value = schemas.convert((self.changelog, partition), &key, value);
+            (key, value)
+        });
+        Ok(converted.collect())
     }
 
     fn describe(&self, key: &[u8], mismatch: &Mismatch) -> AggregateDiff {

@@ -135,6 +135,7 @@ impl Replay<'_> {
 
     fn write_rows(&mut self, writer: &StateWriter, checkpoints: &[CheckpointRecord]) -> io::Result<u64> {
         let (ending, mut count) = (self.driver.service.ending(), 0);
+        self.schemas.begin_rewrite(writer).map_err(io::Error::other)?;
         self.rows.replacements(|record| {
             if ending.is_set() {
                 return Ok(());
@@ -146,6 +147,7 @@ impl Replay<'_> {
             let (partition, key, value) = (Some(partition), checkpoint::KEY, value.as_deref());
             writer.write(StateRecord { topic, partition, key, value, timestamp: None }).map_err(io::Error::other)?;
         }
+        self.schemas.end_rewrite(writer).map_err(io::Error::other)?;
         writer.write_checkpoints(checkpoints).map_err(io::Error::other)?;
         Ok(count)
     }

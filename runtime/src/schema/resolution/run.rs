@@ -44,7 +44,7 @@ pub(super) enum Step {
 #[derive(Debug)]
 pub(super) struct Record {
     /// The writer's fields in order, each with the index of its reader field.
-    fields: Vec<(StepId, Option<usize>)>,
+    pub(super) fields: Vec<(StepId, Option<usize>)>,
     /// The reader's fields in order.
     slots: Vec<Slot>,
     /// Whether the shared fields have the same order, so that no reordering is needed.
@@ -83,10 +83,16 @@ impl<'a> Resolver<'a> {
     }
 
     /// Rewrites the whole record. Trailing bytes are an error.
-    pub(super) fn whole(mut self, start: StepId) -> Result<Vec<u8>, ResolutionError> {
+    pub(super) fn whole(self, start: StepId) -> Result<Vec<u8>, ResolutionError> {
+        let (record, rest) = self.first(start)?;
+        rest.finish()?;
+        Ok(record)
+    }
+
+    /// Rewrites one record, and returns it with the position after it.
+    pub(super) fn first(mut self, start: StepId) -> Result<(Vec<u8>, Cursor<'a>), ResolutionError> {
         self.step(start)?;
-        self.cursor.finish()?;
-        Ok(self.out)
+        Ok((self.out, self.cursor))
     }
 
     fn step(&mut self, id: StepId) -> Result<(), ResolutionError> {

@@ -13,6 +13,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use super::format::{OffsetCheckpoint, is_reserved};
 use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
+use crate::streams::state::evolution::is_schema_key;
 use crate::streams::state::restore::QuietContext;
 use crate::streams::watermark;
 
@@ -108,7 +109,7 @@ impl Scan {
         if is_reserved(key) {
             self.checkpoints.insert((place, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
         } else {
-            self.has_state |= key != watermark::checkpoint::KEY;
+            self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);
         }
         Ok(fetched.offset() + 1)
     }

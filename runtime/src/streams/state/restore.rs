@@ -4,6 +4,8 @@
 //! A changelog is read up to its end offset at the time of the assignment. That includes open transactions, which the
 //! restore waits for. The state then matches the committed offsets of the partition's inputs.
 
+mod changelog_read;
+
 use std::collections::{HashMap, HashSet};
 use std::io;
 use std::sync::Arc;
@@ -21,8 +23,7 @@ use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::changelog::Changelogs;
-use super::changelog_reader::{ChangelogSource, ChangelogStream, KafkaChangelogs, LogExtent};
-use super::disk::checkpoint::Sealed;
+use super::changelog_reader::{ChangelogSource, KafkaChangelogs, LogExtent};
 use super::disk::directory::StateDirectory;
 use super::disk::is_repaired_by_rebuild;
 use super::local::position_of;
@@ -39,6 +40,7 @@ use crate::service::{ServiceError, Shutdown};
 use crate::streams::checkpoint::{CheckpointGuard, LogIdentity, TaskCheckpoint};
 use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
+use changelog_read::{ChangelogRead, Search};
 
 /// How many partitions are restored concurrently. Each has its own client.
 const MAX_CONCURRENT_PARTITIONS: usize = 4;
@@ -46,8 +48,6 @@ const MAX_CONCURRENT_PARTITIONS: usize = 4;
 const BATCH_SIZE: usize = 1000;
 /// The timeout of one request to the cluster.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often progress is reported.
-const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The offset up to which a state contains each changelog. A changelog whose position is unknown has no entry.
 pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
@@ -187,7 +187,7 @@ pub(crate) async fn restore<S: State>(
     }
     while !partition_state.is_halted() {
         let outcome = match Reading::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
-            Ok(Ok(reading)) => Ok(reading.finish(state, partition_state, task_context).await?),
+            Ok(Ok(reading)) => Ok(reading.finish(&*cluster.source, state, (partition_state, task_context)).await?),
             Ok(Err(error)) => Ok(Err(error)),
             Err(error) => Err(error),
         };
@@ -283,20 +283,6 @@ struct Reading {
     origin: Option<&'static str>,
 }
 
-struct ChangelogRead {
-    topic: &'static str,
-    id: Option<TopicId>,
-    /// The local snapshot of its store.
-    snapshot: Option<Snapshot>,
-    /// The records after the snapshot or replica, if there are any.
-    changes: Option<Box<dyn ChangelogStream>>,
-    /// The offset at which the restore ends. `next` is the current position.
-    end: i64,
-    next: i64,
-    /// The keys whose latest values are incompatible with the store. A later record may still replace them.
-    incompatible: HashSet<Vec<u8>>,
-}
-
 impl Reading {
     /// The inner error is that of the local state.
     async fn begin<S: State>(
@@ -331,7 +317,8 @@ impl Reading {
             let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
             let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
             let next = next.unwrap_or(first);
-            logs.push(ChangelogRead { topic, id, snapshot, changes: None, end, next, incompatible: HashSet::new() });
+            let (incompatible, search) = (HashSet::new(), Search::of::<S>(topic));
+            logs.push(ChangelogRead { topic, id, snapshot, changes: None, end, next, incompatible, search });
         }
         let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
         if !unread.is_empty() {
@@ -346,9 +333,9 @@ impl Reading {
     /// The inner error means that the local state is unusable or cannot be written, and must be dropped.
     async fn finish<S: State>(
         mut self,
+        source: &dyn ChangelogSource,
         state: &mut Checkpointed<S>,
-        partition_state: &PartitionState,
-        task_context: &TaskContext,
+        (partition_state, task_context): (&PartitionState, &TaskContext),
     ) -> Result<io::Result<Restored>, ServiceError> {
         let (began, mut found, mut read) = (Instant::now(), 0, 0);
         for log in &mut self.logs {
@@ -358,7 +345,7 @@ impl Reading {
                     Err(error) => return Ok(Err(unusable(error))),
                 }
             }
-            let records = log.read(state, partition_state, task_context).await;
+            let records = log.read(source, state, (partition_state, task_context)).await;
             if let Err(error) = state.check_disks() {
                 return Ok(Err(error));
             }
@@ -420,68 +407,6 @@ async fn load<S: State>(
         Ok(())
     })?;
     Ok(outcome.map(|_| records))
-}
-
-impl ChangelogRead {
-    /// Applies records up to the end offset. Returns their number.
-    async fn read<S: State>(
-        &mut self,
-        state: &mut Checkpointed<S>,
-        partition_state: &PartitionState,
-        task_context: &TaskContext,
-    ) -> Result<u64, ServiceError> {
-        let (mut reported, mut records) = (Instant::now(), 0);
-        while self.next < self.end && !partition_state.is_halted() && state.check_disks().is_ok() {
-            let before = self.next;
-            records += self.take(state)?;
-            self.checkpoint(state);
-            if reported.elapsed() > REPORT_INTERVAL {
-                reported = Instant::now();
-                let Self { topic, next, end, .. } = self;
-                task_context.readiness.waits(Need::State, format!("restoring `{topic}`: at offset {next} of {end}"));
-            }
-            if self.next > before {
-                // Other partitions share this thread.
-                yield_now().await;
-            } else if let Some(changes) = &self.changes {
-                tokio::select! {
-                    () = partition_state.halted() => {}
-                    _ = timeout(REPORT_INTERVAL, changes.filled()) => {}
-                }
-            }
-        }
-        if self.incompatible.is_empty() || partition_state.is_halted() {
-            return Ok(records);
-        }
-        Err(ServiceError::Foreign { topic: self.topic.to_owned() })
-    }
-
-    /// Writes a checkpoint of its store if that is on disk and due for one.
-    fn checkpoint<S: State>(&self, state: &mut Checkpointed<S>) {
-        // A restore that continued from here would not see the incompatible records again.
-        let id = self.id.filter(|_| self.incompatible.is_empty());
-        let position = id.map(|topic| ChangelogPosition { topic, next: self.next });
-        state.seal_due(|changelog| (changelog == self.topic).then_some(position)).into_iter().for_each(Sealed::flush);
-    }
-
-    /// Applies the records that are available.
-    fn take<S: State>(&mut self, state: &mut S) -> Result<u64, ServiceError> {
-        let Self { topic, changes: Some(changes), next, incompatible, .. } = self else { return Ok(0) };
-        let mut records = 0;
-        of_store(state, topic, |store| {
-            let come = changes.take(&mut |key, value, time| {
-                records += 1;
-                if store.restore(key, value, time).is_err() {
-                    incompatible.insert(key.to_vec());
-                } else if !incompatible.is_empty() {
-                    incompatible.remove(key);
-                }
-            });
-            *next = come.map_or(*next, |come| come.max(*next));
-            Ok(())
-        })?;
-        Ok(records)
-    }
 }
 
 /// Fetches the ids of topics. Older clusters have no topic ids.

@@ -17,6 +17,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::Sealed;
+use super::evolution::is_schema_key;
 use super::local::{position_of, service_error};
 use super::restore::{
     ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, RestorePositions, StandaloneConsumer, ids, of_store,
@@ -64,6 +65,8 @@ enum ReplicaSlot<S> {
 pub(crate) struct Replica<S> {
     pub(crate) state: Checkpointed<S>,
     pub(crate) marks: RestorePositions,
+    /// The changelogs that it has searched for schemas, as a restore does at the first value that it cannot read.
+    pub(crate) searched: Vec<&'static str>,
 }
 
 /// Marks a partition as active in this instance until it is dropped.
@@ -212,6 +215,8 @@ struct FollowedLog {
     id: TopicId,
     partition: i32,
     queue: PartitionQueue,
+    /// Whether it is read only for its schemas. The position of the replica stays at the value that needs one.
+    is_searching: bool,
 }
 
 impl StandbyFollower {
@@ -242,7 +247,8 @@ impl StandbyFollower {
                 let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
                 all.add_partition_offset(topic, partition, next)?;
                 let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
-                logs.push(FollowedLog { topic, id: ids.get(*topic).copied().unwrap_or_default(), partition, queue });
+                let id = ids.get(*topic).copied().unwrap_or_default();
+                logs.push(FollowedLog { topic, id, partition, queue, is_searching: false });
             }
         }
         drop(slots);
@@ -250,13 +256,13 @@ impl StandbyFollower {
         Ok(Ok(Self { client, logs, count, generation }))
     }
 
-    /// Returns when the set of standby partitions changes.
-    fn run<S: State>(self, replicas: &StandbyReplicas<S>) -> Result<(), ServiceError> {
+    /// Returns when the set of standby partitions changes, or when a search for schemas has ended.
+    fn run<S: State>(mut self, replicas: &StandbyReplicas<S>) -> Result<(), ServiceError> {
         let mut asked = Instant::now();
         while !replicas.ending.is_set() && replicas.slots().generation == self.generation {
             self.client.poll(Duration::ZERO);
             let mut has_come = false;
-            for log in &self.logs {
+            for log in &mut self.logs {
                 let batch = log.queue.take(BATCH_SIZE);
                 if batch.len() == 0 {
                     continue;
@@ -266,14 +272,17 @@ impl StandbyFollower {
                 if slots.generation != self.generation {
                     return Ok(());
                 }
-                if let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition)
-                    && let Err(error) = replica.put(log, &batch)
-                {
-                    // Closing its files can block, which must not delay an assignment.
-                    let faulty = slots.of.remove(&log.partition);
-                    drop(slots);
-                    drop(faulty);
-                    return Err(error);
+                let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition) else { continue };
+                match replica.put(log, &batch) {
+                    Ok(()) if log.is_searching && replica.searched.contains(&log.topic) => return Ok(()),
+                    Ok(()) => {}
+                    Err(error) => {
+                        // Closing its files can block, which must not delay an assignment.
+                        let faulty = slots.of.remove(&log.partition);
+                        drop(slots);
+                        drop(faulty);
+                        return Err(error);
+                    }
                 }
             }
             if has_come {
@@ -304,12 +313,12 @@ impl<S: State> Replica<S> {
                 None if state.needs_disk() => return Err(ServiceError::NoStateFolder),
                 None => RestorePositions::new(),
             };
-            Ok(Self { state, marks })
+            Ok(Self { state, marks, searched: Vec::new() })
         };
         open(changelogs).or_else(|_| open(&[]))
     }
 
-    fn put(&mut self, log: &FollowedLog, batch: &Batch) -> Result<(), ServiceError> {
+    fn put(&mut self, log: &mut FollowedLog, batch: &Batch) -> Result<(), ServiceError> {
         let FollowedLog { topic, id, .. } = *log;
         let place = self.marks.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
             self.marks.push((topic, ChangelogPosition { topic: id, next: 0 }));
@@ -321,9 +330,17 @@ impl<S: State> Replica<S> {
                 match record.error() {
                     None => {
                         let (key, time) = (record.key().unwrap_or_default(), record.timestamp().unwrap_or_default());
-                        store.restore(key, record.value(), time)?;
-                        *next = record.offset() + 1;
+                        if log.is_searching {
+                            is_schema_key(key).then(|| store.restore(key, record.value(), time).ok());
+                            continue;
+                        }
+                        match store.restore(key, record.value(), time) {
+                            Ok(()) => *next = record.offset() + 1,
+                            Err(error) if self.searched.contains(&topic) => return Err(error),
+                            Err(_) => (*next, log.is_searching) = (record.offset(), true),
+                        }
                     }
+                    Some(RDKafkaErrorCode::PartitionEOF) if log.is_searching => self.searched.push(topic),
                     Some(RDKafkaErrorCode::PartitionEOF) => (*next, is_at_end) = (record.offset().max(*next), true),
                     Some(code) => tracing::warn!(topic, "{code}"),
                 }
@@ -359,7 +376,9 @@ mod tests {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
         let replicas = Arc::new(StandbyReplicas::<NoStores> { cluster, ending: Shutdown::new(), slots });
-        assert!(replicas.take(0).0.leave(Replica { state: Checkpointed::new(), marks }).is_none());
+        assert!(
+            replicas.take(0).0.leave(Replica { state: Checkpointed::new(), marks, searched: Vec::new() }).is_none()
+        );
         replicas.take(0).1.is_some()
     }
 

@@ -124,6 +124,12 @@ impl<S: State> Lifecycle for StreamTask<S> {
         }
         let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
         let mut changes = ChangelogBuffer::default();
+        if let Changelogs::Cluster(_) = self.resources.changelogs {
+            for (store, catalog) in task_state.stores.catalogs.iter_mut().enumerate() {
+                let mut push = |key: &[u8], value: &[u8]| changes.push(store, key, Some(value), time::now());
+                catalog.iter_mut().for_each(|catalog| catalog.announce(&mut push));
+            }
+        }
         let (mut topics, sizes) = (Vec::new(), &mut task_state.sizes);
         task_state.stores.state.each(&mut |topic, store| {
             topics.push(topic);
@@ -179,12 +185,12 @@ impl<S: State> Lifecycle for StreamTask<S> {
         if task_state.stores.check_disks().is_err() {
             return;
         }
-        let replica = Replica { state: task_state.stores, marks };
+        let replica = Replica { state: task_state.stores, marks, searched: Vec::new() };
         let replica = match task_state.active {
             Some(active) => active.leave(replica),
             None => Some(replica),
         };
-        if let (Some(Replica { mut state, mut marks }), Some(snapshots)) = (replica, &cluster.snapshots) {
+        if let (Some(Replica { mut state, mut marks, .. }), Some(snapshots)) = (replica, &cluster.snapshots) {
             let in_memory = state.in_memory();
             marks.retain(|(changelog, _)| in_memory.contains(changelog));
             // Otherwise the state is dropped now, so that the next owner of the partition finds its files unlocked.

@@ -12,6 +12,7 @@ use crate::streams::checkpoint::{STORE_KEY, is_reserved};
 use crate::streams::query::Query;
 use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::checkpoint::LocalStore;
+use crate::streams::state::evolution::{SchemaCatalog, StoreSchema, is_schema_key};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::sub_topology::State;
 
@@ -117,23 +118,31 @@ pub(crate) struct Checkpointed<S> {
     pub(crate) offsets: Vec<Option<Vec<u8>>>,
     /// For each store, its files if it is on disk.
     pub(crate) disks: Vec<Option<LocalStore>>,
+    /// For each store, its schemas if it holds whole rows.
+    pub(crate) catalogs: Vec<Option<SchemaCatalog>>,
 }
 
 impl<S: State> State for Checkpointed<S> {
     fn new() -> Self {
-        let (mut state, mut checkpoints) = (S::new(), Vec::new());
-        state.each(&mut |_, _| checkpoints.push(None));
-        let disks = checkpoints.iter().map(|_| None).collect();
-        Self { state, offsets: vec![None; checkpoints.len()], checkpoints, disks }
+        let (mut state, schemas, mut catalogs) = (S::new(), S::schemas(), Vec::new());
+        state.each(&mut |changelog, _| {
+            catalogs.push(schemas.iter().find(|schema| schema.changelog == changelog).cloned().map(SchemaCatalog::new));
+        });
+        let (stores, disks) = (catalogs.len(), catalogs.iter().map(|_| None).collect());
+        Self { state, checkpoints: vec![None; stores], offsets: vec![None; stores], disks, catalogs }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        let mut checkpoints = self.checkpoints.iter_mut().zip(&mut self.offsets);
+        let mut reserved = self.checkpoints.iter_mut().zip(&mut self.offsets).zip(&mut self.catalogs);
         self.state.each(&mut |changelog, store| {
-            if let Some((checkpoint, offsets)) = checkpoints.next() {
-                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets });
+            if let Some(((checkpoint, offsets), catalog)) = reserved.next() {
+                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog });
             }
         });
+    }
+
+    fn schemas() -> Vec<StoreSchema> {
+        S::schemas()
     }
 
     fn show(&self, query: &mut Query) {
@@ -147,6 +156,7 @@ struct WithCheckpoint<'a> {
     store: &'a mut dyn Store,
     checkpoint: &'a mut Option<Checkpoint>,
     offsets: &'a mut Option<Vec<u8>>,
+    catalog: &'a mut Option<SchemaCatalog>,
 }
 
 impl Store for WithCheckpoint<'_> {
@@ -166,6 +176,7 @@ impl Store for WithCheckpoint<'_> {
         self.store.all(sink);
         self.checkpoint.iter().for_each(|checkpoint| sink(KEY, Some(&checkpoint.to_bytes()), 0));
         self.offsets.iter().for_each(|offsets| sink(STORE_KEY, Some(offsets), 0));
+        self.catalog.iter().for_each(|catalog| catalog.emit_all(sink));
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -173,8 +184,13 @@ impl Store for WithCheckpoint<'_> {
             *self.checkpoint = value.map(Checkpoint::read).transpose()?;
         } else if key == STORE_KEY {
             *self.offsets = value.map(<[u8]>::to_vec);
+        } else if is_schema_key(key) {
+            return self.catalog.as_mut().map_or(Ok(()), |catalog| catalog.restore(key, value));
         } else if !is_reserved(key) {
-            return self.store.restore(key, value, time);
+            return match self.catalog.as_mut().zip(value) {
+                Some((catalog, value)) => self.store.restore(key, Some(&catalog.convert(key, value)?), time),
+                None => self.store.restore(key, value, time),
+            };
         }
         Ok(())
     }
@@ -184,7 +200,7 @@ impl Store for WithCheckpoint<'_> {
     }
 
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
-        if key == KEY || key == STORE_KEY {
+        if key == KEY || key == STORE_KEY || is_schema_key(key) {
             self.restore(key, Some(value), time)
         } else {
             self.store.load(key, value, time)

@@ -328,6 +328,17 @@ impl<'a> Walk<'a> {
     }
 }
 
+/// See [`Difference::changes_unit`]. It reads the descriptions that `logical` writes, since a difference retains no types.
+pub(crate) fn changes_unit(difference: &Difference) -> bool {
+    let sides = difference.what.strip_prefix("the value is ").and_then(|sides| sides.split_once(" and was "));
+    let Some((now, before)) = sides else { return false };
+    if difference.rule.name == rules::DECIMAL_CHANGED.name {
+        return now.rsplit(' ').next() != before.rsplit(' ').next();
+    }
+    let is_logical = |side: &str| side.contains('-') || ["`date`", "`decimal`", "`uuid`", "`duration`"].contains(&side);
+    difference.rule.name == rules::LOGICAL_TYPE_CHANGED.name && is_logical(now) && is_logical(before)
+}
+
 fn have_same_default(left: &Field, right: &Field) -> bool {
     match (&left.default, &right.default) {
         (Some(left), Some(right)) => left.same(right),

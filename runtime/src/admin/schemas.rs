@@ -1,0 +1,75 @@
+//! The schemas that the changelogs of a service have recorded, for operations that compare or rewrite all values.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use topology_codec::admin::Operation;
+use topology_codec::state_schema::WRITER_KEY;
+
+use super::driver::Driver;
+use super::writer::{StateRecord, StateWriter};
+use crate::engine::RawRecord;
+use crate::record::error::SendError;
+use crate::service::ServiceError;
+use crate::streams::state::evolution::{SchemaCatalog, StoreSchema, is_schema_key};
+
+/// By changelog and partition: the schemas of this build, and the recorded ones.
+pub(super) struct RecordedSchemas(BTreeMap<(&'static str, i32), (StoreSchema, SchemaCatalog)>);
+
+impl RecordedSchemas {
+    pub(super) fn new(schemas: &[StoreSchema], driver: &Driver<impl Operation>) -> Result<Self, ServiceError> {
+        let mut all = BTreeMap::new();
+        for schema in schemas {
+            let partitions = driver.partitions(&[schema.changelog])?.into_iter();
+            all.extend(partitions.map(|partition| (partition, (schema.clone(), SchemaCatalog::new(schema.clone())))));
+        }
+        Ok(Self(all))
+    }
+
+    /// Returns whether a record of a changelog is about schemas, and takes note of it if so.
+    pub(super) fn observe(&mut self, changelog: &'static str, raw: &RawRecord<'_>) -> bool {
+        let Some(key) = raw.key.filter(|key| is_schema_key(key)) else { return false };
+        if let Some((_, catalog)) = self.0.get_mut(&(changelog, raw.partition)) {
+            // A conflict is what a rewrite resolves.
+            catalog.restore(key, raw.value).ok();
+        }
+        true
+    }
+
+    /// A value in the schema of this build, or unchanged if it cannot be converted.
+    pub(super) fn convert(&mut self, partition: (&'static str, i32), key: &[u8], value: Vec<u8>) -> Vec<u8> {
+        match self.0.get_mut(&partition).map(|(_, catalog)| catalog.convert(key, &value)) {
+            Some(Ok(Cow::Owned(converted))) => converted,
+            _ => value,
+        }
+    }
+
+    /// Whether a rewrite would remove any, even if it changes no value.
+    pub(super) fn has_obsolete(&self) -> bool {
+        self.0.values().any(|(_, catalog)| catalog.siblings().next().is_some())
+    }
+
+    /// Records the schemas of this build. It precedes the rewritten values.
+    pub(super) fn begin_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
+        self.0
+            .iter()
+            .try_for_each(|(partition, (own, _))| write(writer, *partition, &own.key(), Some(&own.to_record())))
+    }
+
+    /// Removes the schemas that no value has any more, unless the fingerprints of the values already show that.
+    pub(super) fn end_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
+        self.0.iter().try_for_each(|(partition, (own, catalog))| {
+            catalog.siblings().try_for_each(|key| write(writer, *partition, key, None))?;
+            write(writer, *partition, WRITER_KEY, Some(&own.id.to_be_bytes()))
+        })
+    }
+}
+
+fn write(
+    writer: &StateWriter,
+    (topic, partition): (&'static str, i32),
+    key: &[u8],
+    value: Option<&[u8]>,
+) -> Result<(), SendError> {
+    writer.write(StateRecord { topic, partition: Some(partition), key, value, timestamp: None })
+}

@@ -1,0 +1,143 @@
+//! Applies one partition of a changelog to its store.
+//!
+//! The schema of a value normally precedes it. It follows if the value is from a release that recorded no schemas, or if compaction has
+//! removed an earlier copy. So at the first value that it cannot read, a restore searches the rest for schemas, and then goes back.
+
+use std::collections::HashSet;
+use std::time::{Duration, Instant};
+
+use tokio::task::yield_now;
+use tokio::time::timeout;
+
+use super::of_store;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::worker::TaskContext;
+use crate::librdkafka::TopicId;
+use crate::service::ServiceError;
+use crate::service::backoff::Backoff;
+use crate::service::readiness::Need;
+use crate::streams::state::changelog_reader::{ChangelogSource, ChangelogStream};
+use crate::streams::state::disk::checkpoint::Sealed;
+use crate::streams::state::evolution::is_schema_key;
+use crate::streams::state::snapshot::{ChangelogPosition, Snapshot};
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// How often progress is reported.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) struct ChangelogRead {
+    pub(super) topic: &'static str,
+    pub(super) id: Option<TopicId>,
+    /// The local snapshot of its store.
+    pub(super) snapshot: Option<Snapshot>,
+    /// The records after the snapshot or replica, if there are any.
+    pub(super) changes: Option<Box<dyn ChangelogStream>>,
+    /// The offset at which the restore ends. `next` is the current position.
+    pub(super) end: i64,
+    pub(super) next: i64,
+    /// The keys whose latest values are incompatible with the store. A later record may still replace them.
+    pub(super) incompatible: HashSet<Vec<u8>>,
+    pub(super) search: Search,
+}
+
+/// The search for schemas.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Search {
+    Possible,
+    /// Only schemas are applied. The other records are read again from this offset.
+    Running(i64),
+    /// It is over, or the store has no schemas.
+    Pointless,
+}
+
+impl Search {
+    pub(super) fn of<S: State>(changelog: &str) -> Self {
+        if S::schemas().iter().any(|schema| schema.changelog == changelog) { Self::Possible } else { Self::Pointless }
+    }
+}
+
+impl ChangelogRead {
+    /// Applies records up to the end offset. Returns their number.
+    pub(super) async fn read<S: State>(
+        &mut self,
+        source: &dyn ChangelogSource,
+        state: &mut Checkpointed<S>,
+        (partition_state, task_context): (&PartitionState, &TaskContext),
+    ) -> Result<u64, ServiceError> {
+        let (mut reported, mut records) = (Instant::now(), 0);
+        while self.next < self.end && !partition_state.is_halted() && state.check_disks().is_ok() {
+            let before = self.next;
+            records += self.take(state)?;
+            self.checkpoint(state);
+            if reported.elapsed() > REPORT_INTERVAL {
+                reported = Instant::now();
+                let Self { topic, next, end, .. } = self;
+                task_context.readiness.waits(Need::State, format!("restoring `{topic}`: at offset {next} of {end}"));
+            }
+            if let Search::Running(offset) = self.search
+                && self.next >= self.end
+            {
+                self.rewind(source, offset, partition_state).await;
+            } else if self.next > before {
+                // Other partitions share this thread.
+                yield_now().await;
+            } else if let Some(changes) = &self.changes {
+                tokio::select! {
+                    () = partition_state.halted() => {}
+                    _ = timeout(REPORT_INTERVAL, changes.filled()) => {}
+                }
+            }
+        }
+        if self.incompatible.is_empty() || partition_state.is_halted() {
+            return Ok(records);
+        }
+        Err(ServiceError::Foreign { topic: self.topic.to_owned() })
+    }
+
+    /// Ends the search.
+    async fn rewind(&mut self, source: &dyn ChangelogSource, offset: i64, partition_state: &PartitionState) {
+        (self.search, self.next, self.changes) = (Search::Pointless, offset, None);
+        let mut backoff = Backoff::startup();
+        while !partition_state.is_halted() {
+            match source.open(vec![(self.topic, offset)], partition_state.partition()).await {
+                Ok(mut opened) => return self.changes = opened.pop(),
+                Err(error) => tracing::warn!(topic = self.topic, "cannot read the changelog again yet: {error}"),
+            }
+            timeout(backoff.pause(), partition_state.halted()).await.ok();
+        }
+    }
+
+    /// Writes a checkpoint of its store if that is on disk and due for one.
+    fn checkpoint<S: State>(&self, state: &mut Checkpointed<S>) {
+        // A restore that continued from here would not see the incompatible or skipped records again.
+        let id = self.id.filter(|_| self.incompatible.is_empty() && !matches!(self.search, Search::Running(_)));
+        let position = id.map(|topic| ChangelogPosition { topic, next: self.next });
+        state.seal_due(|changelog| (changelog == self.topic).then_some(position)).into_iter().for_each(Sealed::flush);
+    }
+
+    /// Applies the records that are available.
+    fn take<S: State>(&mut self, state: &mut S) -> Result<u64, ServiceError> {
+        let Self { topic, changes: Some(changes), next, incompatible, search, .. } = self else { return Ok(0) };
+        let mut records = 0;
+        of_store(state, topic, |store| {
+            let come = changes.take(&mut |key, value, time| {
+                if let Search::Running(_) = search {
+                    // A conflict is found again when the record is applied in order.
+                    is_schema_key(key).then(|| store.restore(key, value, time).ok());
+                    return;
+                }
+                records += 1;
+                match store.restore(key, value, time) {
+                    Err(_) if *search == Search::Possible => *search = Search::Running(*next),
+                    Err(_) => drop(incompatible.insert(key.to_vec())),
+                    Ok(()) if incompatible.is_empty() => {}
+                    Ok(()) => drop(incompatible.remove(key)),
+                }
+            });
+            *next = come.map_or(*next, |come| come.max(*next));
+            Ok(())
+        })?;
+        Ok(records)
+    }
+}

@@ -1,0 +1,238 @@
+//! Changes the schema of the state in `tests/fixtures/evolution` under running services.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use fastrand::Rng;
+use rdkafka::config::ClientConfig;
+use rdkafka::message::{Message as _, OwnedMessage};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use topology_tests::binary::{self, Outcome};
+use topology_tests::kafka::Kafka;
+use topology_tests::{poll, project};
+
+use crate::admin::{self, Servers};
+use crate::fleet::{Fleet, SESSION};
+use crate::kills::number;
+use crate::process::Service;
+
+const GROUP: &str = "site-tracker";
+const CHANGELOG: &str = "site-tracker-counts-changelog";
+/// Inserted before the only field, so the old bytes cannot be read as they are.
+const OPTIONAL_FIELD: &str = r#"[{"name": "label", "type": "string", "default": "none"}, "#;
+
+/// The fixture with one version of the schema, and the executables of that version.
+struct Version(PathBuf);
+
+/// The old and the new version.
+fn versions() -> &'static [Version; 2] {
+    static BUILT: OnceLock<[Version; 2]> = OnceLock::new();
+    BUILT
+        .get_or_init(|| [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| Version::of(name, fields).build()))
+}
+
+impl Version {
+    fn of(name: &str, fields: &str) -> Self {
+        let folder = project::fixture("evolution", &format!("services-evolution-{name}"));
+        project::edit(&folder.join("tally.avsc"), "[", fields);
+        Self(folder)
+    }
+
+    fn build(self) -> Self {
+        self.run(&["build"]).expect_code(0);
+        for name in ["tracker", "ballot"] {
+            fs::copy(Path::new(&binary::target()).join("debug").join(name), self.program(name)).expect("it was built");
+        }
+        self
+    }
+
+    fn program(&self, name: &str) -> PathBuf {
+        self.0.join(name)
+    }
+
+    fn run(&self, words: &[&str]) -> Outcome {
+        binary::run_with(&self.0, words, &[("CARGO_TARGET_DIR", &binary::target())])
+    }
+
+    fn apply(&self, cluster: &dyn Servers) {
+        self.run(&["apply", "--yes", "--bootstrap-servers", &cluster.servers()]).expect_code(0);
+    }
+
+    fn plan(&self, cluster: &dyn Servers) -> String {
+        self.run(&["plan", "--bootstrap-servers", &cluster.servers()]).expect_code(0).stdout
+    }
+
+    /// Runs an admin command of a service, which must succeed. Returns its output.
+    #[track_caller]
+    fn admin(&self, cluster: &dyn Servers, name: &str, arguments: &[&str]) -> String {
+        let (mut command, state) = (Command::new(self.program(name)), tempfile::tempdir().expect("it can be created"));
+        let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
+        let mut process =
+            Service::start_command(command.arg("admin").args(arguments), cluster, &[SESSION[0], SESSION[1], state]);
+        let (code, output) = (process.wait_end(), process.last_words());
+        assert_eq!(code, 0, "{output}");
+        output
+    }
+}
+
+/// The visits so far: the visitors of each page.
+struct Visits(BTreeMap<String, Vec<u32>>, Rng);
+
+impl Visits {
+    fn new() -> Self {
+        Self(BTreeMap::new(), Rng::with_seed(number("TOPOLOGY_TEST_SEED", 7) as u64))
+    }
+
+    /// A few pages get thousands of visitors, and most are rarely visited, so that their state stays in an old schema.
+    fn write(&mut self, cluster: &dyn Servers, count: usize) {
+        let mut config = ClientConfig::new();
+        config
+            .set("bootstrap.servers", cluster.servers())
+            .set("partitioner", "murmur2")
+            .set("enable.idempotence", "true");
+        let producer: BaseProducer = config.create().expect("a client can be created");
+        for _ in 0..count {
+            let pages = if self.1.u8(..4) == 0 { 1000 } else { 4 };
+            let (page, visitor) = (format!("page-{}", self.1.u32(..pages)), self.1.u32(..5000));
+            producer
+                .send(BaseRecord::to("visits").key(&page).payload(&visitor.to_string()))
+                .expect("the queue has room");
+            self.0.entry(page).or_default().push(visitor);
+        }
+        producer.flush(Duration::from_mins(1)).expect("the records are written");
+    }
+
+    #[track_caller]
+    fn expect_results(&self, cluster: &dyn Servers, log: impl Fn() -> String) {
+        let counts: fn(&Vec<u32>) -> usize = Vec::len;
+        for (topic, result) in [("counts", counts), ("visitors", |all| BTreeSet::from_iter(all).len())] {
+            let row =
+                |(page, all): (&String, _)| (page.clone().into_bytes(), (result(all) as u64).to_be_bytes().to_vec());
+            let expected: BTreeMap<_, _> = self.0.iter().map(row).collect();
+            poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+                let found = BTreeMap::from_iter(admin::committed_pairs(cluster, topic));
+                let wrong = expected.iter().filter(|(page, value)| found.get(*page) != Some(value)).count();
+                if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", log())) }
+            });
+        }
+    }
+}
+
+/// Instances of both versions take partitions from each other. `TOPOLOGY_TEST_KILLS` makes the run longer.
+pub(crate) fn a_rolling_upgrade_converts_state() {
+    let ([old, new], kills) = (versions(), number("TOPOLOGY_TEST_KILLS", 6));
+    let (kafka, mut visits) = (Kafka::single(&[("group.min.session.timeout.ms", "1000")]), Visits::new());
+    old.apply(&kafka);
+    let mut fleet = Fleet::start_program(&old.program("tracker"), 3, &kafka);
+    visits.write(&kafka, 4000);
+    visits.expect_results(&kafka, || fleet.last_words());
+    let plan = new.plan(&kafka);
+    assert!(plan.contains("Processor tracker will convert the state of stage counts to the new schema"), "{plan}");
+    let plan = Version::of("required", r#"[{"name": "label", "type": "string"}, "#).plan(&kafka);
+    assert!(
+        plan.contains("Processor tracker cannot read the state of stage counts: `Tally` has changed incompatibly"),
+        "{plan}"
+    );
+
+    for kill in 0..kills {
+        // Every third start is a rollback, until the last instances are replaced.
+        fleet.deploy(&if kill % 3 == 2 && kill + 3 < kills { old } else { new }.program("tracker"));
+        let progress = || (0..4).map(|partition| admin::end(&kafka, "counts", partition)).sum::<i64>();
+        let before = progress();
+        visits.write(&kafka, 1000);
+        poll::until(
+            "there are more results",
+            120,
+            || if progress() > before { Ok(()) } else { Err(fleet.last_words()) },
+        );
+        fleet.kill(kill % 3);
+        if kill % 2 == 0 {
+            admin::wait_done(&kafka, GROUP, "visits");
+        }
+    }
+    visits.write(&kafka, 4000);
+    visits.expect_results(&kafka, || fleet.last_words());
+    (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
+    let log = fleet.end();
+    assert!(log.contains("converting state that was written with another schema"), "{log}");
+    assert!(log.contains("the state has fields that this version does not know"), "{log}");
+    assert!(!log.contains("stopped standby replicas"), "{log}");
+    assert!(!new.plan(&kafka).contains("the state of stage counts"));
+
+    new.admin(&kafka, "tracker", &["replay"]);
+    let compared = new.admin(&kafka, "tracker", &["replay", "--dry-run", "--format", "json"]);
+    assert_eq!(compared.matches(r#""changed":0,"added":0,"removed":0"#).count(), 4, "{compared}");
+}
+
+/// That is the order in the changelog of a release that recorded no schemas, once a later one has started.
+pub(crate) fn values_before_their_schema_are_converted() {
+    let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
+    [&first, &second].into_iter().for_each(|cluster| old.apply(cluster));
+    let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
+    visits.write(&first, 3000);
+    visits.expect_results(&first, || fleet.last_words());
+    fleet.end();
+    let copy = |topic: &str, is_chosen: &dyn Fn(&[u8]) -> bool| {
+        let mut records = admin::committed_messages(&first, topic);
+        records.retain(|record: &OwnedMessage| is_chosen(record.key().unwrap_or_default()));
+        admin::copy(&second, &records, topic);
+    };
+    let is_state = |key: &[u8]| !key.starts_with(b"\xff\xfftopology-") || key.starts_with(b"\xff\xfftopology-item");
+    [CHANGELOG, "site-tracker-visitors-changelog", "counts", "visitors"]
+        .into_iter()
+        .for_each(|topic| copy(topic, &is_state));
+
+    assert!(new.plan(&second).contains("Processor tracker will not start"));
+    let state = tempfile::tempdir().expect("a temporary directory can be created");
+    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
+    let mut refused = Service::start_program(&new.program("tracker"), &second, &[SESSION[0], SESSION[1], state]);
+    let (code, log) = (refused.wait_end(), refused.last_words());
+    assert!(code == 1 && log.contains("holds the state of another version of this flow"), "{code}: {log}");
+
+    copy(CHANGELOG, &|key| key.starts_with(b"\xff\xfftopology-schema"));
+    let mut fleet = Fleet::start_program(&new.program("tracker"), 2, &second);
+    (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
+    for instance in 0..fleet.count() {
+        visits.write(&second, 2000);
+        visits.expect_results(&second, || fleet.last_words());
+        fleet.restart(instance);
+    }
+    (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
+    let log = fleet.end();
+    assert!(log.contains("from a standby replica") && !log.contains("stopped standby replicas"), "{log}");
+}
+
+pub(crate) fn an_aggregate_continues_with_a_new_schema() {
+    let ([old, new], cluster) = (versions(), cluster());
+    old.apply(&cluster);
+    let vote = |version: &Version, votes: &[(&str, i64)]| {
+        let instance = Service::start_program(&version.program("ballot"), &cluster, &SESSION);
+        instance.wait_ready();
+        for (key, vote) in votes {
+            assert_eq!(instance.post(&format!("/commands?key={key}"), &(*vote).into()).0, 200);
+        }
+        instance.end_well();
+    };
+    vote(old, &[("ada", 3), ("bob", 4)]);
+    assert!(new.plan(&cluster).contains("Aggregate ballot will convert its state to the new schema"));
+    vote(new, &[("ada", 5)]);
+    poll::until("the second vote is added to the first", 60, || {
+        let scores = admin::committed_pairs(&cluster, "scores");
+        if scores.contains(&(b"ada".to_vec(), 8_i64.to_be_bytes().to_vec())) {
+            Ok(())
+        } else {
+            Err(format!("{scores:?}"))
+        }
+    });
+    assert!(new.admin(&cluster, "ballot", &["verify"]).contains("all 2 aggregates matches their 3 events"));
+    new.admin(&cluster, "ballot", &["rebuild"]);
+    assert!(old.plan(&cluster).contains("Aggregate ballot will convert its state"));
+}
+
+fn cluster() -> broker::Cluster {
+    admin::cluster_with(&[("group.min.session.timeout.ms", "1000")])
+}

@@ -1,0 +1,94 @@
+//! The rows that a state store holds, and whether their schemas can change without a rebuild.
+
+use std::collections::BTreeSet;
+
+use codec::state_schema::Layout;
+use schema::avro::{NamedKind, Type, TypeId};
+
+use super::{Gives, Join, Operation, Payload, Processor, StageId, Topology};
+
+/// A state store that holds whole rows, some of which have a schema.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredRows {
+    /// The kind of store.
+    pub layout: Layout,
+    /// The type of its rows; both sides of a stream-stream join.
+    pub rows: Vec<Payload>,
+    /// Whether a later version may convert them to another schema.
+    pub can_evolve: bool,
+}
+
+impl Topology {
+    /// What the store of a stage holds; `None` if that has no schema, or is not a row.
+    pub fn stored_rows(&self, processor: &Processor, id: StageId) -> Option<StoredRows> {
+        let stage = processor.stage(id);
+        let (layout, rows) = match &stage.operation {
+            Operation::Table { history: Some(_), .. } => (Layout::VersionedTable, vec![stage.value]),
+            Operation::Table { .. } => (Layout::Table, vec![stage.value]),
+            operation if operation.refers() => (Layout::Table, vec![stage.value]),
+            Operation::Suppress { .. } if processor.windows_before(stage).is_some() => {
+                (Layout::WindowedSuppress, vec![stage.value])
+            }
+            Operation::Suppress { .. } => (Layout::Suppress, vec![stage.value]),
+            Operation::Process { keeps, .. } => (Layout::Process, vec![keeps.value]),
+            Operation::Decide { state, .. } => (Layout::Aggregate, vec![state.value]),
+            Operation::Join(Join { within: Some(_), .. }) => {
+                (Layout::StreamJoin, processor.inputs(stage).map(|side| side.value).collect())
+            }
+            _ => return None,
+        };
+        rows.iter().find(|row| !self.schemas_of(**row).is_empty())?;
+        let fixed = self.fixed_encodings(processor);
+        let can_evolve =
+            !rows.iter().any(|row| fixed.contains(row)) && self.avro_types(&rows).is_disjoint(&self.avro_types(&fixed));
+        Some(StoredRows { layout, rows, can_evolve })
+    }
+
+    /// The types whose bytes a flow relies on outside the store that holds them. Rows with retractions travel through internal topics
+    /// without a schema id, an aggregation may retract a row by its bytes, and a foreign-key join identifies a row by their hash.
+    fn fixed_encodings(&self, processor: &Processor) -> Vec<Payload> {
+        let (retractions, gives) = (self.retractions(processor), processor.gives());
+        let repartitioned = processor.repartitions().into_keys();
+        let raw = repartitioned.filter(|id| gives[id.0] != Gives::Records || retractions.are_emitted_by(*id));
+        let readers = processor.flow.iter().enumerate().filter(|(index, stage)| match stage.operation {
+            Operation::Aggregate(_) => retractions.are_consumed_by(StageId(*index)),
+            _ => stage.operation.refers(),
+        });
+        let inputs = readers.flat_map(|(_, stage)| processor.inputs(stage));
+        raw.map(|id| processor.stage(id)).chain(inputs).map(|stage| stage.value).collect()
+    }
+
+    /// The named Avro types that payloads consist of.
+    fn avro_types(&self, payloads: &[Payload]) -> BTreeSet<TypeId> {
+        let schemas = payloads.iter().flat_map(|payload| self.schemas_of(*payload));
+        let roots: Vec<Type> = schemas.filter_map(|schema| self[schema].avro_root()).map(Type::Named).collect();
+        let (mut found, mut unvisited) = (BTreeSet::new(), Vec::from_iter(&roots));
+        while let Some(next) = unvisited.pop() {
+            match next {
+                Type::Array(item) | Type::Map(item) => unvisited.push(item),
+                Type::Union(branches) => unvisited.extend(branches),
+                Type::Named(id) if found.insert(*id) => {
+                    if let NamedKind::Record(fields) = &self.avro.get(*id).kind {
+                        unvisited.extend(fields.iter().map(|field| &field.schema));
+                    }
+                }
+                _ => {}
+            }
+        }
+        found
+    }
+}
+
+impl Payload {
+    /// The name under which a changelog records a row type without a schema.
+    pub fn primitive_name(self) -> Option<&'static str> {
+        Some(match self {
+            Self::Nothing => "null",
+            Self::Bytes => "bytes",
+            Self::String => "string",
+            Self::Int => "int",
+            Self::Long => "long",
+            Self::Schema(_) | Self::OneOf(_) => return None,
+        })
+    }
+}
