@@ -42,7 +42,8 @@ pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput};
 pub(crate) use self::offsets::{MoveArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::processors::{
-    FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsResetArgs,
+    FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
+    ProcessorsResetArgs,
 };
 pub(crate) use self::provisioning::{
     AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, Execution, Pace, PlanArgs, PlanFormat, ReleaseArgs,

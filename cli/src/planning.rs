@@ -10,6 +10,7 @@
 //! [`recipe`] computes a plan again after a run has queued, and [`origin`] identifies the project.
 
 mod abandoned;
+mod growth;
 mod latest;
 mod origin;
 mod partitioning;
@@ -84,6 +85,7 @@ async fn observe_and_plan(
         plan.notices.extend(state::outdated(topology, &observed, connection).await);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
+        Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
     }
     provision::measure(connection, &mut plan).await?;

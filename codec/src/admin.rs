@@ -133,6 +133,34 @@ pub struct TopicDiff {
     pub moving: u64,
 }
 
+/// Moves the state of a processor into the partitions that were added to its inputs. No instance may run.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RepartitionRequest {
+    /// Whether to check and count, and write nothing.
+    pub dry_run: bool,
+    /// Whether to accept the new partition count with all state where it is.
+    pub no_move: bool,
+}
+
+impl Operation for RepartitionRequest {
+    const VARIABLE: &'static str = "TOPOLOGY_REPARTITION";
+    type Output = MovedState;
+}
+
+/// A changelog whose state has moved.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct MovedState {
+    /// The changelog.
+    pub topic: String,
+    /// The old partition count.
+    pub before: i32,
+    /// The new partition count.
+    pub after: i32,
+    /// The number of entries that are in another partition now.
+    pub entries: u64,
+}
+
 /// Replays the events of an event-sourced aggregate.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(untagged)]

@@ -1,9 +1,10 @@
-//! Describes the internal topics of a stream processor, and resets its state.
+//! Describes the internal topics of a stream processor, and resets or moves its state.
 //!
-//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state.
+//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state; `repartition`: moving it.
 
 mod watermarks;
 mod reset;
+mod repartition;
 
 use serde::{Serialize, Serializer};
 use topology::Topology;
@@ -13,6 +14,7 @@ use crate::FORMAT_VERSION;
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 
+pub use self::repartition::{Repartition, RepartitionReport};
 pub use self::reset::{ProcessorReset, ResetReport};
 pub use self::watermarks::{InputPartition, Instances, Watermark, watermarks};
 

@@ -457,6 +457,10 @@ impl Display for Notice {
             "Not checked whether the new schemas can read the state in {topic}, because reading it failed or took too long. Run \
              `topology lint --against REV` with each revision that has written state"
         ),
+        Notice::StateMustMove { processor, before, after } => format!(
+            "Processor {processor} has state in {before} partitions, and does not process the added ones until it is in {after}. After \
+             this plan, run `topology processors repartition {processor}` (add `--restart` under `topology up`)"
+        ),
         Notice::RetractionsMissing { processor, stage } => format!(
             "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \
              includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \

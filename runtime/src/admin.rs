@@ -5,7 +5,7 @@
 //! * [`driver`]: what all operations share. It logs in through [`connection`] and reads through [`reader`], and they
 //!   write through [`writer`]. [`schemas`] maintains the schemas in the changelogs.
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
-//! * [`replay`]: `topology replay`.
+//! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] keeps instances away meanwhile.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
 //!   [`inactive_group`] checks that no instance runs.
 
@@ -16,6 +16,8 @@ mod writer;
 mod schemas;
 mod history;
 mod replay;
+mod repartition;
+mod group_lock;
 mod arguments;
 mod standalone;
 mod terminal;
@@ -24,7 +26,7 @@ mod inactive_group;
 use std::process::ExitCode;
 
 use serde_json::Value;
-use topology_codec::admin::{HistoryRequest, Operation, ReplayRequest};
+use topology_codec::admin::{HistoryRequest, Operation, RepartitionRequest, ReplayRequest};
 
 use crate::processor::Processor;
 use crate::service::admin_arguments;
@@ -33,6 +35,7 @@ use crate::service::admin_arguments;
 pub(crate) enum AdminMode {
     History(Value),
     Replay(Value),
+    Repartition(Value),
     /// The arguments after `admin`.
     Standalone(Vec<String>),
 }
@@ -43,6 +46,7 @@ impl AdminMode {
         let request = |variable| serde_json::from_str(&std::env::var(variable).ok()?).ok();
         let history = request(HistoryRequest::VARIABLE).map(Self::History);
         let from_cli = history.or_else(|| request(ReplayRequest::VARIABLE).map(Self::Replay));
+        let from_cli = from_cli.or_else(|| request(RepartitionRequest::VARIABLE).map(Self::Repartition));
         from_cli.or_else(|| admin_arguments::get().map(Self::Standalone))
     }
 
@@ -50,6 +54,7 @@ impl AdminMode {
         match self {
             Self::History(request) => driver::run(processor, request, history::run),
             Self::Replay(request) => driver::run(processor, request, replay::run),
+            Self::Repartition(request) => driver::run(processor, request, repartition::run),
             Self::Standalone(arguments) => standalone::run(processor, &arguments),
         }
     }

@@ -1,4 +1,6 @@
-//! Changes the schema of the state in `tests/fixtures/evolution` under running services.
+//! Changes the schema of the state in `tests/fixtures/evolution` under running services, and the partition count of its source.
+
+pub(crate) mod partitions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -44,7 +46,7 @@ impl Version {
 
     fn build(self) -> Self {
         self.run(&["build"]).expect_code(0);
-        for name in ["tracker", "ballot"] {
+        for name in ["tracker", "counter", "ballot"] {
             fs::copy(Path::new(&binary::target()).join("debug").join(name), self.program(name)).expect("it was built");
         }
         self
@@ -69,13 +71,17 @@ impl Version {
     /// Runs an admin command of a service, which must succeed. Returns its output.
     #[track_caller]
     fn admin(&self, cluster: &dyn Servers, name: &str, arguments: &[&str]) -> String {
+        let (code, output) = self.try_admin(cluster, name, arguments);
+        assert_eq!(code, 0, "{output}");
+        output
+    }
+
+    fn try_admin(&self, cluster: &dyn Servers, name: &str, arguments: &[&str]) -> (i32, String) {
         let (mut command, state) = (Command::new(self.program(name)), tempfile::tempdir().expect("it can be created"));
         let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
         let mut process =
             Service::start_command(command.arg("admin").args(arguments), cluster, &[SESSION[0], SESSION[1], state]);
-        let (code, output) = (process.wait_end(), process.last_words());
-        assert_eq!(code, 0, "{output}");
-        output
+        (process.wait_end(), process.last_words())
     }
 }
 
@@ -106,19 +112,49 @@ impl Visits {
         producer.flush(Duration::from_mins(1)).expect("the records are written");
     }
 
+    /// Kills one instance after another while they process visits, and starts each with the program for that kill.
+    fn write_with_kills(
+        &mut self,
+        cluster: &dyn Servers,
+        fleet: &mut Fleet,
+        kills: usize,
+        program: impl Fn(usize) -> PathBuf,
+    ) {
+        self.write(cluster, 2000);
+        admin::wait_done(cluster, GROUP, "visits");
+        for kill in 0..kills {
+            fleet.deploy(&program(kill));
+            let progress = || (0..4).map(|partition| admin::end(cluster, "counts", partition)).sum::<i64>();
+            let before = progress();
+            self.write(cluster, 1000);
+            poll::until("there are more results", 120, || {
+                if progress() > before { Ok(()) } else { Err(fleet.last_words()) }
+            });
+            fleet.kill(kill % fleet.count());
+            if kill % 2 == 0 {
+                admin::wait_done(cluster, GROUP, "visits");
+            }
+        }
+        self.write(cluster, 2000);
+        self.expect_results(cluster, || fleet.last_words());
+    }
+
+    /// Waits for the results of `tracker`.
     #[track_caller]
     fn expect_results(&self, cluster: &dyn Servers, log: impl Fn() -> String) {
-        let counts: fn(&Vec<u32>) -> usize = Vec::len;
-        for (topic, result) in [("counts", counts), ("visitors", |all| BTreeSet::from_iter(all).len())] {
-            let row =
-                |(page, all): (&String, _)| (page.clone().into_bytes(), (result(all) as u64).to_be_bytes().to_vec());
-            let expected: BTreeMap<_, _> = self.0.iter().map(row).collect();
-            poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
-                let found = BTreeMap::from_iter(admin::committed_pairs(cluster, topic));
-                let wrong = expected.iter().filter(|(page, value)| found.get(*page) != Some(value)).count();
-                if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", log())) }
-            });
-        }
+        self.expect(cluster, ("counts", Vec::len), &log);
+        self.expect(cluster, ("visitors", |all| BTreeSet::from_iter(all).len()), &log);
+    }
+
+    #[track_caller]
+    fn expect(&self, cluster: &dyn Servers, (topic, result): (&str, fn(&Vec<u32>) -> usize), log: impl Fn() -> String) {
+        let row = |(page, all): (&String, _)| (page.clone().into_bytes(), (result(all) as u64).to_be_bytes().to_vec());
+        let expected: BTreeMap<_, _> = self.0.iter().map(row).collect();
+        poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+            let found = BTreeMap::from_iter(admin::committed_pairs(cluster, topic));
+            let wrong = expected.iter().filter(|(page, value)| found.get(*page) != Some(value)).count();
+            if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", log())) }
+        });
     }
 }
 
@@ -138,24 +174,9 @@ pub(crate) fn a_rolling_upgrade_converts_state() {
         "{plan}"
     );
 
-    for kill in 0..kills {
-        // Every third start is a rollback, until the last instances are replaced.
-        fleet.deploy(&if kill % 3 == 2 && kill + 3 < kills { old } else { new }.program("tracker"));
-        let progress = || (0..4).map(|partition| admin::end(&kafka, "counts", partition)).sum::<i64>();
-        let before = progress();
-        visits.write(&kafka, 1000);
-        poll::until(
-            "there are more results",
-            120,
-            || if progress() > before { Ok(()) } else { Err(fleet.last_words()) },
-        );
-        fleet.kill(kill % 3);
-        if kill % 2 == 0 {
-            admin::wait_done(&kafka, GROUP, "visits");
-        }
-    }
-    visits.write(&kafka, 4000);
-    visits.expect_results(&kafka, || fleet.last_words());
+    // Every third start is a rollback, until the last instances are replaced.
+    let version = |kill| if kill % 3 == 2 && kill + 3 < kills { old } else { new }.program("tracker");
+    visits.write_with_kills(&kafka, &mut fleet, kills, version);
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
     let log = fleet.end();
     assert!(log.contains("converting state that was written with another schema"), "{log}");

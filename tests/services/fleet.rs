@@ -116,6 +116,16 @@ impl Fleet {
         self.instances[instance].signal(Signal::CONT);
     }
 
+    /// Kills all instances. Their state directory stays.
+    pub(crate) fn stop(&mut self) {
+        self.said.extend(self.instances.drain(..).map(Service::kill));
+    }
+
+    /// Starts so many instances, while none runs.
+    pub(crate) fn resume(&mut self, count: usize) {
+        self.instances = (0..count).map(|instance| self.service(instance)).collect();
+    }
+
     /// Asks all to end, and gives everything that instances have ever said.
     pub(crate) fn end(mut self) -> String {
         let said: String = self.instances.drain(..).map(Service::end_well).collect();

@@ -392,6 +392,18 @@ const CLAIMS: &[Claim] = &[
     ("evolution::a_rolling_upgrade_converts_state_on_apache_kafka", evolution::a_rolling_upgrade_converts_state),
     ("evolution::values_before_their_schema_are_converted", evolution::values_before_their_schema_are_converted),
     ("evolution::an_aggregate_continues_with_a_new_schema", evolution::an_aggregate_continues_with_a_new_schema),
+    (
+        "evolution::state_follows_its_keys_into_added_partitions_on_apache_kafka",
+        evolution::partitions::state_follows_its_keys_into_added_partitions,
+    ),
+    (
+        "evolution::nothing_is_processed_without_its_state",
+        evolution::partitions::nothing_is_processed_without_its_state,
+    ),
+    (
+        "evolution::a_count_keeps_running_while_partitions_are_added",
+        evolution::partitions::a_count_keeps_running_while_partitions_are_added,
+    ),
     ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
 ];
 

@@ -17,6 +17,8 @@ pub(crate) enum ProcessorsCommand {
     Describe(ProcessorsDescribeArgs),
     /// Delete the state of a processor and reset its offsets
     Reset(ProcessorsResetArgs),
+    /// Move the state of a processor into partitions that were added to its source topics
+    Repartition(ProcessorsRepartitionArgs),
 }
 
 #[derive(Debug, Args)]
@@ -62,6 +64,26 @@ pub(crate) struct ProcessorsResetArgs {
     /// Do not prompt for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) moving: MoveArgs,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Run it after `topology apply` has raised the partition count to a multiple of the old one. It builds the \
+                  processor, checks that no unread record needs the state where it is, and moves each partition in one \
+                  transaction. If it is interrupted, run it again."
+)]
+pub(crate) struct ProcessorsRepartitionArgs {
+    /// Name of the processor.
+    #[arg(value_name = "PROCESSOR")]
+    pub(crate) processor: String,
+    /// Accept the new partition count and leave all state where it is. Keys that producers now send to another partition
+    /// restart with empty state.
+    #[arg(long)]
+    pub(crate) no_move: bool,
     #[command(flatten)]
     pub(crate) moving: MoveArgs,
     #[command(flatten)]

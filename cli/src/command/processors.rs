@@ -1,16 +1,22 @@
-//! `processors`: inspects or resets the state of a stream processor.
+//! `processors`: inspects, resets or moves the state of a stream processor.
 
 use operate::context::ClusterContext;
 use operate::local;
-use operate::processor::{self, Instances, ProcessorReport, ProcessorReset, ResetReport, Watermark};
+use operate::processor::{
+    self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Watermark,
+};
 use records::moment;
 use topology::Topology;
 use topology::ir::{FlowRole, FlowTopic, Service};
 
-use crate::args::{FlowFormat, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsResetArgs};
+use crate::args::{
+    FlowFormat, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs, ProcessorsResetArgs,
+};
 use crate::command::Scope;
+use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::progress::ProgressLine;
 use crate::render::record::harmless;
 use crate::session::{self, Session};
 use crate::table::Table;
@@ -20,6 +26,7 @@ pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatu
     match command {
         ProcessorsCommand::Describe(args) => describe(&args, scope)?,
         ProcessorsCommand::Reset(args) => reset(&args, scope)?,
+        ProcessorsCommand::Repartition(args) => repartition(&args, scope)?,
     }
     Ok(ExitStatus::Clean)
 }
@@ -57,6 +64,21 @@ fn reset(args: &ProcessorsResetArgs, scope: &Scope) -> Result<(), Failure> {
         report = reset.apply(options)?;
     }
     reports::print(&report, reset_text, args.moving.format, terminal);
+    Ok(())
+}
+
+fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Failure> {
+    let (session, terminal) = (Session::open(scope, &args.endpoints)?, scope.terminal);
+    let (project, topology) = session.checked(terminal)?;
+    let (service, options) = (session::processor(topology, &args.processor)?, reports::options(args.moving, &terminal));
+    let repartition = Repartition::plan(&session.context, service, options)?;
+    if !options.dry_run {
+        session.permit_deletion(terminal)?;
+    }
+    // Built first, so that the instances are not down while it compiles.
+    let (executables, mut progress) = (Executables::build(project, scope)?, ProgressLine::new(terminal));
+    let report = repartition.run(&executables.program(service)?, args.no_move, |current| progress.update(current))?;
+    reports::print(&report, repartition_text, args.moving.format, terminal);
     Ok(())
 }
 
@@ -135,4 +157,15 @@ fn diagram(topology: &Topology, service: &Service, report: &ProcessorReport) -> 
 fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {
     let verb = if change.dry_run { "would be emptied" } else { "emptied" };
     emptied.iter().map(|topic| format!("{verb}: {topic}\n")).collect::<String>() + &reports::offset_change(change)
+}
+
+fn repartition_text(RepartitionReport { processor, dry_run, topics, .. }: &RepartitionReport) -> String {
+    if topics.is_empty() {
+        return format!("nothing to move: the state of {processor} has recorded no other partition count\n");
+    }
+    let mut table = Table::new(&["CHANGELOG", "PARTITIONS", "MOVED ENTRIES"]);
+    for moved in topics {
+        table.row(vec![moved.topic.clone(), format!("{} -> {}", moved.before, moved.after), moved.entries.to_string()]);
+    }
+    format!("{} the state of {processor}\n{table}", if *dry_run { "would repartition" } else { "repartitioned" })
 }

@@ -179,6 +179,7 @@ impl Job<'_> {
                     | Notice::StageOutdated { .. }
                     | Notice::StateSchemaChanged { .. }
                     | Notice::StateSchemaNotChecked { .. }
+                    | Notice::StateMustMove { .. }
                     | Notice::RetractionsMissing { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }

@@ -31,10 +31,7 @@ pub(super) async fn records<'t>(
     observed: &Observed,
     connection: &Connection,
 ) -> (Latest, Option<Notice>) {
-    let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
-        (0..).take(PARTITIONS.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
-    });
-    let (partitions, mut latest): (Vec<PartitionId>, _) = (partitions.collect(), Latest::new());
+    let (partitions, mut latest) = (partitions(topics, observed, PARTITIONS), Latest::new());
     if partitions.is_empty() {
         return (latest, None);
     }
@@ -44,6 +41,25 @@ pub(super) async fn records<'t>(
     let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
     let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
+}
+
+/// Whether any of these topics has a record. If that cannot be determined, it is assumed.
+pub(super) fn has_records<'t>(
+    topics: impl Iterator<Item = &'t str>,
+    observed: &Observed,
+    connection: &Connection,
+) -> bool {
+    let (cluster, partitions) = (operate::context::cluster(connection), partitions(topics, observed, usize::MAX));
+    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions));
+    bounds.map_or(true, |bounds| bounds.values().any(|bounds| bounds.first < bounds.end))
+}
+
+/// The first partitions of each existing topic.
+fn partitions<'t>(topics: impl Iterator<Item = &'t str>, observed: &Observed, limit: usize) -> Vec<PartitionId> {
+    let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
+        (0..).take(limit.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
+    });
+    partitions.collect()
 }
 
 async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest) -> Result<(), records::Error> {

@@ -203,6 +203,15 @@ pub enum Notice {
         /// The changelog.
         topic: String,
     },
+    /// The source of a stateful sub-topology gets more partitions, which wait until state is moved into them.
+    StateMustMove {
+        /// The processor.
+        processor: String,
+        /// The old partition count.
+        before: u32,
+        /// The new one.
+        after: u32,
+    },
     /// An aggregate retracts the updates of its input, and its state was accumulated without retractions.
     RetractionsMissing {
         /// The processor.

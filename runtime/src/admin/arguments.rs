@@ -1,6 +1,6 @@
 //! Parses the arguments of `SERVICE admin`. The options have the names and meanings that they have in the CLI.
 
-use topology_codec::admin::TimelineRequest;
+use topology_codec::admin::{RepartitionRequest, TimelineRequest};
 use topology_codec::{TimestampMillis, duration};
 
 use super::terminal::OutputFormat;
@@ -11,6 +11,7 @@ Usage: SERVICE admin COMMAND [--format human|json]
 
 Stateful processors:
   replay [--dry-run] [--yes]                  Rebuild the state from the source topics
+  repartition [--dry-run] [--no-move]         Move the state into partitions that were added
 
 Aggregates:
   history ID [--at VERSION|TIME] [--limit N]  Show the events of an aggregate, and its state after each
@@ -27,6 +28,7 @@ const MAX_LIMIT: usize = 1_000_000;
 pub(super) enum AdminCommand {
     Help,
     Replay(ReplayMode),
+    Repartition(RepartitionRequest),
     /// The key of the request is the id as it was typed.
     History(TimelineRequest),
     Verify,
@@ -58,6 +60,10 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
     };
     let command = match words.positional().ok_or("`admin` needs a command")? {
         "replay" => AdminCommand::Replay(replay(&mut words)?),
+        "repartition" => AdminCommand::Repartition(RepartitionRequest {
+            dry_run: words.flag("--dry-run"),
+            no_move: words.flag("--no-move"),
+        }),
         "history" => AdminCommand::History(history(&mut words, &mut arguments)?),
         "verify" => AdminCommand::Verify,
         "rebuild" => AdminCommand::Rebuild,

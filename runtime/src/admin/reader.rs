@@ -58,7 +58,18 @@ impl MergingReader {
     ///
     /// Blocks, like every method that contacts the cluster except `next`.
     pub(super) fn open(config: &ClientConfig, partitions: &[(&'static str, i32)]) -> Result<Self, KafkaError> {
-        Self::with_isolation(config, partitions, "read_uncommitted")
+        Self::with_isolation(config, partitions, "read_uncommitted", &[])
+    }
+
+    /// Reads from a group's offsets to the current end offsets.
+    pub(super) fn open_unread(
+        config: &ClientConfig,
+        partitions: &[(&'static str, i32)],
+        offsets: &[GroupOffset],
+    ) -> Result<Self, KafkaError> {
+        let mut reader = Self::with_isolation(config, partitions, "read_uncommitted", offsets)?;
+        reader.extend_to_ends()?;
+        Ok(reader)
     }
 
     /// Reads from the log start offsets to the last stable offsets, which needs no open transaction to finish.
@@ -66,7 +77,7 @@ impl MergingReader {
         config: &ClientConfig,
         partitions: &[(&'static str, i32)],
     ) -> Result<Self, KafkaError> {
-        let mut reader = Self::with_isolation(config, partitions, "read_committed")?;
+        let mut reader = Self::with_isolation(config, partitions, "read_committed", &[])?;
         reader.extend_to_ends()?;
         Ok(reader)
     }
@@ -75,12 +86,16 @@ impl MergingReader {
         config: &ClientConfig,
         partitions: &[(&'static str, i32)],
         level: &str,
+        starts: &[GroupOffset],
     ) -> Result<Self, KafkaError> {
         let offset_client = QuietContext::consumer(config.clone().set("isolation.level", level))?;
         let client = Arc::new(QuietContext::consumer(config)?);
         let (mut cursors, mut all) = (Vec::new(), TopicPartitionList::new());
         for &(topic, partition) in partitions {
-            let (first, _) = offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
+            let (first, end) = offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
+            let start = starts.iter().find(|start| start.topic == topic && start.partition == partition);
+            let first =
+                start.and_then(|start| start.offset).filter(|start| (first..=end).contains(start)).unwrap_or(first);
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
             all.add_partition_offset(topic, partition, Offset::Offset(first))?;
             let records = queue.take(1);

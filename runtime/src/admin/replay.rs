@@ -6,13 +6,14 @@
 //!
 //! * [`flow`]: runs a whole flow in one process.
 //! * [`diff`]: compares rebuilt and stored rows; [`sorter`] spills them to disk.
-//! * [`swap`]: replaces the stored rows, while [`group_lock`] keeps instances out of the group.
+//! * [`swap`]: replaces the stored rows.
+//! * [`placement`]: refuses records from before their topic got more partitions.
 
 mod flow;
 mod sorter;
 mod diff;
 mod swap;
-mod group_lock;
+mod placement;
 
 use std::env::temp_dir;
 use std::io;
@@ -39,6 +40,7 @@ use crate::streams::checkpoint::{Recovery, Rewrite};
 use crate::streams::watermark::ends::Offsets;
 use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};
+use placement::Placements;
 
 /// The maximum number of comparison rounds. Running instances cause transient differences.
 const MAX_ROUNDS: usize = 10;
@@ -59,9 +61,9 @@ pub(super) async fn run(
     driver.reports_progress = true;
     let mut replay = Replay::open(processor, &request.tables, &driver).await?;
     let difference = replay.compare().await?;
-    if request.swap
-        && (difference.differing_rows() > 0 || replay.schemas.has_obsolete() || replay.needs_checkpoints()?)
-    {
+    let is_outdated =
+        difference.differing_rows() > 0 || replay.schemas.has_obsolete() || replay.placements.are_outdated();
+    if request.swap && (is_outdated || replay.needs_checkpoints()?) {
         return replay.swap(difference).await;
     }
     Ok(())
@@ -76,6 +78,7 @@ struct Replay<'d> {
     sources: MergingReader,
     rows: StateDiff,
     schemas: RecordedSchemas,
+    placements: Placements,
     /// Reads the changelogs and tables.
     stored: MergingReader,
     recovery: Recovery,
@@ -95,6 +98,7 @@ impl<'d> Replay<'d> {
         })?;
         let recovery = blocking(|| Recovery::new(layout, config, service.ending()))?;
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
+        let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
         let offline_config = OfflineConfig { horizon: MaxClockSkew::ONE_DAY, ..OfflineConfig::TEST };
         let offline = processor.into_offline(Producer::in_memory, offline_config);
         let application = &offline.application;
@@ -117,7 +121,19 @@ impl<'d> Replay<'d> {
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
         let outputs = offline.application.written;
-        Ok(Self { driver, outputs, repartitions, flow, sources, rows, schemas, stored, recovery, recovered })
+        Ok(Self {
+            driver,
+            outputs,
+            repartitions,
+            flow,
+            sources,
+            rows,
+            schemas,
+            placements,
+            stored,
+            recovery,
+            recovered,
+        })
     }
 
     /// Whether the service's checkpoints prevent it from starting. Only a swap replaces them.
@@ -152,6 +168,7 @@ impl<'d> Replay<'d> {
         let (mut scan, mut count) = (self.driver.scan(Phase::Replaying), 0);
         loop {
             let queue = |topic, raw: &RawRecord<'_>| {
+                self.placements.observe_source(topic, raw);
                 self.flow.push(topic, raw.to_given(""));
                 Ok(())
             };
@@ -167,12 +184,14 @@ impl<'d> Replay<'d> {
         self.drain().await?;
         blocking(|| self.stored.extend_to_ends())?;
         let add = |topic, raw: &RawRecord<'_>| {
+            self.placements.observe_stored(topic, raw);
             if !(self.rows.is_changelog(topic) && self.schemas.observe(topic, raw)) {
                 self.rows.add_stored(topic, raw);
             }
             self.rows.take_error().map_or(Ok(()), |cause| Err(ProcessError::Fatal(spill_error(&cause))))
         };
-        self.driver.read(&mut self.stored, Phase::Comparing, add).await
+        self.driver.read(&mut self.stored, Phase::Comparing, add).await?;
+        self.placements.check()
     }
 
     /// The current end offsets of the source partitions.

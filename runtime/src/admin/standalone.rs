@@ -17,7 +17,7 @@ use super::arguments::{self, AdminCommand, ReplayMode, USAGE};
 use super::driver::{Driver, blocking, error, send_line};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::{OutputFormat, Terminal, note};
-use super::{history, replay};
+use super::{history, repartition, replay};
 use crate::processor::Processor;
 use crate::processor::stateful::ReplayScope;
 use crate::record::error::Chain;
@@ -50,6 +50,10 @@ fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -
             let scope = replay_scope(&processor).map_err(|reason| format!("`{name}` {reason}"))?;
             execute(processor, format, async |processor, driver| checked_replay(processor, driver, scope, mode).await)
         }
+        AdminCommand::Repartition(request) => execute(processor, format, async |processor, driver| {
+            note_target(&driver)?;
+            repartition::run(processor, request, driver).await
+        }),
         _ if processor.streams.past.is_none() => return Err(format!("`{name}` is not an aggregate")),
         AdminCommand::History(request) => {
             execute(processor, format, async |processor, driver| timeline(processor, driver, request).await)

@@ -4,7 +4,8 @@ use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use topology_codec::admin::{
-    AggregateDiff, EventMetadata, HistoryOutput, Progress, ReplayOutput, TimelineEvent, TopicDiff, VersionedState,
+    AggregateDiff, EventMetadata, HistoryOutput, MovedState, Progress, ReplayOutput, TimelineEvent, TopicDiff,
+    VersionedState,
 };
 
 use super::driver::send_line;
@@ -78,6 +79,13 @@ impl Printable for Progress {
             Self::Replaying { read, of } => format!("replayed {read} of {of} offsets"),
             Self::Comparing { compared, of } => format!("compared {compared} of {of} offsets"),
         }
+    }
+}
+
+impl Printable for MovedState {
+    fn text(&self) -> String {
+        let Self { topic, before, after, entries } = self;
+        format!("{topic}: from {before} to {after} partitions, {entries} entries change their partition")
     }
 }
 

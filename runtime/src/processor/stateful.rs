@@ -16,6 +16,7 @@ use crate::eventsourcing::gateway::CommandTopic;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::streams::checkpoint::placement::StateTopics;
 use crate::streams::checkpoint::{Layout, Repair};
 use crate::streams::operator::global_table::GlobalTable;
 use crate::streams::query::dispatch::StoreCatalog;
@@ -38,6 +39,8 @@ pub(crate) struct Definition {
     dated: Vec<&'static str>,
     /// The schemas of those that hold whole rows.
     pub(crate) schemas: Vec<StoreSchema>,
+    /// The topics of each sub-topology.
+    pub(crate) topics: Vec<StateTopics>,
     /// The state stores of each sub-topology.
     kept: Vec<StoreCatalog>,
     event_time: Declared,
@@ -86,7 +89,8 @@ impl Processor {
         }
         let factory = TaskFactory::new(self.streams.kept.len(), part);
         let topics: Vec<TopicSchemas> = factory.schemas().cloned().collect();
-        let names = topics.iter().map(|schemas| schemas.topic).collect();
+        let names: Vec<&'static str> = topics.iter().map(|schemas| schemas.topic).collect();
+        self.streams.topics.push(StateTopics::of::<S>(names.clone()));
         self.streams.kept.push(StoreCatalog::of::<S>(names));
         for (input, schemas) in topics.into_iter().enumerate() {
             let factory = Arc::clone(&factory);

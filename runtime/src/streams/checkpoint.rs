@@ -11,6 +11,7 @@
 //! * `recovery`: reads offsets back for a group, with a `scan` of the changelogs; `probe` queries the cluster.
 //! * `guard`: all of that for a running service, which `monitor` stops when a changelog is lost.
 //! * `rewrite`: the checkpoints of state that `replay` or `aggregates rebuild` has written.
+//! * `placement`: the partition count that the state belongs with.
 //! * `loss`: what the service reports when it stops.
 
 mod changelog_ids;
@@ -18,6 +19,7 @@ mod format;
 mod guard;
 mod loss;
 mod monitor;
+pub(crate) mod placement;
 mod probe;
 mod recovery;
 mod rewrite;

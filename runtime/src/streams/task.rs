@@ -16,6 +16,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::checkpoint::TaskCheckpoint;
+use super::checkpoint::placement::Placement;
 use super::query::dispatch::PendingQuery;
 use super::resources::StreamResources;
 use super::state::changelog::Changelogs;
@@ -56,6 +57,10 @@ pub(crate) struct StreamTaskState<S> {
     stores: Checkpointed<S>,
     tracker: Tracker,
     checkpoint: TaskCheckpoint,
+    /// The partition count of its state, if it is a processor's on a cluster.
+    placement: Option<Placement>,
+    /// The indexes of the source topics among its inputs, if state has been moved: their producers may use an earlier count.
+    checked_inputs: Vec<usize>,
     /// Set for an aggregate on a cluster.
     router: Option<CommandRouter>,
     output: Output,
@@ -144,6 +149,8 @@ impl<S: State> Task for StreamTask<S> {
             stores,
             tracker,
             checkpoint: TaskCheckpoint::default(),
+            placement: None,
+            checked_inputs: Vec::new(),
             router: None,
             output,
             latest: i64::MIN,
@@ -191,6 +198,13 @@ impl<S: State> Task for StreamTask<S> {
         task_state.output.begin(raw);
         let timestamp = task_state.output.time();
         task_state.output.horizon.check(timestamp).map_err(Failure::Handler)?;
+        if task_state.checked_inputs.contains(&raw.input)
+            && let Some(partition) = task_state.placement.and_then(|placement| placement.moved_state(raw))
+        {
+            return Err(Failure::Handler(HandlerError::reject(format!(
+                "the state of its key has moved to partition {partition}, but its producer has used an earlier partition count"
+            ))));
+        }
         if self.resources.calls.is_some() {
             task_state.output.command(raw);
         }

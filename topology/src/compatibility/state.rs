@@ -91,9 +91,16 @@ impl Keeper<'_> {
         } else {
             let message =
                 format!("stage `{}` of `{service}` now has {now} partitions instead of {before}", self.stage.name);
+            let help = if now.get().is_multiple_of(before.get()) {
+                format!("after `topology apply`, run `topology processors repartition {service}` to move the state")
+            } else {
+                format!(
+                    "write a multiple of {before}, to which `topology processors repartition {service}` can move the state"
+                )
+            };
             Diagnostic::warning(STATE_CHANGED, message)
-                .note("Keys move to other partitions but their state does not, so they restart with empty state.")
-                .help(format!("write `partitions: {before}`, or declare a new topic and copy the records to it"))
+                .note("Keys move to other partitions, and the processor does not handle them until their state has followed.")
+                .help(help)
         };
         Some(
             finding

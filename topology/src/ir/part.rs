@@ -241,6 +241,16 @@ impl Part {
         self.stages.iter().any(|stage| processor.stage(*stage).operation.has_state())
     }
 
+    /// Whether its results depend on event time, or on the order of several inputs. Its tasks then need all records of their keys.
+    pub fn depends_on_order(&self, processor: &Processor) -> bool {
+        let has_clock = |stage: &StageId| match &processor.stage(*stage).operation {
+            Operation::Table { history, .. } => history.is_some(),
+            Operation::Aggregate(aggregate) => aggregate.window.is_some(),
+            operation => operation.has_state(),
+        };
+        self.inputs.len() > 1 || self.stages.iter().any(has_clock)
+    }
+
     /// Whether this sub-topology reads the internal topic, or stores its state there.
     pub fn has(&self, role: FlowRole, processor: &Processor) -> bool {
         match role {

@@ -15,8 +15,8 @@ use topology_codec::admin::ReplayOutput;
 
 use super::Replay;
 use super::diff::Difference;
-use super::group_lock::GroupLock;
 use crate::admin::driver::{Phase, ProcessError, blocking, error, interrupted};
+use crate::admin::group_lock::GroupLock;
 use crate::admin::reader::MergingReader;
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::client::config;
@@ -148,6 +148,7 @@ impl Replay<'_> {
             writer.write(StateRecord { topic, partition, key, value, timestamp: None }).map_err(io::Error::other)?;
         }
         self.schemas.end_rewrite(writer).map_err(io::Error::other)?;
+        self.placements.write(writer).map_err(io::Error::other)?;
         writer.write_checkpoints(checkpoints).map_err(io::Error::other)?;
         Ok(count)
     }

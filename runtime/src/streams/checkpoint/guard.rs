@@ -1,6 +1,7 @@
 //! The checkpoints of a running service: verified before it joins its group, recovered at each assignment, written at each commit.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use rdkafka::error::KafkaResult;
@@ -10,6 +11,7 @@ use super::changelog_ids::ChangelogIds;
 use super::format::{FlowSummary, InputOffset};
 use super::loss::Loss;
 use super::monitor::Monitor;
+use super::placement::{Placement, StateTopics};
 use super::recovery::Recovery;
 use crate::client::producer::AckTracker;
 use crate::engine::group::checkpointer::{Checkpointer, GroupOffset};
@@ -30,6 +32,8 @@ pub(crate) struct CheckpointGuard {
     /// The first changelog, and how many partitions it has.
     first_changelog: (&'static str, i32),
     pub(super) monitor: Arc<Monitor>,
+    /// The results of `narrowest_placement`, by the first input and its partition count.
+    placements: Mutex<BTreeMap<(&'static str, i32), Option<Placement>>>,
 }
 
 impl CheckpointGuard {
@@ -97,12 +101,34 @@ impl CheckpointGuard {
         }
     }
 
+    /// Whether the processor writes an input itself.
+    pub(crate) fn is_internal(&self, input: &str) -> bool {
+        self.recovery.layout.internal.contains(&input)
+    }
+
+    /// The topic with the most partitions, and their number. Blocks.
+    pub(super) fn widest(&self, topics: &[&'static str]) -> KafkaResult<(&'static str, i32)> {
+        self.recovery.probe.widest(topics)
+    }
+
+    /// The smallest placement in any partition of a sub-topology whose inputs have `count` partitions. Blocks to read its changelogs,
+    /// once: while the service runs, tasks record no other placement than that.
+    pub(super) fn narrowest_placement(&self, topics: &StateTopics, count: i32) -> KafkaResult<Option<Placement>> {
+        let (mut known, key) =
+            (self.placements.lock().unwrap_or_else(PoisonError::into_inner), (topics.inputs[0], count));
+        if let Some(placement) = known.get(&key) {
+            return Ok(*placement);
+        }
+        let placement = self.recovery.placements(topics)?.into_values().min();
+        Ok(*known.entry(key).or_insert(placement))
+    }
+
     fn identify(recovery: Arc<Recovery>) -> KafkaResult<Self> {
         let flow = FlowSummary::new(recovery.changelog_ids()?, &recovery.layout.inputs);
         let first = recovery.layout.changelogs[0];
         let partitions = recovery.probe.partitions(&[first])?.last().map_or(0, |(_, last)| last + 1);
         let monitor = Arc::new(Monitor::new(flow.changelogs.clone()));
-        Ok(Self { recovery, flow, first_changelog: (first, partitions), monitor })
+        Ok(Self { recovery, flow, first_changelog: (first, partitions), monitor, placements: Mutex::default() })
     }
 }
 

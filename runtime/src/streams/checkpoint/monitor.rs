@@ -1,4 +1,4 @@
-//! Stops a running service whose changelog is deleted, recreated or truncated.
+//! Stops a running service whose changelog is deleted, recreated or truncated, or whose input gets partitions that it cannot use.
 //!
 //! The state in memory is still correct, but the next restore could not rebuild it. The sooner the service stops, the
 //! more of the source records needed for a rebuild are still retained.
@@ -12,6 +12,7 @@ use rdkafka::topic_partition_list::Offset;
 
 use super::changelog_ids::ChangelogIds;
 use super::loss::Loss;
+use super::placement::StateTopics;
 use super::recovery::Recovery;
 use crate::service::ServiceError;
 
@@ -25,16 +26,23 @@ pub(super) struct Monitor {
     ids: ChangelogIds,
     /// The log start offset of each partition that this instance has restored.
     starts: Mutex<BTreeMap<(&'static str, i32), i64>>,
+    /// The sub-topologies that this instance has restored, by their first inputs, each with the partition count of its state.
+    placed: Mutex<BTreeMap<&'static str, (Arc<StateTopics>, i32)>>,
 }
 
 impl Monitor {
     pub(super) fn new(ids: ChangelogIds) -> Self {
-        Self { ids, starts: Mutex::default() }
+        Self { ids, starts: Mutex::default(), placed: Mutex::default() }
     }
 
     /// Records that a partition held complete state when it began at `start`.
     pub(super) fn watch(&self, changelog: &'static str, partition: i32, start: i64) {
         self.starts().insert((changelog, partition), start);
+    }
+
+    /// Records that the state of a sub-topology is placed by so many partitions.
+    pub(super) fn watch_inputs(&self, topics: Arc<StateTopics>, count: i32) {
+        self.placed.lock().unwrap_or_else(PoisonError::into_inner).insert(topics.inputs[0], (topics, count));
     }
 
     /// Checks the changelogs until the service ends.
@@ -53,6 +61,7 @@ impl Monitor {
                     recovery.ending.fail(recovery.layout.repair.lost_state(changelog, loss));
                 }
                 suspected = found;
+                self.check_inputs(&recovery).unwrap_or_else(|error| recovery.ending.fail(error));
             }
         };
         thread::Builder::new().name("changelogs".to_owned()).spawn(run).map(drop).map_err(ServiceError::Threads)
@@ -76,6 +85,17 @@ impl Monitor {
         let ((changelog, partition), (start, _)) =
             partitions.into_iter().zip(starts).find(|(_, (now, before))| now > before)?;
         Some((changelog, Loss::Truncated(partition, start)))
+    }
+
+    /// Only source topics are checked, because nobody else adds partitions to an internal one. A lagging broker may report too few.
+    fn check_inputs(&self, Recovery { layout, probe, .. }: &Recovery) -> Result<(), ServiceError> {
+        let placed = self.placed.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        placed.values().try_for_each(|(topics, placed)| {
+            let sources: Vec<_> =
+                topics.inputs.iter().copied().filter(|input| !layout.internal.contains(input)).collect();
+            let grown = probe.widest(&sources).ok().filter(|(_, count)| count > placed);
+            grown.map_or(Ok(()), |input| topics.check(layout.repair.service, *placed, input))
+        })
     }
 
     fn starts(&self) -> MutexGuard<'_, BTreeMap<(&'static str, i32), i64>> {

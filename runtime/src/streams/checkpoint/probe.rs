@@ -56,6 +56,13 @@ impl Probe {
         Ok(partitions)
     }
 
+    /// The topic with the most partitions, and their number.
+    pub(super) fn widest(&self, topics: &[&'static str]) -> KafkaResult<(&'static str, i32)> {
+        let last = self.partitions(topics)?.into_iter().max_by_key(|(_, partition)| *partition);
+        let (topic, last) = last.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition))?;
+        Ok((topic, last + 1))
+    }
+
     /// The log start offsets (`Offset::Beginning`) or the end offsets (`Offset::End`) of partitions, in their order.
     pub(super) fn offsets(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
         if partitions.is_empty() {

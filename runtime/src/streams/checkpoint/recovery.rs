@@ -3,7 +3,7 @@
 //! An offset that the processor has committed itself was committed with its checkpoint, and is used as it is. The changelogs are
 //! scanned only for a partition that has had records, and whose offset is missing or was set by a tool. All methods block.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use auth::kafka::ClientConfig;
@@ -13,6 +13,7 @@ use rdkafka::topic_partition_list::Offset;
 use super::changelog_ids::ChangelogIds;
 use super::format::{OffsetCheckpoint, differ};
 use super::loss::{Loss, Repair};
+use super::placement::{Placement, StateTopics};
 use super::probe::Probe;
 use super::scan::Scan;
 use crate::engine::group::checkpointer::GroupOffset;
@@ -170,6 +171,14 @@ impl Recovery {
         let mut scan = self.scan();
         scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
         Ok(scan)
+    }
+
+    /// Scans the changelogs of a sub-topology for the placement of each partition that has one.
+    pub(crate) fn placements(&self, topics: &StateTopics) -> KafkaResult<BTreeMap<i32, Placement>> {
+        let partitions = self.probe.partitions(&topics.changelog_names())?;
+        let (ends, mut scan) = (self.probe.offsets(&partitions, Offset::End)?, Scan::default());
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        Ok(scan.placements())
     }
 
     /// The ids that the changelogs have now.

@@ -1,6 +1,6 @@
 //! Collects the offset checkpoints of changelog partitions, without restoring their state.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::format::{OffsetCheckpoint, is_reserved};
+use super::placement::{self, Placement};
 use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
 use crate::streams::state::evolution::is_schema_key;
@@ -33,6 +34,7 @@ pub(super) struct Scan {
     checkpoints: HashMap<(ChangelogPartition, Vec<u8>), Vec<u8>>,
     /// Whether any record belonged to a store.
     pub(super) has_state: bool,
+    placements: HashMap<ChangelogPartition, Placement>,
 }
 
 impl Scan {
@@ -50,6 +52,17 @@ impl Scan {
     /// The checkpoints that this release can read.
     pub(super) fn checkpoints(&self) -> Vec<OffsetCheckpoint> {
         self.checkpoints.values().filter_map(|value| OffsetCheckpoint::read(value).ok()).collect()
+    }
+
+    /// The smallest placement in the changelogs of each partition.
+    pub(super) fn placements(&self) -> BTreeMap<i32, Placement> {
+        let mut all = BTreeMap::new();
+        for (&(_, partition), &placement) in &self.placements {
+            all.entry(partition)
+                .and_modify(|known: &mut Placement| *known = placement.min(*known))
+                .or_insert(placement);
+        }
+        all
     }
 
     /// The value of one key.
@@ -106,7 +119,9 @@ impl Scan {
             None => {}
         }
         let key = fetched.key().unwrap_or_default();
-        if is_reserved(key) {
+        if key == placement::KEY {
+            self.placements.extend(fetched.value().and_then(|value| Some((place, Placement::read(value).ok()?))));
+        } else if is_reserved(key) {
             self.checkpoints.insert((place, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
         } else {
             self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);

@@ -27,7 +27,7 @@ use std::marker::PhantomData;
 
 use super::table::written;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
@@ -105,6 +105,10 @@ impl<K: Key> Store for Deduplicate<K> {
 
     fn has_dated_values(&self) -> bool {
         true
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
     }
 
     fn checkpoint(&mut self) {

@@ -72,7 +72,7 @@ use super::change::Change;
 use super::stream_join::Join;
 use super::table::written;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
@@ -269,6 +269,10 @@ impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.slots.attach(disk)
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_length::<F>())
     }
 
     fn checkpoint(&mut self) {

@@ -16,7 +16,7 @@ use super::window::Window;
 use super::windowed::{Final, Windows};
 use crate::streams::state::disk::{Disk, sortable};
 use crate::streams::state::elements::ElementStore;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 
 /// The origin of the collections of an aggregation without windows.
@@ -316,6 +316,10 @@ impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.spiller.elements.attach(&disk)?;
         self.store.attach(disk)
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        self.store.key_layout()
     }
 
     fn checkpoint(&mut self) {

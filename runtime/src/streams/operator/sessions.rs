@@ -43,7 +43,7 @@ use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
@@ -199,6 +199,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
 
     fn has_dated_values(&self) -> bool {
         true
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
     }
 
     fn checkpoint(&mut self) {

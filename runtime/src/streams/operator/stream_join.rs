@@ -47,7 +47,7 @@ use topology_codec::{Decode, Encode};
 
 use super::table::written;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
@@ -306,6 +306,10 @@ where
 
     fn has_dated_values(&self) -> bool {
         true
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>() + size_of::<u32>()))
     }
 
     fn checkpoint(&mut self) {

@@ -34,7 +34,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::change::Change;
 use super::table::written;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::{SortKey, TimeIndexedStore};
 
@@ -216,6 +216,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for Sup
 
     fn has_dated_values(&self) -> bool {
         true
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<W>()))
     }
 
     fn checkpoint(&mut self) {

@@ -7,7 +7,7 @@ use topology_codec::{Decode, Encode};
 
 use super::change::Change;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
@@ -150,6 +150,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.store.attach(disk)
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(0))
     }
 
     fn checkpoint(&mut self) {

@@ -59,7 +59,7 @@ use crate::record::error::HandlerError;
 use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::time_index::TimeIndex;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
@@ -335,6 +335,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.queue.order = TimeIndex::on(&disk);
         self.slots.attach(disk)
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of_val(&KEY_SUFFIX)))
     }
 
     fn checkpoint(&mut self) {

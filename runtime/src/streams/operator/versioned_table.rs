@@ -36,7 +36,7 @@ use topology_codec::{Decode, Encode};
 use super::change::Change;
 use super::table::written;
 use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 use crate::streams::state::time_indexed::{SortKey as _, TimeIndexedStore};
 
@@ -141,6 +141,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<
 
     fn has_dated_values(&self) -> bool {
         true
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
     }
 
     fn checkpoint(&mut self) {

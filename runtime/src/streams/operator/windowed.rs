@@ -13,7 +13,7 @@ use super::table::written;
 use super::window::{TimeWindows, Window};
 use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::{self, Disk, ENTRIES};
-use crate::streams::state::key::Key;
+use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::{KeyedStore, Position};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
@@ -232,6 +232,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         }
         self.disk = Some(disk);
         self.open.values().take(1).try_for_each(KeyedStore::check_first_value)
+    }
+
+    fn key_layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
     }
 
     fn checkpoint(&mut self) {

@@ -8,6 +8,8 @@ use std::fmt;
 use std::iter::from_fn;
 use std::ops::Bound;
 
+use topology_codec::Cursor;
+
 use super::disk::{Disk, ELEMENTS, ENTRIES, MAX_NAME};
 use super::small_key::SmallKey;
 use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
@@ -49,6 +51,11 @@ impl ElementStore {
     /// Whether a changelog key is that of an element.
     pub(crate) fn owns(key: &[u8]) -> bool {
         key.starts_with(PREFIX)
+    }
+
+    /// The key of the accumulator that a changelog key is an element of. It follows the origin in the name.
+    pub(crate) fn record_key(key: &[u8]) -> Option<&[u8]> {
+        Cursor::new(key.strip_prefix(PREFIX)?.get(size_of::<i64>()..)?).byte_slice().ok()
     }
 
     pub(crate) fn get(&self, name: &[u8]) -> Option<Vec<u8>> {

@@ -7,6 +7,8 @@ use std::borrow::Borrow as _;
 
 use topology_codec::Event;
 
+use super::elements::ElementStore;
+use super::store::RESERVED_PREFIX;
 use crate::schema::format::{Avro, Bytes, Format, Int, Json, Long, Nothing, OneOf, Protobuf, Utf8};
 use crate::streams::query::json::Kind;
 
@@ -101,6 +103,40 @@ macro_rules! keys_with_schemas {
 }
 
 keys_with_schemas!(Avro Protobuf Json OneOf);
+
+/// Where the key of a record is in the changelog keys of a store.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct KeyLayout {
+    pub(crate) kind: Kind,
+    /// How many bytes follow it; `None` if its length precedes it.
+    suffix: Option<usize>,
+}
+
+impl KeyLayout {
+    /// The key, followed by so many bytes.
+    pub(crate) fn with_suffix<K: Key>(length: usize) -> Self {
+        Self { kind: K::KIND, suffix: Some(length) }
+    }
+
+    /// The length of the key in four bytes, the key, and then anything.
+    pub(crate) fn with_length<K: Key>() -> Self {
+        Self { kind: K::KIND, suffix: None }
+    }
+
+    /// The record key that a changelog key belongs to; `None` if it belongs to the partition, as the stream time does.
+    pub(crate) fn record_key(self, key: &[u8]) -> Option<&[u8]> {
+        match self.suffix {
+            _ if matches!(self.kind, Kind::Nothing) => None,
+            _ if key.starts_with(RESERVED_PREFIX) => ElementStore::record_key(key),
+            Some(length) => key.get(..key.len().checked_sub(length)?),
+            None => {
+                let (length, rest) = key.split_first_chunk()?;
+                rest.get(..u32::from_be_bytes(*length).try_into().ok()?)
+            }
+        }
+    }
+}
 
 pub(crate) fn write_event<T: Event>(event: &T, out: &mut Vec<u8>) {
     // A topic has far fewer than 256 schemas. A larger index would be read as another schema, and fail to decode.

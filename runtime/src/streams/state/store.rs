@@ -5,7 +5,7 @@ use std::fmt;
 use topology_codec::{Cursor, Decode, Encode};
 
 use super::disk::Disk;
-use super::key::Key;
+use super::key::{Key, KeyLayout};
 use crate::streams::operator::window::Window;
 
 /// A state store: data that a stage retains between records.
@@ -56,6 +56,12 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn has_dated_values(&self) -> bool {
         false
+    }
+
+    /// How its changelog keys contain the keys of records; `None` if its state cannot be moved to other partitions.
+    #[doc(hidden)]
+    fn key_layout(&self) -> Option<KeyLayout> {
+        None
     }
 
     /// Whether it belongs on disk even if the other stores of its sub-topology do not.

@@ -17,6 +17,7 @@ use crate::librdkafka::{Compaction, Outgoing};
 use crate::record::error::SendError;
 use crate::record::time;
 use crate::service::ServiceError;
+use crate::streams::checkpoint::placement::{self, StateTopics};
 use crate::streams::checkpoint::{Repair, TaskCheckpoint};
 use crate::streams::state::changelog::{ChangelogBuffer, Changelogs};
 use crate::streams::state::disk::budget::Budget;
@@ -64,6 +65,16 @@ impl<S: State> Lifecycle for StreamTask<S> {
                 .map(|(guard, producer)| CommandRouter::new(self.inputs[0].schemas().topic, guard, producer));
             if let Some(events) = self.events {
                 missing_state::check(cluster, events, &mut task_state.stores.state, partition_state).await?;
+            } else if let Some(guard) =
+                cluster.guard.as_ref().filter(|_| task_state.router.is_none() && !partition_state.is_halted())
+            {
+                let inputs: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
+                let topics = StateTopics::of::<S>(inputs.clone());
+                task_state.placement =
+                    placement::verify(guard, topics, &mut task_state.stores, (partition_state, task_context)).await?;
+                let is_moved = task_state.placement.is_some_and(|placement| placement.original.is_some());
+                task_state.checked_inputs =
+                    (0..inputs.len()).filter(|index| is_moved && !guard.is_internal(inputs[*index])).collect();
             }
         }
         task_state.latest = self.latest(&mut task_state.stores.state, partition);
@@ -128,6 +139,11 @@ impl<S: State> Lifecycle for StreamTask<S> {
             for (store, catalog) in task_state.stores.catalogs.iter_mut().enumerate() {
                 let mut push = |key: &[u8], value: &[u8]| changes.push(store, key, Some(value), time::now());
                 catalog.iter_mut().for_each(|catalog| catalog.announce(&mut push));
+            }
+        }
+        for (store, recorded) in task_state.stores.placements.iter_mut().enumerate() {
+            if let Some(placement) = task_state.placement.filter(|_| recorded.is_none()) {
+                changes.push(store, placement::KEY, Some(&recorded.insert(placement).to_bytes()), time::now());
             }
         }
         let (mut topics, sizes) = (Vec::new(), &mut task_state.sizes);

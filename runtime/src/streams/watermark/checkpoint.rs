@@ -8,6 +8,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::UNKNOWN;
 use super::channel::Progress;
 use crate::engine::watermark::TaskId;
+use crate::streams::checkpoint::placement::{self, Placement};
 use crate::streams::checkpoint::{STORE_KEY, is_reserved};
 use crate::streams::query::Query;
 use crate::streams::state::disk::Disk;
@@ -77,6 +78,13 @@ impl Checkpoint {
         }
         self
     }
+
+    /// The same for a new partition that takes over some of the keys, and starts at the beginning of its inputs.
+    pub(crate) fn for_added_partition(self) -> Self {
+        let mut checkpoint = self.without_offsets();
+        checkpoint.inputs.iter_mut().for_each(|(_, input)| input.position = 0);
+        checkpoint
+    }
 }
 
 impl Encode for InputProgress {
@@ -120,6 +128,8 @@ pub(crate) struct Checkpointed<S> {
     pub(crate) disks: Vec<Option<LocalStore>>,
     /// For each store, its schemas if it holds whole rows.
     pub(crate) catalogs: Vec<Option<SchemaCatalog>>,
+    /// For each store, the placement that its changelog has recorded.
+    pub(crate) placements: Vec<Option<Placement>>,
 }
 
 impl<S: State> State for Checkpointed<S> {
@@ -129,14 +139,22 @@ impl<S: State> State for Checkpointed<S> {
             catalogs.push(schemas.iter().find(|schema| schema.changelog == changelog).cloned().map(SchemaCatalog::new));
         });
         let (stores, disks) = (catalogs.len(), catalogs.iter().map(|_| None).collect());
-        Self { state, checkpoints: vec![None; stores], offsets: vec![None; stores], disks, catalogs }
+        Self {
+            state,
+            checkpoints: vec![None; stores],
+            offsets: vec![None; stores],
+            disks,
+            catalogs,
+            placements: vec![None; stores],
+        }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        let mut reserved = self.checkpoints.iter_mut().zip(&mut self.offsets).zip(&mut self.catalogs);
+        let progress = self.checkpoints.iter_mut().zip(&mut self.offsets);
+        let mut reserved = progress.zip(self.catalogs.iter_mut().zip(&mut self.placements));
         self.state.each(&mut |changelog, store| {
-            if let Some(((checkpoint, offsets), catalog)) = reserved.next() {
-                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog });
+            if let Some(((checkpoint, offsets), (catalog, placement))) = reserved.next() {
+                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog, placement });
             }
         });
     }
@@ -157,6 +175,7 @@ struct WithCheckpoint<'a> {
     checkpoint: &'a mut Option<Checkpoint>,
     offsets: &'a mut Option<Vec<u8>>,
     catalog: &'a mut Option<SchemaCatalog>,
+    placement: &'a mut Option<Placement>,
 }
 
 impl Store for WithCheckpoint<'_> {
@@ -177,6 +196,7 @@ impl Store for WithCheckpoint<'_> {
         self.checkpoint.iter().for_each(|checkpoint| sink(KEY, Some(&checkpoint.to_bytes()), 0));
         self.offsets.iter().for_each(|offsets| sink(STORE_KEY, Some(offsets), 0));
         self.catalog.iter().for_each(|catalog| catalog.emit_all(sink));
+        self.placement.iter().for_each(|placement| sink(placement::KEY, Some(&placement.to_bytes()), 0));
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -184,6 +204,8 @@ impl Store for WithCheckpoint<'_> {
             *self.checkpoint = value.map(Checkpoint::read).transpose()?;
         } else if key == STORE_KEY {
             *self.offsets = value.map(<[u8]>::to_vec);
+        } else if key == placement::KEY {
+            *self.placement = value.map(Placement::read).transpose()?;
         } else if is_schema_key(key) {
             return self.catalog.as_mut().map_or(Ok(()), |catalog| catalog.restore(key, value));
         } else if !is_reserved(key) {
@@ -200,7 +222,7 @@ impl Store for WithCheckpoint<'_> {
     }
 
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
-        if key == KEY || key == STORE_KEY || is_schema_key(key) {
+        if key == KEY || is_reserved(key) || is_schema_key(key) {
             self.restore(key, Some(value), time)
         } else {
             self.store.load(key, value, time)

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 
-use crate::admin::driver::{error, interrupted};
+use super::driver::{error, interrupted};
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};

@@ -1,0 +1,104 @@
+//! Checks a plan that adds partitions under the state of a processor, and names the command that moves that state.
+//!
+//! Partitions cannot be removed again, so a plan after which the state could not move has a problem.
+
+use provision::plan::{Notice, Problem};
+use provision::{Connection, Observed, Plan};
+use topology::Topology;
+use topology::ir::{FlowTopic, Part, Processor, Service};
+
+use super::latest;
+
+/// A sub-topology whose changelogs get more partitions.
+struct Growth<'t> {
+    service: &'t Service,
+    processor: &'t Processor,
+    part: Part,
+    changelogs: Vec<FlowTopic>,
+    before: u32,
+    after: u32,
+}
+
+pub(super) async fn check(topology: &Topology, observed: &Observed, connection: &Connection, plan: &mut Plan) {
+    for growth in all(topology, observed) {
+        let changelogs = growth.changelogs.iter().map(|topic| topic.name.as_str());
+        // Even an empty store has recorded its partition count once it has run.
+        if !latest::has_records(changelogs, observed, connection) {
+            continue;
+        }
+        let (before, after) = (growth.before, growth.after);
+        if after % before != 0 {
+            plan.problems.push(growth.not_a_multiple());
+        } else if growth.part.depends_on_order(growth.processor) && growth.is_running(connection).await {
+            plan.problems.push(growth.running());
+        } else {
+            let notice = Notice::StateMustMove { processor: growth.service.name.to_string(), before, after };
+            plan.notices.extend((!plan.notices.contains(&notice)).then_some(notice));
+        }
+    }
+}
+
+fn all<'t>(topology: &'t Topology, observed: &Observed) -> Vec<Growth<'t>> {
+    let mut all = Vec::new();
+    for (service, processor) in topology.processors().filter(|(service, _)| !service.is_aggregate()) {
+        let topics = topology.flow_topics(service);
+        for part in processor.parts() {
+            let own = topics.iter().filter(|topic| {
+                topic.role.is_changelog() && !topic.keeps_partitions && part.has(topic.role, processor)
+            });
+            let changelogs: Vec<FlowTopic> = own.cloned().collect();
+            let counts = |topic: &FlowTopic| {
+                Some((observed.topics.get(topic.name.as_str())?.partitions, topic.partitions.get()))
+            };
+            if let Some((before, after)) =
+                changelogs.iter().filter_map(counts).find(|(before, after)| (1..*after).contains(before))
+            {
+                all.push(Growth { service, processor, part, changelogs, before, after });
+            }
+        }
+    }
+    all
+}
+
+impl Growth<'_> {
+    async fn is_running(&self, connection: &Connection) -> bool {
+        let groups = provision::groups(connection, std::slice::from_ref(&self.processor.reading.group)).await;
+        groups.is_ok_and(|groups| groups.iter().any(|group| group.members > 0))
+    }
+
+    fn not_a_multiple(&self) -> Problem {
+        let Self { before, after, service, .. } = self;
+        self.problem(
+            format!("the state of `{}` cannot move from {before} to {after} partitions", service.name),
+            "State moves by splitting each partition, so the new count must be a multiple of the old one. Keys without their state \
+             would restart from nothing.",
+            format!(
+                "declare `partitions: {}`; or first deploy a stage `key_by: key` between the source and the stateful stages, which \
+                 keeps their partition count",
+                after.next_multiple_of(*before)
+            ),
+        )
+    }
+
+    fn running(&self) -> Problem {
+        let name = &self.service.name;
+        self.problem(
+            format!("`{name}` is running, and its state would go from {} to {} partitions", self.before, self.after),
+            "Its results depend on event time or on several inputs, so it must not process records while its keys move.",
+            format!(
+                "pause the producers, wait until `topology offsets show {name}` has no lag, and stop `{name}`; then apply, and run \
+                 `topology processors repartition {name}`"
+            ),
+        )
+    }
+
+    fn problem(&self, what: String, why: &str, help: String) -> Problem {
+        Problem {
+            about: format!("topic/{}", self.changelogs[0].name),
+            what,
+            why: why.into(),
+            help,
+            details: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! The partition count by which the keys of a state store are placed.
+//!
+//! Producers send a key to another partition as soon as its topic has more, while its state stays. So each changelog partition records
+//! its count, and an added partition waits until `topology processors repartition` has moved state into it.
+//!
+//! If the new count is a multiple of the old, an old partition receives only keys that it had before. Its task can then go on, and
+//! process the records that were placed by the old count. That is wrong if its results depend on event time or on another input,
+//! because it no longer sees all records of its keys.
+
+use std::sync::Arc;
+
+use rdkafka::error::KafkaError;
+use tokio::task::spawn_blocking;
+use topology_codec::{Cursor, Decode, Encode};
+
+use super::guard::CheckpointGuard;
+use crate::engine::RawRecord;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::worker::TaskContext;
+use crate::librdkafka::partitions::partition_of;
+use crate::service::ServiceError;
+use crate::service::backoff::Backoff;
+use crate::service::readiness::Need;
+use crate::streams::operator::global_table::follow::ended;
+use crate::streams::state::key::KeyLayout;
+use crate::streams::state::store::IncompatibleState;
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// The key of a [`Placement`]. It is [reserved](super::is_reserved), like those of offsets.
+pub(crate) const KEY: &[u8] = b"\xff\xfftopology-offsets-partitions";
+const VERSION: u8 = 1;
+
+/// How the state in one changelog partition is placed. The value of its record is a version byte followed by Avro data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Placement {
+    pub(crate) count: i32,
+    /// The first count, if state was moved since. That has shown the keys to be placed by murmur2.
+    pub(crate) original: Option<i32>,
+}
+
+/// The topics of a stateful sub-topology, which all have the same number of partitions.
+#[derive(Clone, Debug)]
+pub(crate) struct StateTopics {
+    pub(crate) inputs: Vec<&'static str>,
+    /// Each with the layout of its keys.
+    pub(crate) changelogs: Vec<(&'static str, Option<KeyLayout>)>,
+    /// Whether its results depend on event time, or on the order of several inputs.
+    is_ordered: bool,
+}
+
+impl Placement {
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
+        let mut out = vec![VERSION];
+        (self.count, self.original).encode(&mut out);
+        out
+    }
+
+    pub(crate) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
+        let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION]).ok_or(IncompatibleState)?);
+        let (count, original): (i32, Option<i32>) = Decode::decode(&mut cursor).map_err(|_| IncompatibleState)?;
+        (count > 0 && original.is_none_or(|original| original > 0))
+            .then_some(Self { count, original })
+            .ok_or(IncompatibleState)
+    }
+
+    /// The placement after the keys have moved to so many partitions.
+    pub(crate) fn moved_to(self, count: i32) -> Self {
+        Self { count, original: Some(self.original.unwrap_or(self.count)).filter(|original| count % original == 0) }
+    }
+
+    /// The partition that has the state of a record of a source topic, if its producer has placed it by an earlier count.
+    #[inline]
+    pub(crate) fn moved_state(self, raw: &RawRecord<'_>) -> Option<i32> {
+        let (original, partition) = (self.original?, partition_of(raw.key?, self.count));
+        (partition != raw.partition && partition % original == raw.partition % original).then_some(partition)
+    }
+}
+
+impl StateTopics {
+    pub(crate) fn of<S: State>(inputs: Vec<&'static str>) -> Self {
+        let (mut changelogs, mut is_ordered) = (Vec::new(), inputs.len() > 1);
+        S::new().each(&mut |changelog, store| {
+            changelogs.push((changelog, store.key_layout()));
+            is_ordered |= store.has_clock();
+        });
+        Self { inputs, changelogs, is_ordered }
+    }
+
+    pub(crate) fn changelog_names(&self) -> Vec<&'static str> {
+        self.changelogs.iter().map(|(changelog, _)| *changelog).collect()
+    }
+
+    /// Fails unless tasks may continue with state that is placed by `placed` partitions, while an input has `count`.
+    pub(super) fn check(&self, service: &str, placed: i32, (topic, count): (&str, i32)) -> Result<(), ServiceError> {
+        let is_multiple = count % placed == 0;
+        if count == placed || (is_multiple && !self.is_ordered) {
+            return Ok(());
+        }
+        let help = if is_multiple {
+            format!("run `topology apply`, and then `topology processors repartition {service}` to move the state")
+        } else {
+            format!(
+                "state can move only to a multiple of {placed} partitions: add more, run `topology apply`, and then `topology \
+                 processors repartition {service}`. If the keys have stayed in their partitions, pass `--no-move` to it"
+            )
+        };
+        let record = format!(
+            "topic `{topic}` has {count} partitions, but its state is in {placed}: continuing would give wrong results for the keys \
+             that have moved"
+        );
+        Err(ServiceError::Record { record, help })
+    }
+}
+
+/// Checks the placement of restored state, and returns what its changelogs must record. In an added partition, waits until the task is
+/// halted, which it is before state can be moved.
+pub(crate) async fn verify<S: State>(
+    guard: &Arc<CheckpointGuard>,
+    topics: StateTopics,
+    stores: &mut Checkpointed<S>,
+    (partition_state, task_context): (&PartitionState, &TaskContext),
+) -> Result<Option<Placement>, ServiceError> {
+    let (topics, partition) = (Arc::new(topics), partition_state.partition());
+    let own = stores.placements.iter().flatten().min().copied();
+    let mut has_run = stores.offsets.iter().any(Option::is_some);
+    stores.state.each(&mut |_, store| has_run |= !store.is_empty());
+    let mut backoff = Backoff::startup();
+    let (input, recorded) = loop {
+        let (guard, topics) = (Arc::clone(guard), Arc::clone(&topics));
+        let look_up = spawn_blocking(move || {
+            let input = guard.widest(&topics.inputs)?;
+            // State of an earlier release is adopted, but an empty partition may have been added.
+            let recorded = if own.is_none() && !has_run { guard.narrowest_placement(&topics, input.1)? } else { own };
+            Ok::<_, KafkaError>((input, recorded))
+        });
+        tokio::select! {
+            () = partition_state.halted() => return Ok(None),
+            found = ended(look_up) => match found {
+                Ok(found) => break found,
+                Err(error) => tracing::debug!(partition, "cannot check the partition count of the state yet: {error}"),
+            },
+        }
+        tokio::time::timeout(backoff.pause(), partition_state.halted()).await.ok();
+    };
+    // A broker that lags behind may not know the partition of this task yet.
+    let (input, service) = ((input.0, input.1.max(partition + 1)), task_context.context.service().name);
+    let placement = recorded.unwrap_or(Placement { count: input.1, original: None });
+    topics.check(service, placement.count, input)?;
+    if partition < placement.count {
+        guard.monitor.watch_inputs(topics, placement.count);
+        return Ok(Some(placement));
+    }
+    let reason = format!(
+        "partition {partition} of `{}` was added, and waits for its state: run `topology processors repartition {service}`",
+        input.0
+    );
+    tracing::warn!("{reason}");
+    task_context.readiness.waits(Need::State, reason);
+    partition_state.halted().await;
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn format_1_stays_readable() {
+        let placement = Placement { count: 3, original: None }.moved_to(6).moved_to(24);
+        assert_eq!(placement.to_bytes(), [1, 48, 2, 6]);
+        assert_eq!(Placement::read(&[1, 48, 2, 6]), Ok(Placement { count: 24, original: Some(3) }));
+        assert!(Placement::read(&[2, 48, 2, 6]).is_err() && Placement::read(&[1, 0, 0]).is_err());
+    }
+}

@@ -1,0 +1,128 @@
+//! Adds partitions under state, and moves the state into them.
+
+use std::fs;
+
+use topology_tests::kafka::Kafka;
+use topology_tests::{poll, project};
+
+use super::{GROUP, Version, Visits, cluster, versions};
+use crate::admin::{self, Servers};
+use crate::fleet::Fleet;
+use crate::kills::number;
+
+/// The manifest of the new version, with so many partitions of the source.
+fn with_partitions(name: &str, count: u32) -> Version {
+    let version = Version::of(&format!("{name}-{count}"), super::OPTIONAL_FIELD);
+    project::edit(
+        &version.0.join("topology.yaml"),
+        r#""Visitors, by page.","#,
+        &format!(r#""Visitors.", partitions: {count},"#),
+    );
+    fs::copy(versions()[1].program("tracker"), version.program("tracker")).expect("the folder is writable");
+    version
+}
+
+fn wait_until_stopped(cluster: &dyn Servers, version: &Version, arguments: &[&str]) -> (i32, String) {
+    poll::until("the killed instances have left the group", 60, || {
+        let (code, output) = version.try_admin(cluster, "tracker", arguments);
+        if output.contains("has active members") { Err(output) } else { Ok((code, output)) }
+    })
+}
+
+/// From 4 to 8 to 24 partitions, with state in two schemas. `TOPOLOGY_TEST_KILLS` makes the run longer.
+pub(crate) fn state_follows_its_keys_into_added_partitions() {
+    let ([old, new], kills) = (versions(), number("TOPOLOGY_TEST_KILLS", 3));
+    let (kafka, mut visits) = (Kafka::single(&[("group.min.session.timeout.ms", "1000")]), Visits::new());
+    old.apply(&kafka);
+    let mut fleet = Fleet::start_program(&old.program("tracker"), 2, &kafka);
+    let refused = |version: &Version| {
+        let outcome = version.run(&["plan", "--bootstrap-servers", &kafka.servers()]);
+        assert_ne!(outcome.code, 0, "{}", outcome.transcript());
+        outcome.transcript()
+    };
+    for count in [8, 24] {
+        visits.write_with_kills(&kafka, &mut fleet, kills / 3, |_| new.program("tracker"));
+        admin::wait_done(&kafka, GROUP, "visits");
+        let grown = with_partitions("split", count);
+        assert!(refused(&with_partitions("split", count + 1)).contains("cannot move from"));
+        assert!(refused(&grown).contains("`tracker` is running"));
+        fleet.stop();
+        poll::until("the plan names the command", 60, || {
+            let plan = grown.run(&["plan", "--bootstrap-servers", &kafka.servers()]);
+            let is_named = plan.code == 0 && plan.stdout.contains("run `topology processors repartition tracker`");
+            if is_named { Ok(()) } else { Err(plan.transcript()) }
+        });
+        grown.apply(&kafka);
+        // Producers use the new count before the state has moved.
+        visits.write(&kafka, 2000);
+        let (code, output) = wait_until_stopped(&kafka, &grown, &["repartition"]);
+        assert!(code == 0 && output.contains(&format!("to {count} partitions")), "{output}");
+        assert!(!grown.admin(&kafka, "tracker", &["repartition"]).contains("entries"), "a second run moves nothing");
+        fleet.resume(2);
+    }
+    visits.write_with_kills(&kafka, &mut fleet, kills - kills / 3 * 2, |_| new.program("tracker"));
+    fleet.stop();
+    let (code, output) = new.try_admin(&kafka, "tracker", &["replay", "--dry-run"]);
+    assert!(code == 3 && output.contains("has records from before it got more partitions"), "{output}");
+}
+
+pub(crate) fn nothing_is_processed_without_its_state() {
+    let (cluster, mut visits, grown) = (cluster(), Visits::new(), with_partitions("refusals", 8));
+    versions()[1].apply(&cluster);
+    let mut fleet = Fleet::start_program(&grown.program("tracker"), 1, &cluster);
+    visits.write(&cluster, 1000);
+    visits.expect_results(&cluster, || fleet.last_words());
+
+    // Another tool adds the partitions, without those of the changelogs.
+    admin::grow(&cluster, "visits", 8);
+    fleet.instance(0).wait_for("topic `visits` has 8 partitions, but its state is in 4", 1);
+    fleet.stop();
+    let (code, output) = wait_until_stopped(&cluster, &grown, &["repartition"]);
+    assert!(code == 3 && output.contains("run `topology apply` first"), "{output}");
+    grown.apply(&cluster);
+
+    // By murmur2, `ada` belongs in partition 1 of 4 and in 5 of 8.
+    admin::write_keyed(&cluster, "visits", 1, "ada", "1");
+    let (code, output) = grown.try_admin(&cluster, "tracker", &["repartition", "--dry-run"]);
+    assert!(code == 3 && output.contains("needs state that would move to partition 5"), "{output}");
+    grown
+        .run(&["offsets", "reset", "tracker", "--to", "latest", "--bootstrap-servers", &cluster.servers()])
+        .expect_code(0);
+    grown.admin(&cluster, "tracker", &["repartition"]);
+
+    fleet.resume(1);
+    visits.write(&cluster, 1000);
+    visits.expect_results(&cluster, || fleet.last_words());
+    admin::write_keyed(&cluster, "visits", 1, "ada", "1");
+    fleet.instance(0).wait_for("the state of its key has moved to partition 5", 1);
+}
+
+pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
+    let ([_, new], cluster, mut visits, grown) = (versions(), cluster(), Visits::new(), with_partitions("live", 12));
+    new.apply(&cluster);
+    let mut fleet = Fleet::start_program(&new.program("counter"), 2, &cluster);
+    visits.write(&cluster, 2000);
+    admin::wait_done(&cluster, "site-counter", "visits");
+    // These are placed by the old count, and still unread when the partitions are added.
+    fleet.stop();
+    visits.write(&cluster, 2000);
+    grown.apply(&cluster);
+    visits.write(&cluster, 2000);
+
+    fleet.resume(1);
+    fleet.instance(0).wait_for("waits for its state: run `topology processors repartition counter`", 1);
+    poll::until("the old partitions are processed", 60, || {
+        let (code, output) = new.try_admin(&cluster, "counter", &["repartition", "--dry-run"]);
+        if code == 0 { Ok(()) } else { Err(output) }
+    });
+    assert_eq!(admin::committed(&cluster, "site-counter", "visits", 4), None);
+    fleet.stop();
+    let moved = poll::until("the instance has left the group", 120, || {
+        let outcome = grown.run(&["processors", "repartition", "counter", "--bootstrap-servers", &cluster.servers()]);
+        if outcome.code == 0 { Ok(outcome.stdout) } else { Err(outcome.transcript()) }
+    });
+    assert!(moved.contains("site-counter-totals-changelog  4 -> 12"), "{moved}");
+    fleet.resume(2);
+    visits.write(&cluster, 2000);
+    visits.expect(&cluster, ("totals", Vec::len), || fleet.last_words());
+}
