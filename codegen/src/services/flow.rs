@@ -146,8 +146,8 @@ impl<'a> Flow<'a> {
             _ if self.emits_changes(index) => {
                 self.retractions.modes[index].updates().is_some_and(|updates| updates.deletion == Deletion::Tombstone)
             }
+            Operation::KeyBy { .. } => of_inputs() && self.key_of_tombstone(index).is_some(),
             Operation::FlatMap { .. }
-            | Operation::KeyBy { .. }
             | Operation::Aggregate(_)
             | Operation::Late
             | Operation::Process { .. }

@@ -8,6 +8,7 @@ use topology::ir::{Join, Mapping, Operation, Payload, StageId, TopicId};
 
 use super::Flow;
 use crate::services::expressions::may_be_null;
+use crate::services::fields;
 
 /// The code for the new key of a record.
 enum NewKey {
@@ -42,12 +43,52 @@ impl Flow<'_> {
         if self.follows_rows(index) {
             return self.regrouped(index, from, doc);
         }
-        let key = match self.new_key(index, from) {
-            NewKey::Required(key) => quote!(let key = #key;),
-            NewKey::Optional(key) => quote!(let Some(key) = #key else { return Ok(()) };),
+        let same = self.key_of_tombstone(index).filter(|_| self.facts[index].tombstones);
+        let key = match (self.new_key(index, from), &same) {
+            (NewKey::Required(key), None) => quote!(let key = #key;),
+            (NewKey::Optional(key), None) => quote!(let Some(key) = #key else { return Ok(()) };),
+            (NewKey::Required(key), Some(same)) => {
+                quote!(let key = if let Some(event) = event { #key } else { #same };)
+            }
+            (NewKey::Optional(key), Some(same)) => quote! {
+                let key = if let Some(event) = event { #key } else { Some(#same) };
+                let Some(key) = key else { return Ok(()) };
+            },
         };
         let onward = self.onward(index, &quote!(&key), &quote!(event));
-        self.stage_function(index, doc, &self.with_value(from, &quote!(#key #onward)))
+        let body = quote!(#key #onward);
+        self.stage_function(index, doc, &if same.is_some() { body } else { self.with_value(from, &body) })
+    }
+
+    /// The new key of a tombstone, if the stage is `key_by: key`, which needs no value, and a downstream stage deletes the key.
+    pub(super) fn key_of_tombstone(&self, index: usize) -> Option<TokenStream> {
+        let stage = &self.processor.flow[index];
+        let Operation::KeyBy { key: Mapping::Expression(key), .. } = &stage.operation else { return None };
+        let from = self.processor.stage(stage.inputs.first()?.value);
+        let is_hidden = || fields::seen(self.names, from.value).iter().any(|field| field.ident == "key");
+        let deletes = || self.retractions.stores_deletions(StageId(index)) || self.leads_to_process(index);
+        if key.text.trim() != "key" || is_hidden() || !deletes() {
+            return None;
+        }
+        match (from.key, stage.key) {
+            (Payload::Int, Payload::Int) | (Payload::Long, Payload::Long) => Some(quote!(*key)),
+            (Payload::Int, Payload::Long) => Some(quote!(i64::from(*key))),
+            (Payload::Int | Payload::Long, Payload::String) => Some(quote!(key.to_string())),
+            (Payload::String, Payload::Bytes) => Some(quote!(key.as_bytes().to_vec())),
+            (Payload::Nothing, _) => None,
+            (before, after) => (before == after).then(|| quote!(key.to_owned())),
+        }
+    }
+
+    /// Whether a `process` stage, in which a tombstone deletes the state of its key, is downstream of a stage.
+    fn leads_to_process(&self, index: usize) -> bool {
+        let readers = self.processor.flow.iter().enumerate();
+        let mut readers = readers.filter(|(_, stage)| stage.inputs.iter().any(|input| input.value.0 == index));
+        readers.any(|(reader, stage)| match stage.operation {
+            Operation::Process { .. } => true,
+            Operation::Aggregate(_) | Operation::FlatMap { .. } | Operation::Join(_) => false,
+            _ => self.leads_to_process(reader),
+        })
     }
 
     /// `key_by` over a table: a row is retracted from its previous group, and is in no group while its key is null.
