@@ -10,6 +10,7 @@
 //! [`recipe`] computes a plan again after a run has queued, and [`origin`] identifies the project.
 
 mod abandoned;
+mod backlog;
 mod growth;
 mod latest;
 mod origin;

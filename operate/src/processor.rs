@@ -1,10 +1,12 @@
 //! Describes the internal topics of a stream processor, and resets or moves its state.
 //!
-//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state; `repartition`: moving it.
+//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state; `repartition`: moving it;
+//!   `placement`: the records that a reset must not read again.
 
 mod watermarks;
 mod reset;
 mod repartition;
+mod placement;
 
 use serde::{Serialize, Serializer};
 use topology::Topology;

@@ -458,8 +458,8 @@ impl Display for Notice {
              `topology lint --against REV` with each revision that has written state"
         ),
         Notice::StateMustMove { processor, before, after } => format!(
-            "Processor {processor} has state in {before} partitions, and does not process the added ones until it is in {after}. After \
-             this plan, run `topology processors repartition {processor}` (add `--restart` under `topology up`)"
+            "Processor {processor} goes from {before} to {after} partitions, and does not process the added ones until they have their \
+             state. After this plan, run `topology processors repartition {processor}` (add `--restart` under `topology up`)"
         ),
         Notice::RetractionsMissing { processor, stage } => format!(
             "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \

@@ -3,24 +3,18 @@
 //! The source offsets of a record in a repartition, questions or answers topic are already committed, so nothing processes it
 //! again. Unread records are a problem that blocks the plan. An empty topic that running instances still use is a notice.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-
 use provision::claims::TopicUse;
 use provision::plan::{Notice, Problem};
 use provision::{Connection, Desired, Observed, Plan};
-use records::partitions::{Bounds, PartitionId};
-use records::read::Range;
-use records::{Partitions, Reader};
+use records::partitions::PartitionId;
 use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 use topology::name::GroupId;
 
+use super::backlog;
+
 /// How the names of the internal topics end that carry records from one sub-topology to another.
 const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
-
-/// How long one topic is searched for an unread record.
-const READ_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// An internal topic that the cluster has and the flow of its processor does not.
 struct Abandoned<'a> {
@@ -95,51 +89,13 @@ impl<'a> Abandoned<'a> {
         if ours.is_none() && usage.readers.iter().any(|reader| is_owner(&reader.group)) {
             return Ok(Backlog::Empty);
         }
-        let committed = self.committed(connection).await?;
-        let unread = tokio::time::timeout(READ_TIMEOUT, self.unread(&committed, connection)).await;
-        let unread = unread.map_err(|_| format!("it was not read within {} s", READ_TIMEOUT.as_secs()))?;
-        Ok(match unread.map_err(|error| error.to_string())? {
+        let partitions = (0..).take(self.partitions as usize).map(|number| (self.topic.to_owned(), number));
+        let partitions: Vec<PartitionId> = partitions.collect();
+        Ok(match backlog::unread(self.group, &partitions, connection).await? {
             Some(offsets) => Backlog::Unread(offsets),
             None if ours.is_some_and(|reader| reader.members > 0) => Backlog::InUse,
             None => Backlog::Empty,
         })
-    }
-
-    /// The committed offsets of the group in the topic, by partition.
-    async fn committed(&self, connection: &Connection) -> Result<BTreeMap<i32, i64>, String> {
-        let statuses = provision::groups(connection, std::slice::from_ref(self.group)).await;
-        let statuses = statuses.map_err(|error| error.to_string())?;
-        if let Some(problem) = statuses.iter().find_map(|status| status.problem.clone()) {
-            return Err(problem);
-        }
-        let partitions = statuses.iter().flat_map(|status| &status.partitions).filter(|lag| lag.topic == self.topic);
-        Ok(partitions.filter_map(|lag| Some((lag.partition, lag.committed?))).collect())
-    }
-
-    /// The number of unread offsets, if any of them is a data record. Lag alone also counts transaction markers and watermarks.
-    async fn unread(
-        &self,
-        committed: &BTreeMap<i32, i64>,
-        connection: &Connection,
-    ) -> Result<Option<i64>, records::Error> {
-        let cluster = operate::context::cluster(connection);
-        let partitions = (0..).take(self.partitions as usize).map(|number| (self.topic.to_owned(), number));
-        let partitions: Vec<PartitionId> = partitions.collect();
-        let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions))?;
-        let range = |(partition, Bounds { first, end }): (PartitionId, Bounds)| {
-            // A commit beyond the end belongs to an earlier topic of this name.
-            let from = committed.get(&partition.1).filter(|offset| (first..=end).contains(offset)).unwrap_or(&first);
-            (partition, Range { from: *from, to: Some(end) })
-        };
-        let ranges: BTreeMap<PartitionId, Range> = bounds.into_iter().map(range).collect();
-        let offsets = ranges.values().filter_map(|range| Some(range.to? - range.from)).sum();
-        let mut reader = Reader::open(&cluster, ranges)?;
-        while let Some(record) = reader.next().await? {
-            if !record.is_watermark() {
-                return Ok(Some(offsets));
-            }
-        }
-        Ok(None)
     }
 
     /// The stage that replaces this one, if exactly one topic of this kind is abandoned and exactly one is new.

@@ -2,18 +2,21 @@
 //!
 //! Partitions cannot be removed again, so a plan after which the state could not move has a problem.
 
+use std::collections::BTreeSet;
+
 use provision::plan::{Notice, Problem};
 use provision::{Connection, Observed, Plan};
 use topology::Topology;
-use topology::ir::{FlowTopic, Part, Processor, Service};
+use topology::ir::{FlowTopic, Input, Part, Processor, Service};
 
-use super::latest;
+use super::{backlog, latest};
 
 /// A sub-topology whose changelogs get more partitions.
 struct Growth<'t> {
     service: &'t Service,
     processor: &'t Processor,
     part: Part,
+    inputs: Vec<String>,
     changelogs: Vec<FlowTopic>,
     before: u32,
     after: u32,
@@ -23,14 +26,14 @@ pub(super) async fn check(topology: &Topology, observed: &Observed, connection: 
     for growth in all(topology, observed) {
         let changelogs = growth.changelogs.iter().map(|topic| topic.name.as_str());
         // Even an empty store has recorded its partition count once it has run.
-        if !latest::has_records(changelogs, observed, connection) {
+        let written = latest::written_partitions(changelogs, observed, connection);
+        if written.as_ref().is_some_and(BTreeSet::is_empty) {
             continue;
         }
         let (before, after) = (growth.before, growth.after);
-        if after % before != 0 {
-            plan.problems.push(growth.not_a_multiple());
-        } else if growth.part.depends_on_order(growth.processor) && growth.is_running(connection).await {
-            plan.problems.push(growth.running());
+        if let Some(problem) = growth.obstacle(written.as_ref(), observed, connection).await {
+            let is_new = plan.problems.iter().all(|other| other.what != problem.what);
+            plan.problems.extend(is_new.then_some(problem));
         } else {
             let notice = Notice::StateMustMove { processor: growth.service.name.to_string(), before, after };
             plan.notices.extend((!plan.notices.contains(&notice)).then_some(notice));
@@ -53,7 +56,12 @@ fn all<'t>(topology: &'t Topology, observed: &Observed) -> Vec<Growth<'t>> {
             if let Some((before, after)) =
                 changelogs.iter().filter_map(counts).find(|(before, after)| (1..*after).contains(before))
             {
-                all.push(Growth { service, processor, part, changelogs, before, after });
+                let name = |input: &Input| match input {
+                    Input::Topic(topic, _) => Some(topology[*topic].name.to_string()),
+                    Input::Own(role) => Some(topics.iter().find(|topic| topic.role == *role)?.name.to_string()),
+                };
+                let inputs = part.inputs.iter().filter_map(name).collect();
+                all.push(Growth { service, processor, part, inputs, changelogs, before, after });
             }
         }
     }
@@ -61,6 +69,31 @@ fn all<'t>(topology: &'t Topology, observed: &Observed) -> Vec<Growth<'t>> {
 }
 
 impl Growth<'_> {
+    /// What would keep the state from moving. `written` are the partitions in which the changelogs have records.
+    async fn obstacle(
+        &self,
+        written: Option<&BTreeSet<i32>>,
+        observed: &Observed,
+        connection: &Connection,
+    ) -> Option<Problem> {
+        let is_ordered = self.part.depends_on_order(self.processor);
+        if !self.after.is_multiple_of(self.before) {
+            return Some(self.not_a_multiple());
+        }
+        if is_ordered && self.is_running(connection).await {
+            return Some(self.running());
+        }
+        // These partitions are not processed until the state has moved. One without a changelog may itself have been added.
+        let mut waiting = latest::partitions(self.inputs.iter().map(String::as_str), observed, self.before as usize);
+        waiting.retain(|(_, number)| is_ordered || written.is_some_and(|written| !written.contains(number)));
+        if waiting.is_empty() {
+            return None;
+        }
+        // A plan does not require the Read ACL. The move repeats this check.
+        let lag = backlog::unread(&self.processor.reading.group, &waiting, connection).await.ok()??;
+        Some(self.unread(lag))
+    }
+
     async fn is_running(&self, connection: &Connection) -> bool {
         let groups = provision::groups(connection, std::slice::from_ref(&self.processor.reading.group)).await;
         groups.is_ok_and(|groups| groups.iter().any(|group| group.members > 0))
@@ -86,8 +119,21 @@ impl Growth<'_> {
             format!("`{name}` is running, and its state would go from {} to {} partitions", self.before, self.after),
             "Its results depend on event time or on several inputs, so it must not process records while its keys move.",
             format!(
-                "pause the producers, wait until `topology offsets show {name}` has no lag, and stop `{name}`; then apply, and run \
-                 `topology processors repartition {name}`"
+                "pause the producers, wait until `topology offsets show {name}` has no lag in its source topics, and stop `{name}`; then \
+                 apply, and run `topology processors repartition {name}`"
+            ),
+        )
+    }
+
+    fn unread(&self, lag: i64) -> Problem {
+        let Self { before, after, service, .. } = self;
+        let name = &service.name;
+        self.problem(
+            format!("`{name}` has unread records (lag {lag}), and its state would go from {before} to {after} partitions"),
+            "They need the state of their keys where it is now, and would not be processed before it has moved.",
+            format!(
+                "let `{name}` catch up first. If it waits for the state of partitions that were added earlier, run `topology \
+                 processors repartition {name}`"
             ),
         )
     }

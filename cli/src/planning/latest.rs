@@ -43,19 +43,23 @@ pub(super) async fn records<'t>(
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
 }
 
-/// Whether any of these topics has a record. If that cannot be determined, it is assumed.
-pub(super) fn has_records<'t>(
+/// The numbers of the partitions in which any of these topics has a record; `None` if that cannot be determined.
+pub(super) fn written_partitions<'t>(
     topics: impl Iterator<Item = &'t str>,
     observed: &Observed,
     connection: &Connection,
-) -> bool {
+) -> Option<BTreeSet<i32>> {
     let (cluster, partitions) = (operate::context::cluster(connection), partitions(topics, observed, usize::MAX));
-    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions));
-    bounds.map_or(true, |bounds| bounds.values().any(|bounds| bounds.first < bounds.end))
+    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions)).ok()?;
+    Some(bounds.into_iter().filter(|(_, bounds)| bounds.first < bounds.end).map(|((_, number), _)| number).collect())
 }
 
 /// The first partitions of each existing topic.
-fn partitions<'t>(topics: impl Iterator<Item = &'t str>, observed: &Observed, limit: usize) -> Vec<PartitionId> {
+pub(super) fn partitions<'t>(
+    topics: impl Iterator<Item = &'t str>,
+    observed: &Observed,
+    limit: usize,
+) -> Vec<PartitionId> {
     let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
         (0..).take(limit.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
     });

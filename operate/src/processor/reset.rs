@@ -7,6 +7,7 @@ use topology::Topology;
 use topology::ir::Service;
 use topology::name::TopicName;
 
+use super::placement;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::interrupt;
@@ -18,7 +19,7 @@ use crate::pause::{ChangeOptions, while_inactive};
 pub struct ProcessorReset<'a> {
     context: &'a ClusterContext,
     topology: &'a Topology,
-    name: &'a str,
+    service: &'a Service,
     group: Group,
     topics: Vec<TopicName>,
     to: Point,
@@ -48,18 +49,21 @@ impl<'a> ProcessorReset<'a> {
                 .help(format!("`topology aggregates rebuild {name}` rebuilds its state from its events")));
         }
         let topics = topology.flow_topics(service).into_iter().map(|topic| topic.name).collect();
-        Ok(Self { context, topology, name, group: context.group(name)?, topics, to })
+        Ok(Self { context, topology, service, group: context.group(name)?, topics, to })
     }
 
     /// Reports what [`Self::apply`] would do.
     pub fn plan(&self, options: ChangeOptions<'_>) -> Result<ResetReport, Failure> {
-        Ok(self.report(&self.group, &self.start_offsets(&self.group)?, options))
+        let offsets = self.start_offsets(&self.group)?;
+        placement::check(self.context, (self.topology, self.service), &self.group, &offsets)?;
+        Ok(self.report(&self.group, &offsets, options))
     }
 
     /// Recreates the topics and commits the offsets, while the group is inactive. A dry run only plans.
     pub fn apply(&self, options: ChangeOptions<'_>) -> Result<ResetReport, Failure> {
+        let planned = self.plan(options)?;
         if options.dry_run {
-            return self.plan(options);
+            return Ok(planned);
         }
         let (context, desired) = (self.context, Desired::of(self.topology));
         let incomplete = |failure: Failure| {
@@ -68,7 +72,7 @@ impl<'a> ProcessorReset<'a> {
         while_inactive(context, &self.group, options, || {
             let recreate = async { Ok(provision::recreate_topics(&context.connection, &desired, &self.topics).await) };
             interrupt::block_on(recreate)?.map_err(|error| incomplete(error.into()))?;
-            let group = context.group(self.name).map_err(incomplete)?;
+            let group = context.group(self.service.name.as_str()).map_err(incomplete)?;
             let offsets = self.start_offsets(&group).map_err(incomplete)?;
             offsets::commit(context, &group, &offsets).map_err(incomplete)?;
             Ok(self.report(&group, &offsets, options))

@@ -136,8 +136,9 @@ impl Growth {
                 driver.service.look_up_optional(std::slice::from_ref(input)).await?;
             }
         }
-        let old = self.topics.inputs.iter().flat_map(|input| self.pending.keys().map(|partition| (*input, *partition)));
-        let mut unread = blocking(|| MergingReader::open_unread(&driver.config, &old.collect::<Vec<_>>(), offsets))?;
+        // If the topics have grown twice, an added partition also has records that were placed by an earlier count.
+        let all = self.topics.inputs.iter().flat_map(|input| (0..count).map(|partition| (*input, partition)));
+        let mut unread = blocking(|| MergingReader::open_unread(&driver.config, &all.collect::<Vec<_>>(), offsets))?;
         let check = |topic: &str, raw: &RawRecord<'_>| {
             let input = self.inputs.iter().find(|input| input.topic == topic);
             match input.zip(raw.key).map(|(input, key)| input.partitioning.partition_among(key, count)) {
@@ -155,8 +156,8 @@ fn unread_record(topic: &str, raw: &RawRecord<'_>, target: i32) -> ServiceError 
             "the unread record at offset {} of partition {} of `{topic}` needs state that would move to partition {target}",
             raw.offset, raw.partition
         ),
-        "let the processor catch up until all producers use the new partition count, and run the command again. If it refuses to \
-         start, add a stage `key_by: key` between that source and the stateful stages, and run `topology apply` first. Nothing was changed",
+        "let the processor catch up until all producers use the new partition count, and run the command again. If it \
+         does not process that partition, add a stage `key_by: key` between that source and the stateful stages, and run `topology apply` first. Nothing was changed",
     )
 }
 

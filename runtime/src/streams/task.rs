@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::checkpoint::TaskCheckpoint;
-use super::checkpoint::placement::Placement;
+use super::checkpoint::placement::{Placement, moved_state};
 use super::query::dispatch::PendingQuery;
 use super::resources::StreamResources;
 use super::state::changelog::Changelogs;
@@ -199,10 +199,11 @@ impl<S: State> Task for StreamTask<S> {
         let timestamp = task_state.output.time();
         task_state.output.horizon.check(timestamp).map_err(Failure::Handler)?;
         if task_state.checked_inputs.contains(&raw.input)
-            && let Some(partition) = task_state.placement.and_then(|placement| placement.moved_state(raw))
+            && let Some(partition) = task_state.placement.and_then(|placement| moved_state(placement, raw))
         {
             return Err(Failure::Handler(HandlerError::reject(format!(
-                "the state of its key has moved to partition {partition}, but its producer has used an earlier partition count"
+                "the state of its key has moved to partition {partition}, but its producer has used an earlier partition count; a \
+                 stage `key_by: key` after the source sends such records to their state"
             ))));
         }
         if self.resources.calls.is_some() {

@@ -108,6 +108,11 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     visits.write(&cluster, 2000);
     grown.apply(&cluster);
     visits.write(&cluster, 2000);
+    let run = |version: &Version, arguments: &[&str]| {
+        version.run(&[arguments, &["--bootstrap-servers", &cluster.servers()]].concat())
+    };
+    let again = run(&with_partitions("live", 24), &["plan"]);
+    assert!(again.code != 0 && again.transcript().contains("`counter` has unread records"), "{}", again.transcript());
 
     fleet.resume(1);
     fleet.instance(0).wait_for("waits for its state: run `topology processors repartition counter`", 1);
@@ -118,10 +123,13 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     assert_eq!(admin::committed(&cluster, "site-counter", "visits", 4), None);
     fleet.stop();
     let moved = poll::until("the instance has left the group", 120, || {
-        let outcome = grown.run(&["processors", "repartition", "counter", "--bootstrap-servers", &cluster.servers()]);
+        let outcome = run(&grown, &["processors", "repartition", "counter"]);
         if outcome.code == 0 { Ok(outcome.stdout) } else { Err(outcome.transcript()) }
     });
     assert!(moved.contains("site-counter-totals-changelog  4 -> 12"), "{moved}");
+    let reset = run(&grown, &["processors", "reset", "counter", "--dry-run"]);
+    assert!(reset.code == 3 && reset.transcript().contains("would split the state"), "{}", reset.transcript());
+    run(&grown, &["processors", "reset", "counter", "--to", "latest", "--dry-run"]).expect_code(0);
     fleet.resume(2);
     visits.write(&cluster, 2000);
     visits.expect(&cluster, ("totals", Vec::len), || fleet.last_words());

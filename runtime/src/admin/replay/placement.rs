@@ -35,7 +35,7 @@ impl Placements {
 
     pub(super) fn observe_stored(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
         let value = raw.value.filter(|_| raw.key == Some(placement::KEY));
-        self.recorded.extend(value.and_then(|value| Some(((topic, raw.partition), Placement::read(value).ok()?))));
+        self.recorded.extend(value.and_then(|value| Some(((topic, raw.partition), Placement::read(value)?))));
     }
 
     /// Fails if a source has records from before it got more partitions. Any other topic may have a custom partitioner.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use rdkafka::error::KafkaError;
 use tokio::task::spawn_blocking;
-use topology_codec::{Cursor, Decode, Encode};
+pub(crate) use topology_codec::placement::{KEY, Placement};
 
 use super::guard::CheckpointGuard;
 use crate::engine::RawRecord;
@@ -23,21 +23,8 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::streams::operator::global_table::follow::ended;
 use crate::streams::state::key::KeyLayout;
-use crate::streams::state::store::IncompatibleState;
 use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
-
-/// The key of a [`Placement`]. It is [reserved](super::is_reserved), like those of offsets.
-pub(crate) const KEY: &[u8] = b"\xff\xfftopology-offsets-partitions";
-const VERSION: u8 = 1;
-
-/// How the state in one changelog partition is placed. The value of its record is a version byte followed by Avro data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Placement {
-    pub(crate) count: i32,
-    /// The first count, if state was moved since. That has shown the keys to be placed by murmur2.
-    pub(crate) original: Option<i32>,
-}
 
 /// The topics of a stateful sub-topology, which all have the same number of partitions.
 #[derive(Clone, Debug)]
@@ -49,32 +36,11 @@ pub(crate) struct StateTopics {
     is_ordered: bool,
 }
 
-impl Placement {
-    pub(crate) fn to_bytes(self) -> Vec<u8> {
-        let mut out = vec![VERSION];
-        (self.count, self.original).encode(&mut out);
-        out
-    }
-
-    pub(crate) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
-        let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION]).ok_or(IncompatibleState)?);
-        let (count, original): (i32, Option<i32>) = Decode::decode(&mut cursor).map_err(|_| IncompatibleState)?;
-        (count > 0 && original.is_none_or(|original| original > 0))
-            .then_some(Self { count, original })
-            .ok_or(IncompatibleState)
-    }
-
-    /// The placement after the keys have moved to so many partitions.
-    pub(crate) fn moved_to(self, count: i32) -> Self {
-        Self { count, original: Some(self.original.unwrap_or(self.count)).filter(|original| count % original == 0) }
-    }
-
-    /// The partition that has the state of a record of a source topic, if its producer has placed it by an earlier count.
-    #[inline]
-    pub(crate) fn moved_state(self, raw: &RawRecord<'_>) -> Option<i32> {
-        let (original, partition) = (self.original?, partition_of(raw.key?, self.count));
-        (partition != raw.partition && partition % original == raw.partition % original).then_some(partition)
-    }
+/// The partition that has the state of a record of a source topic, if its producer has placed it by an earlier count.
+#[inline]
+pub(crate) fn moved_state(placement: Placement, raw: &RawRecord<'_>) -> Option<i32> {
+    let (original, partition) = (placement.original?, partition_of(raw.key?, placement.count));
+    (partition != raw.partition && partition % original == raw.partition % original).then_some(partition)
 }
 
 impl StateTopics {
@@ -159,17 +125,4 @@ pub(crate) async fn verify<S: State>(
     task_context.readiness.waits(Need::State, reason);
     partition_state.halted().await;
     Ok(None)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn format_1_stays_readable() {
-        let placement = Placement { count: 3, original: None }.moved_to(6).moved_to(24);
-        assert_eq!(placement.to_bytes(), [1, 48, 2, 6]);
-        assert_eq!(Placement::read(&[1, 48, 2, 6]), Ok(Placement { count: 24, original: Some(3) }));
-        assert!(Placement::read(&[2, 48, 2, 6]).is_err() && Placement::read(&[1, 0, 0]).is_err());
-    }
 }

@@ -120,7 +120,7 @@ impl Scan {
         }
         let key = fetched.key().unwrap_or_default();
         if key == placement::KEY {
-            self.placements.extend(fetched.value().and_then(|value| Some((place, Placement::read(value).ok()?))));
+            self.placements.extend(fetched.value().and_then(|value| Some((place, Placement::read(value)?))));
         } else if is_reserved(key) {
             self.checkpoints.insert((place, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
         } else {

@@ -205,7 +205,7 @@ impl Store for WithCheckpoint<'_> {
         } else if key == STORE_KEY {
             *self.offsets = value.map(<[u8]>::to_vec);
         } else if key == placement::KEY {
-            *self.placement = value.map(Placement::read).transpose()?;
+            *self.placement = value.map(|value| Placement::read(value).ok_or(IncompatibleState)).transpose()?;
         } else if is_schema_key(key) {
             return self.catalog.as_mut().map_or(Ok(()), |catalog| catalog.restore(key, value));
         } else if !is_reserved(key) {

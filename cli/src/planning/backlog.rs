@@ -1,0 +1,59 @@
+//! Finds the data records that a consumer group has not read. Lag alone also counts transaction markers and watermarks.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use provision::Connection;
+use records::partitions::{Bounds, PartitionId};
+use records::read::Range;
+use records::{Partitions, Reader};
+use topology::name::GroupId;
+
+/// How long the partitions are searched for an unread record.
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The lag of the group in these partitions, if any unread offset is a data record.
+pub(super) async fn unread(
+    group: &GroupId,
+    partitions: &[PartitionId],
+    connection: &Connection,
+) -> Result<Option<i64>, String> {
+    let committed = committed(group, connection).await?;
+    let unread = tokio::time::timeout(READ_TIMEOUT, search(partitions, &committed, connection)).await;
+    unread
+        .map_err(|_| format!("it was not read within {} s", READ_TIMEOUT.as_secs()))?
+        .map_err(|error| error.to_string())
+}
+
+async fn committed(group: &GroupId, connection: &Connection) -> Result<BTreeMap<PartitionId, i64>, String> {
+    let statuses = provision::groups(connection, std::slice::from_ref(group)).await;
+    let statuses = statuses.map_err(|error| error.to_string())?;
+    if let Some(problem) = statuses.iter().find_map(|status| status.problem.clone()) {
+        return Err(problem);
+    }
+    let partitions = statuses.iter().flat_map(|status| &status.partitions);
+    Ok(partitions.filter_map(|lag| Some(((lag.topic.clone(), lag.partition), lag.committed?))).collect())
+}
+
+async fn search(
+    partitions: &[PartitionId],
+    committed: &BTreeMap<PartitionId, i64>,
+    connection: &Connection,
+) -> Result<Option<i64>, records::Error> {
+    let cluster = operate::context::cluster(connection);
+    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(partitions))?;
+    let range = |(partition, Bounds { first, end }): (PartitionId, Bounds)| {
+        // A commit beyond the end belongs to an earlier topic of this name.
+        let from = committed.get(&partition).filter(|offset| (first..=end).contains(offset)).unwrap_or(&first);
+        (partition, Range { from: *from, to: Some(end) })
+    };
+    let ranges: BTreeMap<PartitionId, Range> = bounds.into_iter().map(range).collect();
+    let offsets = ranges.values().filter_map(|range| Some(range.to? - range.from)).sum();
+    let mut reader = Reader::open(&cluster, ranges)?;
+    while let Some(record) = reader.next().await? {
+        if !record.is_watermark() {
+            return Ok(Some(offsets));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,51 @@
+//! The partition count that a changelog records for the keys of its state store.
+
+use crate::{Cursor, Decode, Encode};
+
+/// The key of a [`Placement`]. Its prefix is that of recorded offsets, which every release skips in a restore.
+pub const KEY: &[u8] = b"\xff\xfftopology-offsets-partitions";
+const VERSION: u8 = 1;
+
+/// How the state in one changelog partition is placed. The value of its record is a version byte followed by Avro data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Placement {
+    /// The number of partitions.
+    pub count: i32,
+    /// The first count, if state was moved since. That has shown the keys to be placed by murmur2.
+    pub original: Option<i32>,
+}
+
+impl Placement {
+    /// The value of its record.
+    pub fn to_bytes(self) -> Vec<u8> {
+        let mut out = vec![VERSION];
+        (self.count, self.original).encode(&mut out);
+        out
+    }
+
+    /// Reads the value of a record; `None` if it is damaged or has a later format.
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION])?);
+        let (count, original): (i32, Option<i32>) = Decode::decode(&mut cursor).ok()?;
+        (count > 0 && original.is_none_or(|original| original > 0)).then_some(Self { count, original })
+    }
+
+    /// The placement after the keys have moved to so many partitions.
+    #[must_use]
+    pub fn moved_to(self, count: i32) -> Self {
+        Self { count, original: Some(self.original.unwrap_or(self.count)).filter(|original| count % original == 0) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn format_1_stays_readable() {
+        let placement = Placement { count: 3, original: None }.moved_to(6).moved_to(24);
+        assert_eq!(placement.to_bytes(), [1, 48, 2, 6]);
+        assert_eq!(Placement::read(&[1, 48, 2, 6]), Some(Placement { count: 24, original: Some(3) }));
+        assert_eq!((Placement::read(&[2, 48, 2, 6]), Placement::read(&[1, 0, 0])), (None, None));
+    }
+}
