@@ -25,6 +25,18 @@ impl stream::State for State2State {
         }
     }
 
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "bank-account-state-changelog",
+                    15987441059541366678,
+                    2824830091,
+                    stream::Layout::Aggregate,
+                )
+                .avro::<events::Account>(),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("bank-account-state-changelog", &mut self.stage_state);
     }

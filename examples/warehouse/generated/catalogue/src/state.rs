@@ -44,6 +44,19 @@ impl stream::State for SuppliersState {
         }
     }
 
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "warehouse-catalogue-suppliers-changelog",
+                    7513230336139877887,
+                    647284292,
+                    stream::Layout::Table,
+                )
+                .avro::<events::Supplier>()
+                .without_evolution(),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-catalogue-suppliers-changelog", &mut self.stage_suppliers);
         see(
@@ -72,6 +85,26 @@ impl stream::State for ArticlesState {
             stage_articles: stream::Table::new(2686755698),
             stage_offers: stream::Table::new(3198845805),
         }
+    }
+
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "warehouse-catalogue-articles-changelog",
+                    1551810971392748280,
+                    2686755698,
+                    stream::Layout::Table,
+                )
+                .avro::<events::Article>()
+                .without_evolution(),
+            stream::StoreSchema::new(
+                    "warehouse-catalogue-offers-changelog",
+                    13255557469495351389,
+                    3198845805,
+                    stream::Layout::Table,
+                )
+                .avro::<events::Offer>(),
+        ])
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {

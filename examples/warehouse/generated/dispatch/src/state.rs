@@ -77,6 +77,18 @@ impl stream::State for PricesState {
         }
     }
 
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "warehouse-dispatch-latest-changelog",
+                    1101964040961616910,
+                    4257969961,
+                    stream::Layout::Table,
+                )
+                .avro::<events::Moves>(),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-dispatch-prices-changelog", &mut self.stage_prices);
         see("warehouse-dispatch-repricings-changelog", &mut self.stage_repricings);

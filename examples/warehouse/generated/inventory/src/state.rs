@@ -58,6 +58,19 @@ impl stream::State for ShelvesState {
         true
     }
 
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "warehouse-inventory-shelves-changelog",
+                    1933649919252482476,
+                    2109421095,
+                    stream::Layout::Table,
+                )
+                .avro::<events::Shelf>()
+                .without_evolution(),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-inventory-shelves-changelog", &mut self.stage_shelves);
     }
