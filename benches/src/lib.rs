@@ -2,3 +2,4 @@
 
 pub mod contender;
 pub mod meter;
+pub mod node;

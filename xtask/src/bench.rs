@@ -9,6 +9,7 @@
 //! * `streams`: generated stream processors beside Kafka Streams.
 //! * `aggregates`: accounts that decide about commands, beside Axon and the same by hand; a part of `streams`.
 //! * `disk`: state stores on disk with ten million keys; a part of `streams`.
+//! * `nexmark`: the queries of `examples/nexmark` beside Flink SQL.
 //! * `registry`: the registry's start, memory, lookups and registrations.
 //! * `console`: the console beside 10,000 topics and 1,000 groups; with `kafka` on Apache Kafka.
 //! * `provision`: a large cluster planned, applied and imported, beside the same one resource at a time; with `kafka` on Apache Kafka.
@@ -25,8 +26,8 @@ use crate::shell;
 
 pub(crate) use measure::child as measured_child;
 
-const ALL: [&str; 10] =
-    ["lint", "codec", "broker", "services", "streams", "schema", "registry", "console", "provision", "up"];
+const ALL: [&str; 11] =
+    ["lint", "codec", "broker", "services", "streams", "nexmark", "schema", "registry", "console", "provision", "up"];
 /// What can be run alone of them.
 const PARTS: [(&str, &str); 3] = [("send", "services"), ("aggregates", "streams"), ("disk", "streams")];
 
@@ -44,7 +45,9 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
                 lint::run()?;
                 plan::run()?;
             }
-            "codec" | "broker" | "services" | "streams" | "registry" | "console" | "provision" => program(name, &[])?,
+            "codec" | "broker" | "services" | "streams" | "nexmark" | "registry" | "console" | "provision" => {
+                program(name, &[])?;
+            }
             "send" => program("services", &["--", "send"])?,
             "aggregates" | "disk" => program("streams", &["--", name])?,
             "schema" => {

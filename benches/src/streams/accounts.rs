@@ -9,9 +9,9 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::message::Message;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use topology_bench::meter::Meter;
+use topology_bench::node::Node;
 
 use crate::job::{COMMANDS, HISTORY, OWNERS};
-use crate::node::Node;
 use crate::records;
 use crate::side::{self, Peer, Service};
 

@@ -1,9 +1,9 @@
 //! Stores on disk with ten million keys each, under the default memory budget: filling them, and restarting after `kill -9`.
 
 use topology_bench::meter::Cost;
+use topology_bench::node::Node;
 
 use crate::job::MEMBERS;
-use crate::node::Node;
 use crate::restore::{self, SESSION};
 use crate::side::{self, Service};
 

@@ -7,8 +7,8 @@ use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::topic_partition_list::Offset;
+use topology_bench::node::Node;
 
-use crate::node::Node;
 use crate::records::{Dice, reader};
 
 /// How many records are written a second.

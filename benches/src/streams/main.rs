@@ -9,15 +9,14 @@ mod accounts;
 mod disk;
 mod job;
 mod latency;
-mod node;
 mod records;
 mod restore;
 mod side;
 
 use topology_bench::meter::Cost;
+use topology_bench::node::Node;
 
 use job::{Job, REKEYED};
-use node::Node;
 use side::{Application, Peer, Service};
 
 const LATENCY: &str = "latency";

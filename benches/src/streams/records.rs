@@ -9,9 +9,9 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::Message;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use topology_bench::node::Node;
 
 use crate::job::{COMMANDS, EVENTS, HISTORY, LINES, MEMBERS, ORDERS, OWNERS, Outcome, READINGS, USERS, WORDS};
-use crate::node::Node;
 
 const PATIENCE: Duration = Duration::from_mins(1);
 const MINUTE: i64 = 60_000;

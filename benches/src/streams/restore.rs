@@ -4,9 +4,9 @@ use std::fs;
 use std::time::Duration;
 
 use topology_bench::meter::Cost;
+use topology_bench::node::Node;
 
 use crate::job::MEMBERS;
-use crate::node::Node;
 use crate::side::{self, Application, Peer, Service};
 
 const NAME: &str = "members";

@@ -7,12 +7,12 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use topology_bench::meter::{Cost, Meter};
+use topology_bench::node::Node;
 use topology_tests::binary::{repository, target};
 use topology_tests::kafka::distribution;
 use topology_tests::{jars, poll, ports};
 
 use crate::job::REKEYED;
-use crate::node::Node;
 
 /// How long one run may take.
 const PATIENCE: Duration = Duration::from_mins(10);

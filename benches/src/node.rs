@@ -17,14 +17,20 @@ const CLUSTER_ID: &str = "c3RyZWFtcy1iZW5jaC0tLQ";
 
 /// A running broker. It ends with this.
 #[derive(Debug)]
-pub(crate) struct Node {
-    pub(crate) server: String,
+pub struct Node {
+    /// Its bootstrap address.
+    pub server: String,
     process: Child,
     folder: TempDir,
 }
 
 impl Node {
-    pub(crate) fn start() -> Self {
+    /// Starts a broker, and waits until it responds.
+    ///
+    /// # Panics
+    ///
+    /// If it does not.
+    pub fn start() -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let [client, controller] = ports::free().map(|port| format!("127.0.0.1:{port}"));
         let config = folder.path().join("node.properties");
@@ -32,7 +38,7 @@ impl Node {
             "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n\
              listeners=PLAINTEXT://{client},CONTROLLER://{controller}\nadvertised.listeners=PLAINTEXT://{client}\n\
              controller.listener.names=CONTROLLER\nlog.dirs={}\nauto.create.topics.enable=false\n\
-             group.initial.rebalance.delay.ms=0\noffsets.topic.replication.factor=1\n\
+             group.initial.rebalance.delay.ms=0\nlog.retention.ms=-1\noffsets.topic.replication.factor=1\n\
              share.coordinator.state.topic.replication.factor=1\nshare.coordinator.state.topic.min.isr=1\n\
              transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n",
             folder.path().join("data").display()
@@ -56,20 +62,31 @@ impl Node {
     }
 
     /// A folder that ends with the node.
-    pub(crate) fn folder(&self) -> &std::path::Path {
+    pub fn folder(&self) -> &std::path::Path {
         self.folder.path()
     }
 
-    pub(crate) fn client(&self) -> ClientConfig {
+    /// The configuration of a client.
+    pub fn client(&self) -> ClientConfig {
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", &self.server);
         config
     }
 
-    pub(crate) fn create(&self, topic: &str) {
+    /// Creates a topic with three partitions.
+    pub fn create(&self, topic: &str) {
+        self.create_with(topic, 3);
+    }
+
+    /// Creates a topic.
+    ///
+    /// # Panics
+    ///
+    /// If it exists.
+    pub fn create_with(&self, topic: &str, partitions: i32) {
         let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be made");
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let topic = NewTopic::new(topic, 3, TopicReplication::Fixed(1));
+        let topic = NewTopic::new(topic, partitions, TopicReplication::Fixed(1));
         let options = AdminOptions::new();
         let created = runtime.expect("a runtime can be made").block_on(admin.create_topics([&topic], &options));
         assert!(created.expect("the broker answers").iter().all(Result::is_ok), "{topic:?} is new");

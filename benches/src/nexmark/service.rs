@@ -1,0 +1,139 @@
+//! Builds `examples/nexmark`, and runs its processors. Their cost includes their startup.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::{Offset, TopicPartitionList};
+use rustix::process::{Pid, Signal, kill_process};
+use topology_bench::meter::{Cost, Meter};
+use topology_bench::node::Node;
+use topology_tests::binary::{repository, target};
+use topology_tests::{poll, ports, project};
+
+use crate::Query;
+use crate::events::PARTITIONS;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The example on a broker, with a schema registry.
+pub(crate) struct Project {
+    registry_url: String,
+    _registry: Process,
+}
+
+/// Dropping it asks it to end, and waits for that.
+struct Process(Child);
+
+impl Project {
+    pub(crate) fn build() {
+        project::copy(&repository().join("examples/nexmark"), &folder());
+        if !folder().join("Cargo.lock").exists() {
+            project::lock(&folder());
+        }
+        succeed(topology().args(["build", "--release"]));
+    }
+
+    pub(crate) fn apply(node: &Node) -> Self {
+        let address = ports::free_address().to_string();
+        let mut serve = topology();
+        serve
+            .args(["registry", "serve", "--bootstrap-servers", &node.server, "--listen", &address])
+            .stderr(Stdio::null());
+        let project = Self { registry_url: format!("http://{address}"), _registry: Process::start(&mut serve) };
+        poll::until("the registry is ready", 60, || project.get("/subjects"));
+        succeed(project.connect(topology().args(["apply", "--yes"]), node));
+        project
+    }
+
+    /// The id of a topic's value schema. Below 128, Flink can skip the framing as five Avro integers.
+    pub(crate) fn schema_id(&self, topic: &str) -> u8 {
+        let version = self.get(&format!("/subjects/{topic}-value/versions/latest")).expect("the subject is registered");
+        let id = serde_json::from_str::<serde_json::Value>(&version).ok().and_then(|version| version["id"].as_u64());
+        id.and_then(|id| u8::try_from(id).ok()).filter(|id| *id < 128).expect("the registry has few schemas")
+    }
+
+    /// Processes all events from empty state, until everything is committed.
+    pub(crate) fn run(&self, node: &Node, query: Query) -> Cost {
+        succeed(self.connect(topology().args(["processors", "reset", query.name, "--yes"]), node));
+        let group = format!("nexmark-{}", query.name);
+        let client: BaseConsumer = node
+            .client()
+            .set("group.id", &group)
+            .set("isolation.level", "read_uncommitted")
+            .create()
+            .expect("a client can be created");
+        let metadata = client.fetch_metadata(None, REQUEST_TIMEOUT).expect("the broker responds");
+        let topics = metadata.topics().iter().map(rdkafka::metadata::MetadataTopic::name);
+        let internal: Vec<&str> =
+            topics.filter(|name| name.starts_with(&format!("{group}-")) && name.ends_with("-repartition")).collect();
+
+        let (log, mut command) = (node.folder().join(query.name), Command::new(release(query.name)));
+        command.env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0").stderr(File::create(&log).expect("the folder is writable"));
+        let service = Process::start(self.connect(&mut command, node));
+        let meter = Meter::begin(service.0.id());
+        poll::until("all events are processed", 600, || {
+            // The last offset of an internal topic is a transaction marker.
+            let is_done = query.inputs.iter().all(|topic| lag(&client, topic) == 0)
+                && internal.iter().all(|topic| lag(&client, topic) <= 1);
+            if is_done { Ok(()) } else { Err(fs::read_to_string(&log).unwrap_or_default()) }
+        });
+        meter.end()
+    }
+
+    fn connect<'c>(&self, command: &'c mut Command, node: &Node) -> &'c mut Command {
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry_url)
+    }
+
+    fn get(&self, path: &str) -> Result<String, String> {
+        let response = ureq::get(format!("{}{path}", self.registry_url)).call();
+        response.and_then(|mut response| response.body_mut().read_to_string()).map_err(|error| error.to_string())
+    }
+}
+
+/// The largest lag of the client's group in a partition of a topic.
+fn lag(client: &BaseConsumer, topic: &str) -> i64 {
+    let mut partitions = TopicPartitionList::new();
+    partitions.add_partition_range(topic, 0, PARTITIONS - 1);
+    let committed = client.committed_offsets(partitions, REQUEST_TIMEOUT).expect("the broker responds");
+    let lags = committed.elements().into_iter().map(|partition| {
+        let (_, end) =
+            client.fetch_watermarks(topic, partition.partition(), REQUEST_TIMEOUT).expect("the broker responds");
+        if let Offset::Offset(offset) = partition.offset() { end - offset } else { end }
+    });
+    lags.max().unwrap_or_default()
+}
+
+fn folder() -> PathBuf {
+    repository().join("target/bench-nexmark")
+}
+
+fn release(program: &str) -> PathBuf {
+    Path::new(&target()).join("release").join(program)
+}
+
+fn topology() -> Command {
+    let mut command = Command::new(release("topology"));
+    command.arg("--quiet").current_dir(folder()).env("CARGO_TARGET_DIR", target()).stdout(Stdio::null());
+    command
+}
+
+fn succeed(command: &mut Command) {
+    let output = command.output().expect("the release build exists");
+    assert!(output.status.success(), "{command:?} has failed: {}", String::from_utf8_lossy(&output.stderr));
+}
+
+impl Process {
+    fn start(command: &mut Command) -> Self {
+        Self(command.stdin(Stdio::null()).spawn().expect("the program is built"))
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        kill_process(Pid::from_child(&self.0), Signal::TERM).ok();
+        self.0.wait().ok();
+    }
+}
