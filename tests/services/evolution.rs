@@ -192,7 +192,8 @@ pub(crate) fn a_rolling_upgrade_converts_state() {
 /// That is the order in the changelog of a release that recorded no schemas, once a later one has started.
 pub(crate) fn values_before_their_schema_are_converted() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
-    [&first, &second].into_iter().for_each(|cluster| old.apply(cluster));
+    old.apply(&first);
+    old.apply(&second);
     let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
     visits.write(&first, 3000);
     visits.expect_results(&first, || fleet.last_words());
@@ -203,9 +204,9 @@ pub(crate) fn values_before_their_schema_are_converted() {
         admin::copy(&second, &records, topic);
     };
     let is_state = |key: &[u8]| !key.starts_with(b"\xff\xfftopology-") || key.starts_with(b"\xff\xfftopology-item");
-    [CHANGELOG, "site-tracker-visitors-changelog", "counts", "visitors"]
-        .into_iter()
-        .for_each(|topic| copy(topic, &is_state));
+    for topic in [CHANGELOG, "site-tracker-visitors-changelog", "counts", "visitors"] {
+        copy(topic, &is_state);
+    }
 
     assert!(new.plan(&second).contains("Processor tracker will not start"));
     let state = tempfile::tempdir().expect("a temporary directory can be created");

@@ -140,23 +140,19 @@ impl Keeper<'_> {
         let (now, before) = self.schemas().zip(earlier.schemas())?;
         let stage = format!("stage `{}` of `{}`", self.stage.name, self.service.name);
         let hazards = now.reads(&before).ok()?;
-        let finding = match hazards.iter().find(|hazard| LOSSY.contains(&hazard.rule.name)) {
-            Some(hazard) => Diagnostic::warning(STATE_CHANGED, format!("{stage} loses stored data: {}", hazard.what))
+        let finding = if let Some(hazard) = hazards.iter().find(|hazard| LOSSY.contains(&hazard.rule.name)) {
+            Diagnostic::warning(STATE_CHANGED, format!("{stage} loses stored data: {}", hazard.what))
                 .note(hazard.rule.why)
                 .help(format!(
                     "{}; or {}",
                     hazard.suggestion(Direction::Backward).trim_end_matches('.'),
                     self.rebuild()
-                )),
-            None => {
-                let reason = before.reads(&now).err()?;
-                Diagnostic::advice(
-                    STATE_CHANGED,
-                    format!("{stage} will write state that the previous version cannot read"),
-                )
+                ))
+        } else {
+            let reason = before.reads(&now).err()?;
+            Diagnostic::advice(STATE_CHANGED, format!("{stage} will write state that the previous version cannot read"))
                 .note(format!("The new version reads the existing state. For the previous one, {reason}."))
                 .help("stop all instances before the first new one starts; a rollback needs a rebuild of the state")
-            }
         };
         Some(finding.label(self.stage.declared, "this stage stores the schema"))
     }

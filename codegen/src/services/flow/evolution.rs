@@ -42,13 +42,13 @@ impl Flow<'_> {
 
     fn schema_texts(&self, payload: Payload) -> Vec<String> {
         let topology = self.names.topology;
-        let texts = topology.schemas_of(payload).into_iter().map(|id| match topology[id].avro_root() {
-            Some(root) => topology.avro.self_contained(&Type::Named(root)),
-            None => {
-                let document = &topology[id].document;
-                let references = document.source().references.iter().flat_map(|reference| reference.text.lines());
-                document.normalized() + &references.collect::<String>()
+        let texts = topology.schemas_of(payload).into_iter().map(|id| {
+            if let Some(root) = topology[id].avro_root() {
+                return topology.avro.self_contained(&Type::Named(root));
             }
+            let document = &topology[id].document;
+            let references = document.source().references.iter().flat_map(|reference| reference.text.lines());
+            document.normalized() + &references.collect::<String>()
         });
         texts.collect()
     }

@@ -46,7 +46,10 @@ impl SchemaCatalog {
             return Ok(());
         }
         self.conversions.clear();
-        let Some(value) = value else { return Ok(drop(self.recorded.remove(key))) };
+        let Some(value) = value else {
+            self.recorded.remove(key);
+            return Ok(());
+        };
         let schema = StateSchema::read(value);
         let is_sibling = |other: &&StateSchema| other.fingerprint == self.own.fingerprint && key != self.own.key();
         let sibling = schema.as_ref().filter(is_sibling).map(|other| Conversion::new(other, &self.own.describe()));
