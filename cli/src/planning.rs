@@ -15,6 +15,7 @@ mod growth;
 mod latest;
 mod origin;
 mod partitioning;
+mod read;
 mod recipe;
 mod state;
 mod wire_format;

@@ -30,6 +30,11 @@ impl Placement {
         (count > 0 && original.is_none_or(|original| original > 0)).then_some(Self { count, original })
     }
 
+    /// Whether the inputs, which have `count` partitions now, have had another number since the state was created.
+    pub fn has_grown(self, count: i32) -> bool {
+        self.original.is_some() || self.count != count
+    }
+
     /// The placement after the keys have moved to so many partitions.
     #[must_use]
     pub fn moved_to(self, count: i32) -> Self {

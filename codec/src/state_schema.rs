@@ -60,9 +60,9 @@ pub struct Definition {
     pub format: String,
     /// The name of its record, or that of a primitive type.
     pub name: String,
-    /// The text. That of an Avro schema defines all its types.
+    /// The schema definition. An Avro definition includes all its named types.
     pub text: String,
-    /// The name and the text of every schema that it refers to, each after its own references.
+    /// The name and the definition of every schema that it refers to, each after its own references.
     pub references: Vec<(String, String)>,
 }
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use provision::Connection;
 use records::partitions::{Bounds, PartitionId};
-use records::read::Range;
-use records::{Partitions, Reader};
 use topology::name::GroupId;
+
+use super::read;
 
 /// How long the partitions are searched for an unread record.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
@@ -40,16 +40,13 @@ async fn search(
     committed: &BTreeMap<PartitionId, i64>,
     connection: &Connection,
 ) -> Result<Option<i64>, records::Error> {
-    let cluster = operate::context::cluster(connection);
-    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(partitions))?;
-    let range = |(partition, Bounds { first, end }): (PartitionId, Bounds)| {
+    let mut offsets = 0;
+    let mut reader = read::open(partitions, connection, |partition, Bounds { first, end }| {
         // A commit beyond the end belongs to an earlier topic of this name.
-        let from = committed.get(&partition).filter(|offset| (first..=end).contains(offset)).unwrap_or(&first);
-        (partition, Range { from: *from, to: Some(end) })
-    };
-    let ranges: BTreeMap<PartitionId, Range> = bounds.into_iter().map(range).collect();
-    let offsets = ranges.values().filter_map(|range| Some(range.to? - range.from)).sum();
-    let mut reader = Reader::open(&cluster, ranges)?;
+        let from = committed.get(partition).copied().filter(|offset| (first..=end).contains(offset)).unwrap_or(first);
+        offsets += end - from;
+        from
+    })?;
     while let Some(record) = reader.next().await? {
         if !record.is_watermark() {
             return Ok(Some(offsets));

@@ -9,7 +9,7 @@ use provision::{Connection, Observed, Plan};
 use topology::Topology;
 use topology::ir::{FlowTopic, Input, Part, Processor, Service};
 
-use super::{backlog, latest};
+use super::{backlog, read};
 
 /// A sub-topology whose changelogs get more partitions.
 struct Growth<'t> {
@@ -26,7 +26,10 @@ pub(super) async fn check(topology: &Topology, observed: &Observed, connection: 
     for growth in all(topology, observed) {
         let changelogs = growth.changelogs.iter().map(|topic| topic.name.as_str());
         // Even an empty store has recorded its partition count once it has run.
-        let written = latest::written_partitions(changelogs, observed, connection);
+        let bounds = read::bounds(&read::partitions(changelogs, observed, usize::MAX), connection).ok();
+        let written: Option<BTreeSet<i32>> = bounds.map(|all| {
+            all.into_iter().filter(|(_, bounds)| bounds.first < bounds.end).map(|((_, number), _)| number).collect()
+        });
         if written.as_ref().is_some_and(BTreeSet::is_empty) {
             continue;
         }
@@ -84,7 +87,7 @@ impl Growth<'_> {
             return Some(self.running());
         }
         // These partitions are not processed until the state has moved. One without a changelog may itself have been added.
-        let mut waiting = latest::partitions(self.inputs.iter().map(String::as_str), observed, self.before as usize);
+        let mut waiting = read::partitions(self.inputs.iter().map(String::as_str), observed, self.before as usize);
         waiting.retain(|(_, number)| is_ordered || written.is_some_and(|written| !written.contains(number)));
         if waiting.is_empty() {
             return None;

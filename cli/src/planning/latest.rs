@@ -6,9 +6,10 @@ use std::time::Duration;
 use codec::state_schema::WRITER_KEY;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
-use records::partitions::{Bounds, PartitionId};
-use records::read::Range;
-use records::{Cluster, Partitions, Reader, Record};
+use records::Record;
+use records::partitions::PartitionId;
+
+use super::read;
 
 /// The time limit for the whole sample.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,47 +32,22 @@ pub(super) async fn records<'t>(
     observed: &Observed,
     connection: &Connection,
 ) -> (Latest, Option<Notice>) {
-    let (partitions, mut latest) = (partitions(topics, observed, PARTITIONS), Latest::new());
+    let (partitions, mut latest) = (read::partitions(topics, observed, PARTITIONS), Latest::new());
     if partitions.is_empty() {
         return (latest, None);
     }
-    let result =
-        tokio::time::timeout(READ_TIMEOUT, read(&operate::context::cluster(connection), &partitions, &mut latest))
-            .await;
+    let result = tokio::time::timeout(READ_TIMEOUT, sample(&partitions, connection, &mut latest)).await;
     let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
     let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
 }
 
-/// The numbers of the partitions in which any of these topics has a record; `None` if that cannot be determined.
-pub(super) fn written_partitions<'t>(
-    topics: impl Iterator<Item = &'t str>,
-    observed: &Observed,
+async fn sample(
+    partitions: &[PartitionId],
     connection: &Connection,
-) -> Option<BTreeSet<i32>> {
-    let (cluster, partitions) = (operate::context::cluster(connection), partitions(topics, observed, usize::MAX));
-    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions)).ok()?;
-    Some(bounds.into_iter().filter(|(_, bounds)| bounds.first < bounds.end).map(|((_, number), _)| number).collect())
-}
-
-/// The first partitions of each existing topic.
-pub(super) fn partitions<'t>(
-    topics: impl Iterator<Item = &'t str>,
-    observed: &Observed,
-    limit: usize,
-) -> Vec<PartitionId> {
-    let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
-        (0..).take(limit.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
-    });
-    partitions.collect()
-}
-
-async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest) -> Result<(), records::Error> {
-    let bounds = tokio::task::block_in_place(|| Partitions::connect(cluster, None)?.bounds(partitions))?;
-    let range = |(partition, bounds): (PartitionId, Bounds)| {
-        (partition, Range { from: bounds.first.max(bounds.end - OFFSETS), to: Some(bounds.end) })
-    };
-    let mut reader = Reader::open(cluster, bounds.into_iter().map(range).collect())?;
+    latest: &mut Latest,
+) -> Result<(), records::Error> {
+    let mut reader = read::open(partitions, connection, |_, bounds| bounds.first.max(bounds.end - OFFSETS))?;
     while let Some(record) = reader.next().await? {
         if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT) && key != WRITER_KEY) {
             continue;

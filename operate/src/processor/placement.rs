@@ -67,7 +67,7 @@ fn has_grown(context: &ClusterContext, changelog: &str, count: i32) -> Result<bo
         bounds.into_iter().map(|(partition, bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) }));
     let recorded = find(context, all.collect(), |record| record.key.as_deref() == Some(placement::KEY), usize::MAX)?;
     let latest = recorded.last().and_then(|record| Placement::read(record.value.as_deref()?));
-    Ok(latest.is_some_and(|latest| latest.original.is_some() || latest.count != count))
+    Ok(latest.is_some_and(|latest| latest.has_grown(count)))
 }
 
 /// The first records that match. A reset does not require the Read ACL; without it, there are none.

@@ -11,7 +11,7 @@
 //! * `recovery`: reads offsets back for a group, with a `scan` of the changelogs; `probe` queries the cluster.
 //! * `guard`: all of that for a running service, which `monitor` stops when a changelog is lost.
 //! * `rewrite`: the checkpoints of state that `replay` or `aggregates rebuild` has written.
-//! * `placement`: the partition count that the state belongs with.
+//! * `placement`: the partition count by which the state is distributed.
 //! * `loss`: what the service reports when it stops.
 
 mod changelog_ids;

@@ -11,14 +11,14 @@ use codec::state_schema::{SCHEMA_KEY, StateSchema};
 use codegen::services::Store;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
-use records::partitions::{Bounds, PartitionId};
-use records::read::Range;
-use records::{Partitions, Reader, Record};
+use records::Record;
+use records::partitions::PartitionId;
 use topology::Topology;
 use topology::compatibility::RowSchemas;
 use topology::ir::StoredRows;
 
 use crate::planning::latest::CHECKPOINT;
+use crate::planning::read;
 
 /// The time limit for one changelog.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
@@ -40,9 +40,8 @@ pub(super) async fn check(
     connection: &Connection,
 ) -> Option<Notice> {
     let topic = store.changelog.to_string();
-    let count = observed.topics.get(topic.as_str())?.partitions as usize;
-    let partitions: Vec<PartitionId> = (0..).take(count).map(|number| (topic.clone(), number)).collect();
-    let Ok(Ok(contents)) = tokio::time::timeout(READ_TIMEOUT, read(store, &partitions, connection)).await else {
+    let partitions = read::partitions([topic.as_str()].into_iter(), observed, usize::MAX);
+    let Ok(Ok(contents)) = tokio::time::timeout(READ_TIMEOUT, contents(store, &partitions, connection)).await else {
         return Some(Notice::StateSchemaNotChecked { topic });
     };
     if contents.values().any(Content::has_unknown_schema) {
@@ -64,16 +63,12 @@ pub(super) async fn check(
     })
 }
 
-async fn read(
+async fn contents(
     store: &Store<'_>,
     partitions: &[PartitionId],
     connection: &Connection,
 ) -> Result<BTreeMap<i32, Content>, records::Error> {
-    let cluster = operate::context::cluster(connection);
-    let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(partitions))?;
-    let range =
-        |(partition, bounds): (PartitionId, Bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) });
-    let mut reader = Reader::open(&cluster, bounds.into_iter().map(range).collect())?;
+    let mut reader = read::open(partitions, connection, |_, bounds| bounds.first)?;
     let mut contents = BTreeMap::<i32, Content>::new();
     while let Some(record) = reader.next().await? {
         contents.entry(record.place.partition).or_default().add(record, store);

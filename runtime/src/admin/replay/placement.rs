@@ -40,8 +40,7 @@ impl Placements {
 
     /// Fails if a source has records from before it got more partitions. Any other topic may have a custom partitioner.
     pub(super) fn check(&self) -> Result<(), ServiceError> {
-        let grown =
-            self.placed().filter(|(_, placement, count)| placement.original.is_some() || placement.count != *count);
+        let grown = self.placed().filter(|(_, placement, count)| placement.has_grown(*count));
         let mut inputs = grown.flat_map(|(topics, ..)| &topics.inputs);
         let Some((topic, (partition, offset))) = inputs.find_map(|input| self.misplaced.get_key_value(input)) else {
             return Ok(());

@@ -48,7 +48,7 @@ impl StoreSchema {
         self.with(Row::Primitive(name))
     }
 
-    /// Forbids other versions to convert the values that this one writes.
+    /// Prevents other versions from converting the values that this one writes.
     #[must_use]
     pub fn without_evolution(self) -> Self {
         Self { can_evolve: false, ..self }

@@ -48,12 +48,12 @@ pub(super) enum Search {
     /// Only schemas are applied. The other records are read again from this offset.
     Running(i64),
     /// It is over, or the store has no schemas.
-    Pointless,
+    Finished,
 }
 
 impl Search {
     pub(super) fn of<S: State>(changelog: &str) -> Self {
-        if S::schemas().iter().any(|schema| schema.changelog == changelog) { Self::Possible } else { Self::Pointless }
+        if S::schemas().iter().any(|schema| schema.changelog == changelog) { Self::Possible } else { Self::Finished }
     }
 }
 
@@ -97,7 +97,7 @@ impl ChangelogRead {
 
     /// Ends the search.
     async fn rewind(&mut self, source: &dyn ChangelogSource, offset: i64, partition_state: &PartitionState) {
-        (self.search, self.next, self.changes) = (Search::Pointless, offset, None);
+        (self.search, self.next, self.changes) = (Search::Finished, offset, None);
         let mut backoff = Backoff::startup();
         while !partition_state.is_halted() {
             match source.open(vec![(self.topic, offset)], partition_state.partition()).await {
@@ -121,7 +121,7 @@ impl ChangelogRead {
         let Self { topic, changes: Some(changes), next, incompatible, search, .. } = self else { return Ok(0) };
         let mut records = 0;
         of_store(state, topic, |store| {
-            let come = changes.take(&mut |key, value, time| {
+            let position = changes.take(&mut |key, value, time| {
                 if let Search::Running(_) = search {
                     // A conflict is found again when the record is applied in order.
                     is_schema_key(key).then(|| store.restore(key, value, time).ok());
@@ -135,7 +135,7 @@ impl ChangelogRead {
                     Ok(()) => drop(incompatible.remove(key)),
                 }
             });
-            *next = come.map_or(*next, |come| come.max(*next));
+            *next = position.map_or(*next, |position| position.max(*next));
             Ok(())
         })?;
         Ok(records)

@@ -1,0 +1,43 @@
+//! Lists the partitions of topics, and opens them for the checks that read records.
+
+use std::collections::BTreeMap;
+
+use provision::{Connection, Observed};
+use records::partitions::{Bounds, PartitionId};
+use records::read::Range;
+use records::{Partitions, Reader};
+
+/// The first partitions of each existing topic.
+pub(super) fn partitions<'t>(
+    topics: impl Iterator<Item = &'t str>,
+    observed: &Observed,
+    limit: usize,
+) -> Vec<PartitionId> {
+    let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
+        (0..).take(limit.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
+    });
+    partitions.collect()
+}
+
+/// The log start offsets and end offsets.
+pub(super) fn bounds(
+    partitions: &[PartitionId],
+    connection: &Connection,
+) -> Result<BTreeMap<PartitionId, Bounds>, records::Error> {
+    let cluster = operate::context::cluster(connection);
+    tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(partitions))
+}
+
+/// Reads each partition from the offset that `start` chooses to its current end.
+pub(super) fn open(
+    partitions: &[PartitionId],
+    connection: &Connection,
+    mut start: impl FnMut(&PartitionId, Bounds) -> i64,
+) -> Result<Reader, records::Error> {
+    let range = |(partition, bounds): (PartitionId, Bounds)| {
+        let range = Range { from: start(&partition, bounds), to: Some(bounds.end) };
+        (partition, range)
+    };
+    let ranges = bounds(partitions, connection)?.into_iter().map(range).collect();
+    Reader::open(&operate::context::cluster(connection), ranges)
+}
