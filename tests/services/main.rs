@@ -404,6 +404,10 @@ const CLAIMS: &[Claim] = &[
         "evolution::a_count_keeps_running_while_partitions_are_added",
         evolution::partitions::a_count_keeps_running_while_partitions_are_added,
     ),
+    (
+        "evolution::state_without_a_recorded_partition_count_cannot_grow",
+        evolution::partitions::state_without_a_recorded_partition_count_cannot_grow,
+    ),
     ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
 ];
 

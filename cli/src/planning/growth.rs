@@ -9,7 +9,7 @@ use provision::{Connection, Observed, Plan};
 use topology::Topology;
 use topology::ir::{FlowTopic, Input, Part, Processor, Service};
 
-use super::{backlog, read};
+use super::{backlog, latest, read};
 
 /// A sub-topology whose changelogs get more partitions.
 struct Growth<'t> {
@@ -86,6 +86,15 @@ impl Growth<'_> {
         if is_ordered && self.is_running(connection).await {
             return Some(self.running());
         }
+        // If another tool has added the partitions, the processor cannot run until the changelogs have them too.
+        let mut inputs = self.inputs.iter().filter_map(|input| observed.topics.get(input.as_str()));
+        if inputs.any(|input| input.partitions > self.before) {
+            return None;
+        }
+        let changelogs = self.changelogs.iter().map(|topic| topic.name.as_str());
+        if latest::lack_checkpoints(changelogs, observed, connection).await {
+            return Some(self.count_not_recorded());
+        }
         // These partitions are not processed until the state has moved. One without a changelog may itself have been added.
         let mut waiting = read::partitions(self.inputs.iter().map(String::as_str), observed, self.before as usize);
         waiting.retain(|(_, number)| is_ordered || written.is_some_and(|written| !written.contains(number)));
@@ -125,6 +134,15 @@ impl Growth<'_> {
                 "pause the producers, wait until `topology offsets show {name}` has no lag in its source topics, and stop `{name}`; then \
                  apply, and run `topology processors repartition {name}`"
             ),
+        )
+    }
+
+    fn count_not_recorded(&self) -> Problem {
+        let name = &self.service.name;
+        self.problem(
+            format!("the state of `{name}` is from release 0.1.0, which did not record its partition count"),
+            "The processor would adopt the new count without moving its state, and keys that move would restart with empty state.",
+            format!("run this release of `{name}` with `partitions: {}` until it has processed a record, and then add partitions", self.before),
         )
     }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use codec::state_schema::WRITER_KEY;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
-use records::Record;
 use records::partitions::PartitionId;
+use records::{Reader, Record};
 
 use super::read;
 
@@ -42,12 +42,36 @@ pub(super) async fn records<'t>(
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
 }
 
+/// Whether these changelogs have recent records, but no checkpoint among them. Release 0.1.0 wrote none.
+pub(super) async fn lack_checkpoints<'t>(
+    changelogs: impl Iterator<Item = &'t str>,
+    observed: &Observed,
+    connection: &Connection,
+) -> bool {
+    let partitions = read::partitions(changelogs, observed, PARTITIONS);
+    let search = async {
+        let (mut reader, mut has_records) = (open(&partitions, connection)?, false);
+        while let Some(record) = reader.next().await? {
+            if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT)) {
+                return Ok(false);
+            }
+            has_records = true;
+        }
+        Ok::<_, records::Error>(has_records)
+    };
+    matches!(tokio::time::timeout(READ_TIMEOUT, search).await, Ok(Ok(true)))
+}
+
+fn open(partitions: &[PartitionId], connection: &Connection) -> Result<Reader, records::Error> {
+    read::open(partitions, connection, |_, bounds| bounds.first.max(bounds.end - OFFSETS))
+}
+
 async fn sample(
     partitions: &[PartitionId],
     connection: &Connection,
     latest: &mut Latest,
 ) -> Result<(), records::Error> {
-    let mut reader = read::open(partitions, connection, |_, bounds| bounds.first.max(bounds.end - OFFSETS))?;
+    let mut reader = open(partitions, connection)?;
     while let Some(record) = reader.next().await? {
         if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT) && key != WRITER_KEY) {
             continue;

@@ -11,7 +11,7 @@ use crate::login::{self, Client, FileKind, LoginFile};
 use crate::name;
 use crate::service::{SecretScope, Value, Variable, substituted};
 
-/// The standard directories that systemd's `ProtectHome` and `PrivateTmp` hide from a unit, on any host.
+/// The standard directories that systemd's `ProtectHome` and `DynamicUser` hide from a unit, on any host.
 const HIDDEN: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
 
 impl System<'_> {

@@ -79,15 +79,22 @@ pub(crate) fn nothing_is_processed_without_its_state() {
     fleet.stop();
     let (code, output) = wait_until_stopped(&cluster, &grown, &["repartition"]);
     assert!(code == 3 && output.contains("run `topology apply` first"), "{output}");
-    grown.apply(&cluster);
 
-    // By murmur2, `ada` belongs in partition 1 of 4 and in 5 of 8.
+    // By murmur2, `ada` belongs in partition 1 of 4 and in 5 of 8. The processor cannot catch up now, so the plan must not require it.
     admin::write_keyed(&cluster, "visits", 1, "ada", "1");
-    let (code, output) = grown.try_admin(&cluster, "tracker", &["repartition", "--dry-run"]);
-    assert!(code == 3 && output.contains("needs state that would move to partition 5"), "{output}");
-    grown
-        .run(&["offsets", "reset", "tracker", "--to", "latest", "--bootstrap-servers", &cluster.servers()])
-        .expect_code(0);
+    grown.apply(&cluster);
+    let skip_refused_record = |partition: i32| {
+        let (code, output) = grown.try_admin(&cluster, "tracker", &["repartition", "--dry-run"]);
+        let refusal = format!("partition {partition} of `visits` needs state that would move to partition 5");
+        assert!(code == 3 && output.contains(&refusal), "{output}");
+        grown
+            .run(&["offsets", "reset", "tracker", "--to", "latest", "--bootstrap-servers", &cluster.servers()])
+            .expect_code(0);
+    };
+    skip_refused_record(1);
+    // After two additions, an added partition has such records too.
+    admin::write_keyed(&cluster, "visits", 6, "ada", "1");
+    skip_refused_record(6);
     grown.admin(&cluster, "tracker", &["repartition"]);
 
     fleet.resume(1);
@@ -95,6 +102,25 @@ pub(crate) fn nothing_is_processed_without_its_state() {
     visits.expect_results(&cluster, || fleet.last_words());
     admin::write_keyed(&cluster, "visits", 1, "ada", "1");
     fleet.instance(0).wait_for("the state of its key has moved to partition 5", 1);
+
+    // That record stays unread, and would be stranded by more partitions.
+    fleet.stop();
+    let wider = with_partitions("refusals", 16);
+    poll::until("the plan refuses the backlog", 60, || {
+        let plan = wider.run(&["plan", "--bootstrap-servers", &cluster.servers()]);
+        let is_refused = plan.code != 0 && plan.transcript().contains("`tracker` has unread records");
+        if is_refused { Ok(()) } else { Err(plan.transcript()) }
+    });
+}
+
+pub(crate) fn state_without_a_recorded_partition_count_cannot_grow() {
+    let cluster = cluster();
+    versions()[1].apply(&cluster);
+    // As in release 0.1.0, no checkpoint follows the value.
+    admin::write_keyed(&cluster, "site-counter-totals-changelog", 1, "ada", "1");
+    let plan = with_partitions("unrecorded", 8).run(&["plan", "--bootstrap-servers", &cluster.servers()]);
+    let refusal = "the state of `counter` is from release 0.1.0";
+    assert!(plan.code == 1 && plan.transcript().contains(refusal), "{}", plan.transcript());
 }
 
 pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
