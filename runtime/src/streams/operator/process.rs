@@ -1,6 +1,6 @@
 //! The API of `process` functions: user code with per-key state and event-time timers.
 //!
-//! The function is called for each record, and without a record when the key's timer fires. Timers use event time: a
+//! The function is called for each record, and without a record when a timer of the key fires. Timers use event time: a
 //! timer fires when the stream time of the partition reaches it, before the record that advanced the time is processed.
 //!
 //! A function that reports each order that is not paid within ten minutes, and a test of it:
@@ -34,21 +34,28 @@
 
 use topology_codec::TimestampMillis;
 
+use super::timers::key_state::{KeyTimers, UNNAMED};
 use crate::record::error::HandlerError;
 
-/// The context of one call of a `process` function: its time, its timer and its output. `T` is the output type of the
+/// The context of one call of a `process` function: its time, its timers and its output. `T` is the output type of the
 /// stage.
 #[derive(Clone, Debug)]
 pub struct ProcessContext<T> {
     pub(super) time: i64,
-    pub(super) timer: Option<i64>,
+    pub(super) timers: KeyTimers,
+    pub(super) fired: Option<String>,
     pub(super) sent: Vec<T>,
 }
 
 impl<T> ProcessContext<T> {
     /// Creates a context at this time, without a timer. For tests that call the function directly.
     pub fn new(time: impl Into<TimestampMillis>) -> Self {
-        Self { time: time.into().0, timer: None, sent: Vec::new() }
+        Self { time: time.into().0, timers: KeyTimers::default(), fired: None, sent: Vec::new() }
+    }
+
+    /// Creates the context of a call for a named timer. For tests that call the function directly.
+    pub fn for_timer(name: &str, time: impl Into<TimestampMillis>) -> Self {
+        Self { fired: Some(name.to_owned()), ..Self::new(time) }
     }
 
     /// Emits a value downstream, with the key and time of this call. Nothing is emitted if the record fails.
@@ -61,22 +68,43 @@ impl<T> ProcessContext<T> {
         TimestampMillis(self.time)
     }
 
-    /// Sets the timer of this key, replacing any previous one.
+    /// Sets the unnamed timer of this key, replacing any previous one.
     ///
     /// It fires before the first record whose time is at or after `time`. If that time has already passed, it fires
     /// before the next record.
     pub fn set_timer(&mut self, time: impl Into<TimestampMillis>) {
-        self.timer = Some(time.into().0);
+        self.set_named_timer(UNNAMED, time);
     }
 
-    /// Cancels the timer of this key.
+    /// Cancels the unnamed timer of this key.
     pub fn cancel_timer(&mut self) {
-        self.timer = None;
+        self.cancel_named_timer(UNNAMED);
     }
 
-    /// The time of this key's timer, if one is set.
+    /// The time of this key's unnamed timer, if it is set.
     pub fn timer(&self) -> Option<TimestampMillis> {
-        self.timer.map(TimestampMillis)
+        self.named_timer(UNNAMED)
+    }
+
+    /// As [`set_timer`](Self::set_timer), for one of several timers of this key. Timers of the same time fire in the order of their names.
+    /// The empty name is that of the unnamed timer.
+    pub fn set_named_timer(&mut self, name: &str, time: impl Into<TimestampMillis>) {
+        self.timers.set(name, Some(time.into().0));
+    }
+
+    /// Cancels a named timer of this key.
+    pub fn cancel_named_timer(&mut self, name: &str) {
+        self.timers.set(name, None);
+    }
+
+    /// The time of a named timer of this key, if it is set.
+    pub fn named_timer(&self, name: &str) -> Option<TimestampMillis> {
+        self.timers.get(name).map(TimestampMillis)
+    }
+
+    /// The name of the timer that has fired, which is empty for the unnamed timer; `None` in a call for a record.
+    pub fn fired_timer(&self) -> Option<&str> {
+        self.fired.as_deref()
     }
 
     /// The values emitted in this call.

@@ -1,7 +1,7 @@
-//! The state store of a `process` stage: a value and a timer for each key.
+//! The state store of a `process` stage: a value and timers for each key.
 //!
 //! A timer fires when the stream time reaches it, before the record that advanced the time is processed, so the call
-//! sees no state from after its time. A key has one timer. A firing timer can be set again. It fires again before the
+//! sees no state from after its time. A key has one timer for each name. A firing timer can be set again. It fires again before the
 //! same record if its new time is later and has also been reached; if it is not later, it waits for the next record.
 //!
 //! A stage that emits the number of sales once a minute:
@@ -44,7 +44,9 @@
 //! # let _ = (sale, Timers::<Utf8, i64>::new(1));
 //! ```
 
-use std::collections::BTreeSet;
+pub(super) mod key_state;
+mod queue;
+
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -62,6 +64,8 @@ use crate::streams::state::disk::time_index::TimeIndex;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use key_state::{KeyState, KeyTimers};
+use queue::TimerQueue;
 
 /// How often one timer may fire before one record. A timer that fires every minute reaches this after two years without
 /// records.
@@ -70,12 +74,12 @@ const MAX_FIRINGS: u32 = 1_000_000;
 /// The suffix of every key in the changelog, which distinguishes it from the empty key of the clock entry.
 const KEY_SUFFIX: u8 = 0;
 
-/// Values by key, each with an optional timer.
+/// Values by key, each with any number of timers.
 pub struct Timers<K, V> {
     slots: KeyedStore<KeyState<V>>,
     queue: TimerQueue,
-    /// The time of the timer that is firing.
-    rings: Option<i64>,
+    /// The time and the name of the timer that is firing.
+    firing: Option<(i64, String)>,
     /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
     ahead: Option<(Arc<[u8]>, i64)>,
     clock: Clock,
@@ -87,19 +91,6 @@ pub struct Timers<K, V> {
     whole: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
-}
-
-/// The timer of a key, and its value.
-type KeyState<V> = (Option<i64>, Option<V>);
-
-/// The keys in the order of their timers. An entry can be stale: the state of the key is authoritative.
-#[derive(Default)]
-struct TimerQueue {
-    order: TimeIndex,
-    /// The timers that were set to a time that had already passed. They wait for the next record.
-    next: BTreeSet<(i64, Arc<[u8]>)>,
-    /// The keys whose timers the record in flight has changed, and how often each has fired before it.
-    changed: HashMap<Arc<[u8]>, u32>,
 }
 
 /// A timer that is due.
@@ -118,8 +109,8 @@ pub struct Turn<V, T> {
     pub value: Option<V>,
     /// The context of the call.
     pub stage: ProcessContext<T>,
-    /// The timer of the key before the call.
-    timer: Option<i64>,
+    /// The timers of the key before the call.
+    timers: KeyTimers,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
@@ -128,7 +119,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         Self {
             slots: KeyedStore::new(StateFingerprint(fingerprint)),
             queue: TimerQueue::default(),
-            rings: None,
+            firing: None,
             ahead: None,
             clock: Clock::default(),
             logged: i64::MIN,
@@ -165,90 +156,59 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// When one timer fires more than a million times before one record.
     pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
         let now = self.clock.now();
-        self.rings = None;
-        while let Some((time, name)) = self.queue.next_due(now).or_else(|| self.due_ahead()) {
-            let is_set = self.slots.get(&name).is_some_and(|((timer, _), _)| *timer == Some(time));
-            let Some(key) = K::read(&name).filter(|_| is_set) else { continue };
-            if self.queue.count_firing(name) > MAX_FIRINGS {
+        self.firing = None;
+        while let Some((time, bytes)) = self.queue.pop_due(now).or_else(|| self.due_ahead()) {
+            let name = self.slots.get(&bytes).and_then(|(state, _)| self.queue.select((time, &bytes), &state.timers));
+            let Some((key, name)) = K::read(&bytes).zip(name) else { continue };
+            if self.queue.count_firing(bytes) > MAX_FIRINGS {
                 return Err(too_many_firings(time, now));
             }
-            self.rings = Some(time);
+            self.firing = Some((time, name.to_owned()));
             return Ok(Some(Due { key, time }));
         }
         Ok(None)
     }
 
-    /// Removes the timer of the record in flight from the queue, if it is due by the time of that record.
+    /// Removes the first entry of the record in flight from the queue, if it is due by the time of that record.
     fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
-        let (name, time) = self.ahead.take()?;
-        let timer = self.slots.get(&name).and_then(|((timer, _), _)| *timer).filter(|timer| *timer <= time)?;
-        self.queue.order.contains(timer, &name).then(|| self.queue.order.remove(timer, &name))?;
-        self.ahead = Some((Arc::clone(&name), time));
-        Some((timer, name))
+        let (key, time) = self.ahead.take()?;
+        let timers = self.slots.get(&key)?.0.timers.iter().map(|(_, timer)| timer);
+        let first = timers.filter(|timer| *timer <= time && self.queue.order.contains(*timer, &key)).min()?;
+        self.queue.order.remove(first, &key);
+        self.ahead = Some((Arc::clone(&key), time));
+        Some((first, key))
     }
 
     /// Starts a call for a due timer, or for a record.
     pub fn turn<T>(&mut self, key: &K::Borrowed, time: i64) -> Turn<V, T> {
-        let kept = self.slots.get(written::<K>(&mut self.key, key));
-        let (timer, value) = kept.map(|(kept, _)| kept.clone()).unwrap_or_default();
-        // A timer that has fired is no longer set.
-        let timer = timer.filter(|_| self.rings.is_none());
-        Turn { value, stage: ProcessContext { timer, ..ProcessContext::new(time) }, timer }
+        let state = self.slots.get(written::<K>(&mut self.key, key)).map(|(state, _)| state.clone());
+        let (mut timers, value) = state.map(|state| (state.timers, state.value)).unwrap_or_default();
+        let fired = self.firing.as_ref().map(|(_, name)| name.clone());
+        if let Some(name) = &fired {
+            timers.set(name, None);
+        }
+        Turn { value, stage: ProcessContext { timers: timers.clone(), fired, ..ProcessContext::new(time) }, timers }
     }
 
-    /// Stores the state and the timer after a call. Returns the values that it emitted.
+    /// Stores the state and the timers after a call. Returns the values that it emitted.
     pub fn put<T>(&mut self, key: &K::Borrowed, turn: Turn<V, T>) -> IntoIter<T> {
-        let Turn { value, stage: ProcessContext { time, timer, sent }, timer: before } = turn;
+        let Turn { value, stage: ProcessContext { time, timers, sent, .. }, timers: before } = turn;
         let key = written::<K>(&mut self.key, key);
-        if timer != before {
-            let name = key.into();
-            self.queue.set(&name, before, timer, time);
-            self.queue.changed.entry(name).or_default();
+        if timers != before {
+            let key = key.into();
+            self.queue.update(&key, [&before, &timers], time);
+            self.queue.changed.entry(key).or_default();
         }
-        let is_kept = timer.is_some() || value.is_some();
-        self.slots.replace(key, self.clock.now(), is_kept.then_some((timer, value)));
+        let is_stored = timers != KeyTimers::default() || value.is_some();
+        self.slots.replace(key, self.clock.now(), is_stored.then_some(KeyState { timers, value }));
         sent.into_iter()
     }
 
-    /// Removes the state and the timer of a key.
+    /// Removes the state and the timers of a key.
     pub fn forget(&mut self, key: &K::Borrowed) {
         let mut turn = self.turn::<()>(key, i64::MIN);
-        turn.value = None;
-        turn.stage.cancel_timer();
+        (turn.value, turn.stage.timers) = (None, KeyTimers::default());
         self.put(key, turn);
-    }
-}
-
-impl TimerQueue {
-    /// Releases the timers that waited for the next record.
-    fn release_deferred(&mut self) {
-        std::mem::take(&mut self.next).into_iter().for_each(|(time, name)| self.order.insert(time, &name));
-    }
-
-    /// Removes and returns the first timer that is due.
-    fn next_due(&mut self, now: i64) -> Option<(i64, Arc<[u8]>)> {
-        self.order.first().filter(|time| *time <= now)?;
-        self.order.pop_first()
-    }
-
-    /// Sets the timer of a key, in a call at `time`.
-    fn set(&mut self, name: &Arc<[u8]>, before: Option<i64>, timer: Option<i64>, time: i64) {
-        if let Some(before) = before {
-            self.order.remove(before, name);
-            self.next.remove(&(before, Arc::clone(name)));
-        }
-        match timer {
-            Some(timer) if timer > time => self.order.insert(timer, name),
-            Some(timer) => drop(self.next.insert((timer, Arc::clone(name)))),
-            None => {}
-        }
-    }
-
-    /// Records that a timer fires. Returns how often it has fired before the record in flight.
-    fn count_firing(&mut self, name: Arc<[u8]>) -> u32 {
-        let rings = self.changed.entry(name).or_default();
-        *rings += 1;
-        *rings
     }
 }
 
@@ -280,11 +240,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn undo(&mut self) {
         self.slots.undo();
         self.clock.undo();
-        (self.rings, self.ahead) = (None, None);
-        self.queue.next.clear();
-        for (name, _) in std::mem::take(&mut self.queue.changed) {
-            if let Some(timer) = self.slots.get(&name).and_then(|((timer, _), _)| *timer) {
-                self.queue.order.insert(timer, &name);
+        (self.firing, self.ahead) = (None, None);
+        self.queue.deferred.clear();
+        for (key, _) in std::mem::take(&mut self.queue.changed) {
+            for (_, time) in self.slots.get(&key).iter().flat_map(|(state, _)| state.timers.iter()) {
+                self.queue.order.insert(time, &key);
             }
         }
     }
@@ -323,9 +283,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
             return Ok(());
         };
         let mut reschedule = |old: Option<&KeyState<V>>, new: Option<&KeyState<V>>| {
-            let [before, timer] = [old, new].map(|kept| kept.and_then(|(timer, _)| *timer));
-            if before != timer {
-                self.queue.set(&key.into(), before, timer, i64::MIN);
+            let none = KeyTimers::default();
+            let timers = [old, new].map(|state| state.map_or(&none, |state| &state.timers));
+            if timers[0] != timers[1] {
+                self.queue.update(&key.into(), timers, i64::MIN);
                 self.queue.release_deferred();
             }
         };
@@ -346,7 +307,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn rings(&self) -> Option<i64> {
-        self.rings
+        self.firing.as_ref().map(|(time, _)| *time)
     }
 
     fn advance(&mut self, watermark: i64) {
@@ -377,11 +338,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V>
     type Span = ();
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
-        self.slots.each(|key, (_, value)| value.iter().for_each(|_| visit(key, ())));
+        self.slots.each(|key, state| state.value.iter().for_each(|_| visit(key, ())));
     }
 
     fn values(&self, key: &[u8], visit: See<'_, (), V>) {
-        self.slots.peek(key, |(_, value), time| value.iter().for_each(|value| visit((), Some(value), time)));
+        self.slots.peek(key, |state, time| state.value.iter().for_each(|value| visit((), Some(value), time)));
     }
 }
 
@@ -392,148 +353,4 @@ impl<K, V> fmt::Debug for Timers<K, V> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::schema::format::Utf8;
-
-    type Counts = Timers<Utf8, i64>;
-
-    /// Calls a function that counts its calls, and sets the timer to the result of `timer`.
-    fn call(timers: &mut Counts, key: &str, time: i64, timer: impl FnOnce() -> Option<i64>) {
-        let mut turn = timers.turn::<()>(key, time);
-        *turn.value.get_or_insert_default() += 1;
-        turn.stage.timer = timer();
-        timers.put(key, turn);
-    }
-
-    /// Processes a record whose call sets a timer. Returns the timers that fire before it; `again` computes the next
-    /// time of each.
-    fn handle(
-        timers: &mut Counts,
-        (key, time, timer): (&str, i64, Option<i64>),
-        again: fn(i64) -> Option<i64>,
-    ) -> Vec<(String, i64)> {
-        let mut rung = Vec::new();
-        timers.pass_record(key, time);
-        while let Some(due) = timers.next_due().expect("there is an end") {
-            call(timers, &due.key, due.time, || again(due.time));
-            rung.push((due.key, due.time));
-        }
-        call(timers, key, time, || timer);
-        rung
-    }
-
-    fn record(timers: &mut Counts, key: &str, time: i64, timer: Option<i64>) -> Vec<(String, i64)> {
-        let rung = handle(timers, (key, time, timer), |_| None);
-        timers.keep();
-        rung
-    }
-
-    fn rung(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
-        expected.iter().map(|(key, time)| ((*key).to_owned(), *time)).collect()
-    }
-
-    /// A new store that is restored from the changelog of this one.
-    fn restarted(timers: &mut Counts) -> Counts {
-        let mut new = Counts::new(1);
-        timers.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
-        new
-    }
-
-    #[test]
-    fn timers_fire_once_in_order_before_the_record_that_reaches_them() {
-        let mut timers = Counts::new(1);
-        assert_eq!(record(&mut timers, "a", 0, Some(20)), []);
-        assert_eq!(record(&mut timers, "b", 1, Some(10)), []);
-        assert_eq!(record(&mut timers, "c", 9, None), []);
-        assert_eq!(record(&mut timers, "c", 20, None), rung(&[("b", 10), ("a", 20)]));
-        assert_eq!(record(&mut timers, "c", 30, None), []);
-    }
-
-    #[test]
-    fn a_record_ahead_of_the_watermark_fires_only_its_own_timer() {
-        let mut timers = Counts::new(1);
-        timers.advance(0);
-        record(&mut timers, "a", 0, Some(10));
-        record(&mut timers, "b", 0, Some(5));
-        assert_eq!(record(&mut timers, "a", 20, Some(30)), rung(&[("a", 10)]));
-        assert_eq!(record(&mut timers, "a", 29, Some(39)), []);
-    }
-
-    #[test]
-    fn the_last_time_that_was_set_holds() {
-        let mut timers = Counts::new(1);
-        record(&mut timers, "a", 0, Some(10));
-        record(&mut timers, "a", 1, Some(15));
-        record(&mut timers, "b", 2, Some(10));
-        record(&mut timers, "b", 3, None);
-        assert_eq!(record(&mut timers, "c", 12, None), []);
-        assert_eq!(record(&mut timers, "c", 20, None), rung(&[("a", 15)]));
-        assert_eq!(timers.queue.order.first(), None);
-    }
-
-    #[test]
-    fn a_timer_that_is_set_again_catches_up_among_the_others() {
-        let mut timers = Counts::new(1);
-        record(&mut timers, "a", 0, Some(10));
-        record(&mut timers, "b", 0, Some(15));
-        let each_ten = |time| Some(time + 10);
-        let all = handle(&mut timers, ("c", 30, None), each_ten);
-        assert_eq!(all, rung(&[("a", 10), ("b", 15), ("a", 20), ("b", 25), ("a", 30)]));
-    }
-
-    #[test]
-    fn a_time_that_has_passed_comes_with_the_next_record() {
-        let mut timers = Counts::new(1);
-        assert_eq!(record(&mut timers, "a", 50, Some(5)), []);
-        // The record is late, and the firing timer is set to the same time again.
-        assert_eq!(handle(&mut timers, ("b", 20, None), Some), rung(&[("a", 5)]));
-        timers.keep();
-        assert_eq!(record(&mut timers, "b", 20, None), rung(&[("a", 5)]));
-        assert_eq!(record(&mut timers, "b", 20, None), []);
-    }
-
-    #[test]
-    fn a_failed_record_neither_fires_nor_sets_a_timer() {
-        let mut timers = Counts::new(1);
-        record(&mut timers, "a", 0, Some(10));
-        assert_eq!(handle(&mut timers, ("b", 99, Some(100)), |time| Some(time + 50)), rung(&[("a", 10), ("a", 60)]));
-        timers.undo();
-        assert_eq!((timers.len(), timers.clock.now()), (1, 0));
-        assert_eq!(record(&mut timers, "c", 200, None), rung(&[("a", 10)]));
-        assert_eq!(timers.turn::<()>("a", 200).value, Some(2));
-    }
-
-    #[test]
-    fn values_timers_and_the_clock_are_restored() {
-        let mut timers = Counts::new(1);
-        record(&mut timers, "", 0, Some(60));
-        record(&mut timers, "a", 1, None);
-        let mut timers = restarted(&mut timers);
-        assert_eq!((timers.len(), timers.turn::<()>("a", 1).value), (2, Some(1)));
-        // A record that stores nothing still advances the clock.
-        timers.pass(50);
-        timers.forget("a");
-        timers.keep();
-        let later = restarted(&mut timers);
-        assert_eq!((later.len(), later.clock.now()), (0, 50));
-        assert_eq!(record(&mut timers, "b", 60, None), rung(&[("", 60)]));
-    }
-
-    #[test]
-    fn a_timer_without_an_end_fails_the_record() {
-        let mut timers = Counts::new(1);
-        record(&mut timers, "a", 0, Some(1));
-        timers.pass(i64::MAX);
-        timers.queue.changed.insert(b"a".as_slice().into(), MAX_FIRINGS - 2);
-        let error = loop {
-            match timers.next_due() {
-                Ok(due) => call(&mut timers, "a", 0, || due.map(|due| due.time + 1)),
-                Err(error) => break error,
-            }
-        };
-        assert!(!error.is_retryable() && error.to_string().contains("1970-01-01T00:00:00.003Z"), "{error}");
-        timers.undo();
-        assert_eq!(record(&mut timers, "b", 1, None), rung(&[("a", 1)]));
-    }
-}
+mod tests;

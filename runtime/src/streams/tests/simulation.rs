@@ -9,12 +9,13 @@
 //! * `client`, `logs`, `instance`: a process of the service, and its connections to that cluster.
 //! * `files`: the state directory.
 //! * `faults`: runs with only one or two kinds of fault, for the rules that concern them.
-//! * `drawn`: flows that are generated from the seed too; `plain` is their reference implementation.
+//! * `drawn`: flows that are generated from the seed too; `plain` is their reference implementation. `collections`: one of their stages.
 //! * `pipelines`: drawn flows with repartitions and watermarks; `batch` computes their results from the complete input.
 
 mod batch;
 mod broker;
 mod client;
+mod collections;
 mod drawn;
 mod faults;
 mod files;

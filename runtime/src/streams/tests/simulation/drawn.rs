@@ -8,6 +8,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::collections::Collections;
 use super::world::World;
 use super::*;
 use plain::Plain;
@@ -56,6 +57,10 @@ pub(super) enum Kind {
     History(i64),
     /// Sums values, and emits the sum after this time, and once more if it is odd.
     Remind(i64),
+    /// Sets one of three named timers to fire after this time, and emits its number when it does.
+    Alarms(i64),
+    /// Adds and retracts many values for each record.
+    Collections,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,7 +161,7 @@ impl Kind {
         let emit = if dice.below(2) == 0 { Emit::Eager } else { Emit::Final };
         let medium = if dice.below(3) == 0 { Medium::Disk } else { Medium::Memory };
         let (size, grace) = (UNIT + units(dice, 90), units(dice, 2) * units(dice, 20) / UNIT);
-        match dice.below(13) {
+        match dice.below(15) {
             0 => Self::Filter(2 + units(dice, 3) / UNIT),
             1 => Self::Spread,
             2 => Self::Sum(medium),
@@ -176,6 +181,8 @@ impl Kind {
             }
             10 => Self::Lookup(medium),
             11 => Self::History(size),
+            12 => Self::Alarms(size),
+            13 => Self::Collections,
             _ => Self::Remind(size),
         }
     }
@@ -194,6 +201,8 @@ enum Made {
     Lookup(Table<Utf8, i64>),
     History(VersionedTable<Utf8, i64>),
     Remind(Timers<Utf8, i64>, i64),
+    Alarms(Timers<Utf8, i64>, i64),
+    Collections(Box<Incremental<Table<Utf8, Collections>>>),
 }
 
 impl Made {
@@ -211,6 +220,8 @@ impl Made {
             Kind::Lookup(medium) => Self::Lookup(table(medium)),
             Kind::History(history) => Self::History(VersionedTable::new(1, history)),
             Kind::Remind(wait) => Self::Remind(Timers::new(1), wait),
+            Kind::Alarms(wait) => Self::Alarms(Timers::new(1), wait),
+            Kind::Collections => Self::Collections(Box::new(Incremental::new(Table::new(1)))),
         }
     }
 
@@ -225,7 +236,8 @@ impl Made {
             Self::Sliding(store, _) => store,
             Self::Pairs(store) => &mut **store,
             Self::History(store) => store,
-            Self::Remind(store, _) => store,
+            Self::Remind(store, _) | Self::Alarms(store, _) => store,
+            Self::Collections(store) => &mut **store,
         })
     }
 }
@@ -255,6 +267,22 @@ fn remind(timers: &mut Timers<Utf8, i64>, (key, time): (&str, i64), value: Optio
         _ => turn.stage.wake_at(time + wait),
     }
     timers.put(key, turn).map(|value| Event { time, key: key.to_owned(), value }).collect()
+}
+
+/// Fires the named timers that are due, and sets the one that the event names.
+fn alarms(timers: &mut Timers<Utf8, i64>, event: &Event, wait: i64) -> Result<Vec<Event>, HandlerError> {
+    let mut fired = Vec::new();
+    timers.pass(event.time);
+    while let Some(timers::Due { key, time }) = timers.next_due()? {
+        let turn = timers.turn::<()>(&key, time);
+        let value = turn.stage.fired_timer().unwrap_or_default().parse()?;
+        timers.put(&key, turn);
+        fired.push(Event { time, key, value });
+    }
+    let mut turn = timers.turn::<()>(&event.key, event.time);
+    turn.stage.set_named_timer(&event.value.rem_euclid(3).to_string(), event.time + wait);
+    timers.put(&event.key, turn);
+    Ok(fired)
 }
 
 impl Stage for Made {
@@ -320,6 +348,11 @@ impl Stage for Made {
                     passed.extend(remind(timers, (&due.key, due.time), None, *wait));
                 }
                 passed.extend(remind(timers, (key, time), Some(value), *wait));
+            }
+            Self::Alarms(timers, wait) => return alarms(timers, event, *wait),
+            Self::Collections(store) => {
+                let (collections, time) = store.update(key, time, |collections| collections.apply(value));
+                passed.push(told(time, collections.result()));
             }
         }
         Ok(passed)

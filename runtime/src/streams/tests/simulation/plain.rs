@@ -97,6 +97,18 @@ impl Stage for Plain {
                 told.extend(self.seen.drain(..too_many));
                 told.into_iter().map(|seen| seen.clone().told(seen.value)).collect()
             }
+            Kind::Alarms(wait) => {
+                let (fired, name) = (self.take(|timer| timer.first <= now), value.rem_euclid(3));
+                self.take(|timer| timer.key == *key && timer.value == name);
+                self.seen.push(Seen::of(&Event { time: time + wait, key: key.clone(), value: name }));
+                fired.into_iter().map(|timer| timer.clone().told(timer.value)).collect()
+            }
+            Kind::Collections => {
+                self.seen.push(Seen::of(event));
+                let own = self.seen.iter().filter(|seen| seen.key == *key);
+                let time = own.clone().map(|seen| seen.last).fold(time, i64::max);
+                vec![Event { time, key: key.clone(), value: collections::reference(own.map(|seen| seen.value)) }]
+            }
             Kind::Windows(pace, emit) => plain_windows(self, event, pace, emit),
             Kind::Sessions(gap, emit) => plain_sessions(self, event, gap, emit),
             Kind::Sliding(reach, emit) => plain_sliding(self, (event, before), reach, emit),
