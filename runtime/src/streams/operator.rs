@@ -3,7 +3,7 @@
 //! * [`table`], [`versioned_table`], `global_table`: tables. [`change`], [`retraction`]: their updates.
 //! * [`aggregate`]: aggregate functions. [`partial_aggregate`]: pre-aggregation before a repartition topic.
 //! * [`incremental`]: aggregations with large collections.
-//! * [`window`], [`windowed`]: tumbling and hopping windows. [`sessions`], [`sliding`]: the other kinds.
+//! * [`window`], [`windowed`]: tumbling and hopping windows. `local_time`: their time zones. [`sessions`], [`sliding`]: the other kinds.
 //! * [`stream_join`], [`foreign_key_join`]: joins.
 //! * [`dedupe`], [`suppress`]: drop duplicates, and delay updates.
 //! * [`process`], [`timers`]: user-defined functions with state and timers.
@@ -14,6 +14,7 @@ pub mod dedupe;
 pub mod foreign_key_join;
 pub(crate) mod global_table;
 pub mod incremental;
+pub(crate) mod local_time;
 pub mod partial_aggregate;
 pub mod process;
 pub mod retraction;

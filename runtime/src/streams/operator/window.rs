@@ -2,6 +2,8 @@
 
 use topology_codec::TimestampMillis;
 
+use super::local_time::LocalTime;
+
 /// A time window: from `start` (inclusive) to `end` (exclusive).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Window {
@@ -36,10 +38,44 @@ impl TimeWindows {
         let step = usize::try_from(self.every).unwrap_or(usize::MAX);
         (first..=time).step_by(step)
     }
+}
 
-    /// Whether the window that starts at `start` is closed at stream time `now`.
-    pub(crate) fn is_closed(self, start: i64, now: i64) -> bool {
-        start.saturating_add(self.size).saturating_add(self.grace) <= now
+/// Where the windows of a store start and end.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct WindowGrid {
+    pub(super) windows: TimeWindows,
+    pub(super) local: LocalTime,
+}
+
+impl WindowGrid {
+    /// The windows that contain a time, the earliest first.
+    #[inline]
+    pub(super) fn containing(self, time: i64) -> impl Iterator<Item = Window> + use<> {
+        self.windows.starts(self.local.of(time)).filter_map(move |local| {
+            let start = self.local.instant(local);
+            // Of the windows that start in a skipped hour, only the last exists.
+            (self.local_start(start) == local).then(|| self.between(start, local))
+        })
+    }
+
+    /// The window that starts at a time.
+    pub(super) fn starting(self, start: i64) -> Window {
+        self.between(start, self.local_start(start))
+    }
+
+    /// The stream time at which a window closes.
+    pub(super) fn close_time(self, window: Window) -> i64 {
+        window.end.0.saturating_add(self.windows.grace)
+    }
+
+    fn local_start(self, start: i64) -> i64 {
+        let local = self.local.of(start);
+        if self.local.transitions.is_empty() { local } else { local - local % self.windows.every }
+    }
+
+    fn between(self, start: i64, local_start: i64) -> Window {
+        let end = self.local.instant(local_start.saturating_add(self.windows.size));
+        Window { start: TimestampMillis(start), end: TimestampMillis(end) }
     }
 }
 
@@ -69,9 +105,15 @@ mod tests {
     }
 
     #[test]
-    fn a_window_closes_when_its_grace_has_passed() {
-        let pace = TimeWindows { size: 10, every: 10, grace: 5 };
-        assert!(!pace.is_closed(0, 14));
-        assert!(pace.is_closed(0, 15));
+    fn windows_follow_the_clocks_of_a_time_zone() {
+        let windows = |size: i64, every: i64, second: i64| {
+            let local = LocalTime { transitions: &[(0, 0), (100, 10), (200, 0)], shift: 0 };
+            let grid = WindowGrid { windows: TimeWindows { size: size * 1000, every: every * 1000, grace: 0 }, local };
+            let all = grid.containing(second * 1000).inspect(|one| assert_eq!(*one, grid.starting(one.start.0)));
+            all.map(|window| (window.start.0 / 1000, window.end.0 / 1000)).collect::<Vec<_>>()
+        };
+        assert_eq!([95, 110, 205].map(|time| windows(60, 60, time)), [[(60, 110)], [(110, 170)], [(170, 240)]]);
+        assert_eq!(windows(20, 10, 100), [(100, 120)]);
+        assert_eq!(windows(10, 10, 205), [(190, 210)]);
     }
 }

@@ -9,8 +9,9 @@ use std::marker::PhantomData;
 
 use topology_codec::{Decode, Encode};
 
+use super::local_time::{LocalTime, Transition};
 use super::table::written;
-use super::window::{TimeWindows, Window};
+use super::window::{TimeWindows, Window, WindowGrid};
 use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::{self, Disk, ENTRIES};
 use crate::streams::state::key::{Key, KeyLayout};
@@ -22,9 +23,7 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 
 /// Values by key and window.
 pub struct Windows<K, V> {
-    windows: TimeWindows,
-    /// How much later than a multiple of their interval the windows start.
-    offset: i64,
+    grid: WindowGrid,
     open: BTreeMap<i64, KeyedStore<V>>,
     /// Has a section for each window, if the store is on disk.
     disk: Option<Disk>,
@@ -66,8 +65,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, windows: TimeWindows) -> Self {
         Self {
-            windows,
-            offset: 0,
+            grid: WindowGrid { windows, local: LocalTime::default() },
             open: BTreeMap::new(),
             disk: None,
             closed: Vec::new(),
@@ -84,20 +82,24 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// Shifts the starts of the windows by so many milliseconds.
     #[must_use]
-    pub fn with_offset(self, offset: i64) -> Self {
-        Self { offset, ..self }
+    pub fn with_offset(mut self, offset: i64) -> Self {
+        self.grid.local.shift = offset;
+        self
+    }
+
+    /// Aligns the windows with the local time of a time zone. Its `transitions` are in ascending order.
+    #[must_use]
+    pub fn with_time_zone(mut self, transitions: &'static [Transition]) -> Self {
+        self.grid.local.transitions = transitions;
+        self
     }
 
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (windows, offset, now) = (self.windows, self.offset, self.clock.pass(time));
+        let (grid, now) = (self.grid, self.clock.pass(time));
         self.close();
-        windows
-            .starts(time.saturating_sub(offset))
-            .map(move |start| start + offset)
-            .filter(move |start| !windows.is_closed(*start, now))
-            .map(move |start| Window::new(start, windows.size))
+        grid.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
     /// Updates the value of a key in a window, starting from the default. Returns it with the time of its latest
@@ -121,7 +123,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         while let Some(closed) = self.closed.get(self.next_window) {
-            let window = Window::new(closed.start, self.windows.size);
+            let window = self.grid.starting(closed.start);
             let result =
                 |key: &[u8], value: &V, time| Some(Final { key: K::read(key)?, window, value: value.clone(), time });
             match closed.slots.next(&mut self.next, result) {
@@ -139,8 +141,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     }
 
     fn close(&mut self) {
-        let (windows, now) = (self.windows, self.clock.now());
-        while let Some(first) = self.open.first_entry().filter(|first| windows.is_closed(*first.key(), now)) {
+        let (grid, now) = (self.grid, self.clock.now());
+        while let Some(first) =
+            self.open.first_entry().filter(|first| grid.close_time(grid.starting(*first.key())) <= now)
+        {
             let (start, slots) = first.remove_entry();
             self.closed.push(Closed { start, slots, time: now });
         }
@@ -257,7 +261,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn due(&self) -> Option<i64> {
         let (start, _) = self.open.iter().find(|(_, slots)| slots.len() > 0)?;
-        Some(start.saturating_add(self.windows.size).saturating_add(self.windows.grace))
+        Some(self.grid.close_time(self.grid.starting(*start)))
     }
 
     fn now(&self) -> Option<i64> {
@@ -276,13 +280,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
         for (start, slots) in &self.open {
-            slots.each(|key, _| visit(key, Window::new(*start, self.windows.size)));
+            slots.each(|key, _| visit(key, self.grid.starting(*start)));
         }
     }
 
     fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
         for (start, slots) in &self.open {
-            slots.peek(key, |value, time| visit(Window::new(*start, self.windows.size), Some(value), time));
+            slots.peek(key, |value, time| visit(self.grid.starting(*start), Some(value), time));
         }
     }
 }
