@@ -123,6 +123,15 @@ pub struct Asked<'a, S> {
 impl<S: Readable> Asked<'_, S> {
     /// Adds the selected rows of the stage. `value` computes the stage's result for a key from the stored value.
     pub fn gives<V: Key>(self, value: impl Fn(&<S::Key as Format>::Borrowed, S::Span, &S::Kept) -> V::Value) {
+        self.gives_where::<V>(|_| true, value);
+    }
+
+    /// As [`gives`](Self::gives), for a stage in which only some stored values have a result.
+    pub fn gives_where<V: Key>(
+        self,
+        has_result: fn(&S::Kept) -> bool,
+        value: impl Fn(&<S::Key as Format>::Borrowed, S::Span, &S::Kept) -> V::Value,
+    ) {
         let Self { query: Query { wanted, stages, rows, .. }, name, store } = self;
         let shapes = Rows { key: Shape::of::<S::Key>(), value: Shape::of::<V>(), has_windows: S::Span::HAS_WINDOW };
         stages.push(QueryableStage { name, keys: store.len(), rows: Some(shapes) });
@@ -130,7 +139,7 @@ impl<S: Readable> Asked<'_, S> {
         for key in wanted.keys(store) {
             let Some(own) = S::Key::read(&key) else { continue };
             store.values(&key, &mut |span, kept, time| {
-                if !wanted.has(span.window()) {
+                if !wanted.has(span.window()) || !kept.is_none_or(has_result) {
                     return;
                 }
                 let value = kept.map(|kept| {

@@ -7,6 +7,7 @@
 //! * `number`: the numeric types of results.
 //! * `collect`, `distinct`: lists, and distinct counts.
 //! * `rows`: the minimum, the maximum and the distinct count of values that can be retracted.
+//! * `upgraded`: how those read the state of a release in which they could not.
 //! * `top`: `max_by` and `min_by`. `rank`: what they compare.
 //! * `collection`: how those spill when they are large. `multiset`: the spilled form of `rows` and `top`.
 //! * `schema`: the schema of an accumulator that holds a whole record.
@@ -22,6 +23,7 @@ mod rows;
 mod schema;
 mod sum;
 mod top;
+mod upgraded;
 
 use std::hash::{Hash, Hasher};
 
@@ -37,6 +39,7 @@ pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};
 pub use schema::{check_schema, write_schema};
 pub use sum::Sum;
 pub use top::Top;
+pub use upgraded::{Upgrade, Upgraded};
 
 /// Implements `Encode` and `Decode` as the sequence of a type's fields.
 macro_rules! encoded {

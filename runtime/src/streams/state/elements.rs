@@ -3,6 +3,7 @@
 //! An accumulator that has outgrown one changelog record moves its collection here, and retains only a summary. The elements share
 //! the changelog of their accumulators, under reserved keys, so a record writes only the elements that it has changed.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::iter::from_fn;
@@ -58,8 +59,10 @@ impl ElementStore {
         Cursor::new(key.strip_prefix(PREFIX)?.get(size_of::<i64>()..)?).byte_slice().ok()
     }
 
-    pub(crate) fn get(&self, name: &[u8]) -> Option<Vec<u8>> {
-        self.changed.get(name).map_or_else(|| self.logged.get(name), |change| change.value.clone())
+    pub(crate) fn get(&self, name: &[u8]) -> Option<Cow<'_, [u8]>> {
+        self.changed
+            .get(name)
+            .map_or_else(|| self.logged.get(name), |change| change.value.as_deref().map(Cow::Borrowed))
     }
 
     /// Sets or removes an element. `existed` is whether [`get`](Self::get) finds it, which every caller knows.
@@ -191,10 +194,10 @@ impl Default for Backend {
 }
 
 impl Backend {
-    fn get(&self, name: &[u8]) -> Option<Vec<u8>> {
+    fn get(&self, name: &[u8]) -> Option<Cow<'_, [u8]>> {
         match self {
-            Self::Memory(all) => all.get(name).map(|value| value.to_vec()),
-            Self::Disk { entries, .. } => entries.get(&entries.name(name)).map(|value| value.to_vec()),
+            Self::Memory(all) => all.get(name).map(|value| Cow::Borrowed(&**value)),
+            Self::Disk { entries, .. } => entries.get(&entries.name(name)).map(|value| Cow::Owned(value.to_vec())),
         }
     }
 

@@ -23,8 +23,10 @@ const BUCKET_SIZE: u64 = 16;
 pub struct CountDistinct {
     /// The hashes that are not in a table, in ascending order.
     hashes: Vec<u64>,
-    /// One if it is spilled. There are more only while the record in flight merges sessions.
-    tables: Vec<HashTable>,
+    /// The table with the other hashes, if it is spilled.
+    table: Option<HashTable>,
+    /// The tables of the sessions that the record in flight merges into this one.
+    merged: Vec<HashTable>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,15 +59,36 @@ impl CountDistinct {
 
     /// Adds the values of a partial result.
     pub fn merge(&mut self, other: Self) {
-        self.tables.extend(other.tables);
+        self.merged.extend(other.table.into_iter().chain(other.merged));
         self.hashes.extend(other.hashes);
         self.hashes.sort_unstable();
         self.hashes.dedup();
     }
 
+    /// Takes the largest of its tables, and moves the hashes of the others back into the accumulator.
+    fn largest_table(&mut self, owner: Owner<'_>, elements: &mut ElementStore) -> Option<HashTable> {
+        if self.merged.is_empty() {
+            return self.table;
+        }
+        let mut tables: Vec<HashTable> = self.table.into_iter().chain(take(&mut self.merged)).collect();
+        tables.sort_by_key(|table| table.len);
+        let largest = tables.pop();
+        for smaller in tables {
+            let buckets = elements.take(&owner.prefix(smaller.origin));
+            self.hashes.extend(buckets.iter().flat_map(|(_, bucket)| read_element::<Vec<u64>>(bucket)));
+        }
+        largest
+    }
+
+    /// Its hashes without that of null, unless it has spilled.
+    pub(super) fn into_inline(mut self) -> Option<Vec<u64>> {
+        self.hashes.retain(|hash| *hash != null());
+        self.table.is_none().then_some(self.hashes)
+    }
+
     /// The number of distinct values.
     pub fn value<T: Number>(&self) -> T {
-        let len = self.hashes.len() as u64 + self.tables.first().map_or(0, |table| table.len);
+        let len = self.hashes.len() as u64 + self.table.map_or(0, |table| table.len);
         T::of_count(i64::try_from(len).unwrap_or(i64::MAX))
     }
 }
@@ -82,35 +105,32 @@ fn insert(hashes: &mut Vec<u64>, hash: u64) -> bool {
 
 impl Collection for CountDistinct {
     fn settle(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore) {
-        if self.tables.is_empty() && self.hashes.len() <= MAX_INLINE {
+        let inline = if self.table.is_some() { 0 } else { MAX_INLINE };
+        if self.merged.is_empty() && self.hashes.len() <= inline {
             return;
         }
-        self.tables.sort_by_key(|table| table.len);
-        let mut table = self.tables.pop().unwrap_or(HashTable { origin, len: 0 });
-        for smaller in self.tables.drain(..) {
-            let buckets = elements.take(&owner.prefix(smaller.origin));
-            self.hashes.extend(buckets.iter().flat_map(|(_, bucket)| read_element::<Vec<u64>>(bucket)));
-        }
-        let mut buckets = Buckets { prefix: owner.prefix(table.origin), elements };
-        for hash in take(&mut self.hashes) {
-            if hash == null() {
-                self.hashes.push(hash);
-            } else {
-                table.insert(hash, &mut buckets);
+        let mut table = self.largest_table(owner, elements).unwrap_or(HashTable { origin, len: 0 });
+        let (mut buckets, null) = (Buckets::new(owner.prefix(table.origin), elements), null());
+        self.hashes.retain(|hash| {
+            if *hash != null {
+                table.insert(*hash, &mut buckets);
             }
-        }
-        self.tables.push(table);
+            *hash == null
+        });
+        // Room for one record's hash saves an allocation per record.
+        self.hashes.shrink_to(4);
+        self.table = Some(table);
     }
 
     fn origin(&self) -> Option<i64> {
-        Some(self.tables.first()?.origin)
+        Some(self.table?.origin)
     }
 }
 
 impl HashTable {
     fn insert(&mut self, hash: u64, buckets: &mut Buckets<'_>) {
         let count = self.bucket_count();
-        if !buckets.change(bucket_of(hash, count), |hashes| insert(hashes, hash)) {
+        if !buckets.insert(bucket_of(hash, count), hash) {
             return;
         }
         self.len += 1;
@@ -140,28 +160,55 @@ fn bucket_of(hash: u64, count: u64) -> u64 {
 }
 
 struct Buckets<'e> {
-    prefix: Vec<u8>,
+    /// The name of the last bucket that was used, of which so many bytes are the same for all.
+    name: Vec<u8>,
+    prefix_length: usize,
     elements: &'e mut ElementStore,
 }
 
-impl Buckets<'_> {
-    /// Stores a bucket if `change` returns that it has changed it, and returns the same.
-    fn change(&mut self, number: u64, change: impl FnOnce(&mut Vec<u64>) -> bool) -> bool {
-        let mut name = self.prefix.clone();
-        number.cast_signed().encode(&mut name);
-        let stored = self.elements.get(&name);
-        let mut hashes: Vec<u64> = stored.as_deref().map(read_element).unwrap_or_default();
-        let has_changed = change(&mut hashes);
-        if has_changed {
-            self.elements.set(name, (!hashes.is_empty()).then(|| encoded(&hashes)), stored.is_some());
-        }
-        has_changed
+impl<'e> Buckets<'e> {
+    fn new(prefix: Vec<u8>, elements: &'e mut ElementStore) -> Self {
+        Self { prefix_length: prefix.len(), name: prefix, elements }
     }
+
+    /// Adds a hash to a bucket. Returns whether it is new. Most are not, so the bucket is searched without decoding it.
+    fn insert(&mut self, number: u64, hash: u64) -> bool {
+        self.select(number);
+        let stored = self.elements.get(&self.name);
+        if stored.as_deref().is_some_and(|bucket| contains(bucket, hash)) {
+            return false;
+        }
+        let (existed, mut hashes) = (stored.is_some(), stored.as_deref().map(read_element).unwrap_or_default());
+        insert(&mut hashes, hash);
+        self.elements.set(self.name.clone(), Some(encoded(&hashes)), existed);
+        true
+    }
+
+    /// Stores a bucket if `change` returns that it has changed it.
+    fn change(&mut self, number: u64, change: impl FnOnce(&mut Vec<u64>) -> bool) {
+        self.select(number);
+        let stored = self.elements.get(&self.name);
+        let (existed, mut hashes) = (stored.is_some(), stored.as_deref().map(read_element).unwrap_or_default());
+        if change(&mut hashes) {
+            self.elements.set(self.name.clone(), (!hashes.is_empty()).then(|| encoded(&hashes)), existed);
+        }
+    }
+
+    fn select(&mut self, number: u64) {
+        self.name.truncate(self.prefix_length);
+        number.cast_signed().encode(&mut self.name);
+    }
+}
+
+/// Whether an encoded bucket has a hash. It is one block of an Avro array: a count, the items, and a zero byte.
+fn contains(bucket: &[u8], hash: u64) -> bool {
+    let mut cursor = Cursor::new(bucket);
+    cursor.long().is_ok() && cursor.rest().as_chunks().0.contains(&hash.to_le_bytes())
 }
 
 impl Encode for CountDistinct {
     fn encode(&self, out: &mut Vec<u8>) {
-        write_spilled(self.tables.first().map(|table| (table.origin, table.len.cast_signed())).as_ref(), out);
+        write_spilled(self.table.map(|table| (table.origin, table.len.cast_signed())).as_ref(), out);
         self.hashes.encode(out);
     }
 }
@@ -170,6 +217,6 @@ impl Decode for CountDistinct {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let table = read_spilled::<(i64, i64)>(cursor)?;
         let table = table.map(|(origin, len)| HashTable { origin, len: len.cast_unsigned() });
-        Ok(Self { tables: Vec::from_iter(table), hashes: Decode::decode(cursor)? })
+        Ok(Self { table, merged: Vec::new(), hashes: Decode::decode(cursor)? })
     }
 }

@@ -1,4 +1,4 @@
-//! `min`, `max` and `count_distinct` over the rows of a table. Each counts how many rows have each value, so that it can retract any.
+//! `min`, `max` and `count_distinct` over updating rows. Each counts how many rows have each value, so that it can retract any.
 
 use std::cmp::Reverse;
 use std::hash::Hash;
@@ -74,6 +74,16 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
         first.or(self.counts.last()).expect(ADDED).0.clone()
     }
 
+    /// An accumulator with one row, or none.
+    pub(super) fn of(value: Option<T>) -> Self {
+        Self { counts: Vec::from_iter(value.map(|value| (value, 1))), spilled: None }
+    }
+
+    /// The distinct values of an accumulator that was never settled.
+    pub(super) fn into_inline(self) -> impl Iterator<Item = T> {
+        self.counts.into_iter().map(|(value, _)| value)
+    }
+
     fn search(&self, value: &T) -> Result<usize, usize> {
         self.counts.binary_search_by(|(own, _)| {
             own.partial_cmp(value).unwrap_or_else(|| is_ordered(own).cmp(&is_ordered(value)))
@@ -117,6 +127,11 @@ fn is_ordered<T: PartialOrd>(value: &T) -> bool {
 }
 
 impl DistinctRows {
+    /// An accumulator with one row for each hash. They are in ascending order.
+    pub(super) fn of_hashes(hashes: Vec<u64>) -> Self {
+        Self(Extreme { counts: hashes.into_iter().map(|hash| (hash, 1)).collect(), spilled: None })
+    }
+
     /// Adds a value unless it is null.
     pub fn add_nullable(&mut self, value: Nullable<impl Hash>) {
         value.unless_null(|value| self.0.add(hash(value)));
