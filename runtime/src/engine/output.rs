@@ -49,8 +49,8 @@ pub struct Output {
 pub(crate) struct StageContext {
     /// The stages that dropped the current record as late.
     pub(crate) late: Vec<&'static str>,
-    /// The start of the window whose result is being emitted.
-    pub(crate) window: i64,
+    /// The start and the end of the window whose result is being emitted.
+    pub(crate) window: (i64, i64),
     /// The global tables of the processor, whose type the engine does not know.
     pub(crate) global_tables: Option<Arc<dyn Any + Send + Sync>>,
 }

@@ -46,6 +46,7 @@ pub(crate) struct Definition {
     event_time: Declared,
     /// Whether it maintains standby replicas.
     pub(crate) has_standby: bool,
+    has_globals_on_disk: bool,
     globals: Vec<GlobalTable>,
     /// The topic of its commands, if it is an aggregate.
     commands: Option<CommandTopic>,
@@ -127,6 +128,14 @@ impl Processor {
     #[must_use]
     pub fn global<K: Key, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.streams.globals.push(GlobalTable::of(topic));
+        self
+    }
+
+    /// Stores the global tables in `TOPOLOGY_STATE_DIR`, within the memory budget of the stores on disk. The flow must read them with
+    /// [`try_look_up`](crate::Output::try_look_up).
+    #[must_use]
+    pub fn globals_on_disk(mut self) -> Self {
+        self.streams.has_globals_on_disk = true;
         self
     }
 

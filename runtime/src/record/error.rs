@@ -62,6 +62,16 @@ impl fmt::Debug for HandlerError {
     }
 }
 
+/// A lookup in a global table on disk has failed.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot read the global table `{topic}` in TOPOLOGY_STATE_DIR; a restart rebuilds it")]
+#[cfg(feature = "streams")]
+pub(crate) struct UnreadableTable {
+    pub(crate) topic: &'static str,
+    #[source]
+    pub(crate) cause: std::io::Error,
+}
+
 /// Why a record could not be sent.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -83,6 +83,10 @@ pub struct OneOf<T>(PhantomData<fn() -> T>);
 #[derive(Clone, Copy, Debug)]
 pub struct Nullable<F>(PhantomData<fn() -> F>);
 
+/// A key of another format that a flow does not use. It is not decoded, so it may be null.
+#[derive(Clone, Copy, Debug)]
+pub struct Unused<F>(PhantomData<fn() -> F>);
+
 /// Whether anything was written: a null and an empty value are different things in Kafka.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,6 +107,23 @@ impl private::Sealed for Nothing {}
 impl Format for Nothing {
     type Value = ();
     type Borrowed = ();
+
+    fn encode((): &(), _: &SideSchemas, _: &mut Vec<u8>) -> Presence {
+        Presence::Null
+    }
+
+    fn decode(_: Option<&[u8]>, _: &SideSchemas) -> Result<(), Undecodable> {
+        Ok(())
+    }
+}
+
+impl<F: Format> private::Sealed for Unused<F> {}
+
+impl<F: Format> Format for Unused<F> {
+    type Value = ();
+    type Borrowed = ();
+
+    const CONTRACTS: &'static [Contract] = F::CONTRACTS;
 
     fn encode((): &(), _: &SideSchemas, _: &mut Vec<u8>) -> Presence {
         Presence::Null

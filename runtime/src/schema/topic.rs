@@ -3,7 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use super::format::Format;
+use super::format::{Format, Unused};
 
 /// A topic whose keys are written as `K` and whose values as `V`.
 ///
@@ -64,8 +64,14 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { max_message_bytes: Some(bytes), ..self }
     }
 
-    /// The same topic with another value format.
-    pub(crate) const fn with_value_format<W: Format>(self) -> Topic<K, W> {
+    /// The same topic for a reader that does not use the keys, and so accepts null keys.
+    #[must_use]
+    pub const fn without_keys(self) -> Topic<Unused<K>, V> {
+        self.with_formats()
+    }
+
+    /// The same topic with other formats.
+    pub(crate) const fn with_formats<L: Format, W: Format>(self) -> Topic<L, W> {
         let Self { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: _ } = self;
         Topic { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: PhantomData }
     }

@@ -100,6 +100,6 @@ impl<K: Format, V: Format> Topic<K, V> {
     /// The same topic for a reader that accepts partial aggregates as well as single records.
     #[must_use]
     pub const fn with_subtotals<T: Total>(self) -> Topic<K, Subtotals<V, T>> {
-        self.with_value_format()
+        self.with_formats()
     }
 }

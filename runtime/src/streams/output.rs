@@ -9,7 +9,7 @@ use super::state::key::Key;
 use super::sub_topology::State;
 use crate::engine::output::Output;
 use crate::librdkafka::Compaction;
-use crate::record::error::HandlerError;
+use crate::record::error::{HandlerError, UnreadableTable};
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 
@@ -47,17 +47,42 @@ impl Output {
 
     /// Sets the window that the values emitted from now on belong to.
     pub fn set_window(&mut self, window: Window) {
-        self.stage_context.window = window.start.0;
+        self.stage_context.window = (window.start.0, window.end.0);
     }
 
     /// The start of the current window.
     pub fn window(&self) -> i64 {
-        self.stage_context.window
+        self.stage_context.window.0
+    }
+
+    /// The current window.
+    pub fn window_bounds(&self) -> Window {
+        let (start, end) = self.stage_context.window;
+        Window { start: start.into(), end: end.into() }
     }
 
     /// The current value of a key in a [global table](crate::Processor::global).
+    ///
+    /// # Panics
+    ///
+    /// If the table is on disk and cannot be read. Use [`try_look_up`](Self::try_look_up) for such a table.
     pub fn look_up<K: Key, V: Format>(&self, topic: &Topic<K, V>, key: &K::Borrowed) -> Option<Arc<V::Value>> {
-        self.stage_context.global_tables.as_ref()?.downcast_ref::<Globals>()?.look_up(topic, key)
+        self.try_look_up(topic, key).expect("a table in memory can be read")
+    }
+
+    /// As [`look_up`](Self::look_up), for a table that may be [on disk](crate::Processor::globals_on_disk).
+    ///
+    /// # Errors
+    ///
+    /// If its files are damaged or the disk is full. The error stops the service, regardless of `on_error`.
+    pub fn try_look_up<K: Key, V: Format>(
+        &self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+    ) -> Result<Option<Arc<V::Value>>, HandlerError> {
+        let globals = self.stage_context.global_tables.as_ref().and_then(|tables| tables.downcast_ref::<Globals>());
+        let row = globals.map_or(Ok(None), |globals| globals.look_up(topic, key));
+        row.map_err(|cause| HandlerError::reject(UnreadableTable { topic: topic.name(), cause }))
     }
 
     /// Reports that a stage dropped the record in flight as late.

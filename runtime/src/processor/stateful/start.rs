@@ -27,6 +27,7 @@ use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
+use crate::streams::state::local::service_error;
 use crate::streams::state::restore::{ClusterChangelogs, reading_whole};
 use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
@@ -78,10 +79,14 @@ impl Processor {
             handle: Arc::clone(&endpoints.queries.group),
             has_callers: calls.is_some(),
         };
-        let globals = load_globals(streams.globals, &config, service).await?;
+        let (directory, mut globals) = (state_directory(service), streams.globals);
+        if streams.has_globals_on_disk {
+            move_to_disk(&mut globals, directory.as_ref())?;
+        }
+        let globals = load_globals(globals, &config, service).await?;
         let snapshots = service.settings().state_dir().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
         let mut changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
-        changelogs.directory = state_directory(service);
+        changelogs.directory = directory;
         let changelogs =
             if streams.has_standby { changelogs.standing_by(service.ending().clone()) } else { changelogs };
         let engine = application.take_resources(producer.clone(), Arc::clone(service.metrics()));
@@ -171,5 +176,15 @@ async fn load_globals(
         service.look_up_optional(&schemas).await?;
         globals.follow(config, service).await;
     }
+    globals.check().map_err(service_error)?;
     Ok(globals)
+}
+
+fn move_to_disk(tables: &mut [GlobalTable], directory: Option<&StateDirectory>) -> Result<(), ServiceError> {
+    let Some(directory) = directory else {
+        // In release 0.1.0, a processor with only global tables needed no directory.
+        tracing::warn!("the global tables stay in memory, because TOPOLOGY_STATE_DIR is not set");
+        return Ok(());
+    };
+    tables.iter_mut().try_for_each(|table| table.attach(directory)).map_err(service_error)
 }

@@ -3,7 +3,7 @@
 //! An aggregate recomputes its previous result from its state store, so a retraction needs no additional state.
 //! [`WindowResults`] does that for windows; [`Table::previous`](super::table::Table::previous) does it for other aggregates.
 
-use topology_codec::{Cursor, Decode, Encode, TimestampMillis};
+use topology_codec::{Cursor, Decode, Encode};
 
 use super::change::Change;
 use super::window::Window;
@@ -47,10 +47,10 @@ impl<V> WindowResults<V> {
 
 /// Runs `emit` with [`Output::window`] set to a window, and restores the previous window afterwards.
 pub fn in_window<R>(output: &mut Output, window: Window, emit: impl FnOnce(&mut Output) -> R) -> R {
-    let start = TimestampMillis(output.window());
+    let previous = output.window_bounds();
     output.set_window(window);
     let emitted = emit(output);
-    output.set_window(Window { start, end: start });
+    output.set_window(previous);
     emitted
 }
 

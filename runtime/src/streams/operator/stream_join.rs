@@ -190,6 +190,11 @@ where
         self.was_late
     }
 
+    /// A time that no buffered left record precedes.
+    pub fn earliest_left(&self) -> i64 {
+        self.left.first_due(i64::MIN).unwrap_or(i64::MAX)
+    }
+
     /// The watermark at which the first unmatched record is emitted, given the earliest one of each side.
     fn first_due(&self, left: Option<i64>, right: Option<i64>) -> Option<i64> {
         let JoinWindow { before, after, grace } = self.within;

@@ -43,6 +43,8 @@ use crate::streams::state::time_indexed::{SortKey as _, TimeIndexedStore};
 /// Values by key and by when they became valid.
 pub struct VersionedTable<K, V> {
     history: i64,
+    /// The earliest time that a delayed record will look up.
+    retained_since: i64,
     /// A deletion is a version too.
     store: TimeIndexedStore<i64, Option<V>>,
     key: Vec<u8>,
@@ -53,7 +55,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     /// An empty table. `fingerprint` identifies the values' definition. `history` is how long a replaced row can
     /// still be looked up, in milliseconds.
     pub fn new(fingerprint: u32, history: i64) -> Self {
-        Self { history, store: TimeIndexedStore::new(fingerprint, |from, _| from), key: Vec::new(), keys: PhantomData }
+        let store = TimeIndexedStore::new(fingerprint, |from, _| from);
+        Self { history, retained_since: i64::MAX, store, key: Vec::new(), keys: PhantomData }
+    }
+
+    /// Retains the versions from `time` on, even beyond the history. A join with a grace period calls this with the time of its earliest
+    /// buffered record, because the table can advance any distance while the stream is quiet.
+    pub fn retain_since(&mut self, time: i64) {
+        self.retained_since = time;
     }
 
     /// The row that was valid at a time. Before the retained history, only the latest row can be returned.
@@ -63,7 +72,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
 
     /// The row that was valid at a time, and the start of its validity.
     pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
-        let horizon = self.horizon();
+        let horizon = self.horizon().min(self.retained_since);
         let key = written::<K>(&mut self.key, key);
         if time < horizon && self.store.first(key, time.saturating_add(1)..=i64::MAX).is_some() {
             return None;
@@ -103,7 +112,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
     fn keep(&mut self) {
-        let horizon = self.horizon();
+        let horizon = self.horizon().min(self.retained_since);
         while self.store.expire_version(horizon, Option::is_some) {}
         self.store.keep();
     }

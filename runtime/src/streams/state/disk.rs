@@ -11,10 +11,12 @@
 //! * [`tree`]: one tree, with its background flush and compaction. [`verify`]: the checksums that it does not check itself.
 //! * [`checkpoint`]: when a tree is flushed, and when its files can be used again.
 //! * [`time_index`]: keys in the order of their due times.
+//! * [`scratch`]: a tree without checkpoints, for a global table.
 
 pub(crate) mod budget;
 pub(crate) mod checkpoint;
 pub(crate) mod directory;
+pub(crate) mod scratch;
 pub(crate) mod time_index;
 mod tree;
 mod verify;

@@ -30,6 +30,14 @@ impl Folder {
         Self(path.clone(), StateDirectory::new(path, Budget::synchronous(budget)))
     }
 
+    pub(crate) fn path(&self) -> &Path {
+        &self.0
+    }
+
+    pub(crate) fn directory(&self) -> &StateDirectory {
+        &self.1
+    }
+
     /// Opens a store whose changelog has `end` records. Returns it with the offset of its checkpoint.
     pub(crate) fn open(&self, store: &mut dyn Store, end: usize) -> std::io::Result<(LocalStore, Option<usize>)> {
         let changelog = LogExtent { topic: "changelog", id: Some(TOPIC), first: 0, end: end as i64 };

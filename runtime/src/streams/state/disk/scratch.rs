@@ -1,0 +1,65 @@
+//! A map on disk that several threads share, and that lasts only as long as the process. It holds the rows of a global table.
+//!
+//! It has no checkpoints, because a global table is read from its start whenever an instance starts.
+
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::directory::StateDirectory;
+use super::tree::Tree;
+use super::{CHECKPOINT, Disk, MAX_NAME};
+
+/// Values by key.
+pub(crate) struct ScratchStore {
+    tree: Arc<Tree>,
+    entries: Disk,
+    /// Held while the tree is written.
+    writer: Mutex<()>,
+}
+
+impl ScratchStore {
+    /// An empty store.
+    pub(crate) fn open(directory: &StateDirectory, name: &str) -> io::Result<Self> {
+        let lease = directory.lease(name)?;
+        lease.clear()?;
+        let tree = Tree::open(lease, &directory.budget, (&[CHECKPOINT], |_: &[u8]| false))?;
+        tree.discard();
+        Ok(Self { entries: Disk::of(&tree), tree, writer: Mutex::default() })
+    }
+
+    /// Sets or removes a value. Blocks while the disk is too far behind.
+    pub(crate) fn put(&self, key: &[u8], value: Option<&[u8]>) {
+        let _writer = self.lock();
+        match value {
+            Some(value) => self.entries.put(&self.entries.name(key), value),
+            None => self.entries.remove(&self.entries.name(key)),
+        }
+        if self.tree.is_full() && self.tree.can_seal() {
+            self.tree.seal();
+            self.tree.flush();
+        }
+    }
+
+    /// The decoded value of a key. Fails if any read or write has failed, because the key may then be missing by mistake.
+    pub(crate) fn get<T>(&self, key: &[u8], decode: impl FnOnce(&[u8]) -> Option<T>) -> io::Result<Option<T>> {
+        // Naming a long key can write to the dictionary of such keys.
+        let _writer = (key.len() > MAX_NAME).then(|| self.lock());
+        let value = self.entries.get(&self.entries.name(key)).and_then(|bytes| self.entries.check(decode(&bytes)));
+        self.check().map(|()| value)
+    }
+
+    /// The first error of the store.
+    pub(crate) fn check(&self) -> io::Result<()> {
+        self.tree.check()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, ()> {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for ScratchStore {
+    fn drop(&mut self) {
+        self.tree.quiesce();
+    }
+}
