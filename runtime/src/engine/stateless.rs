@@ -39,7 +39,7 @@ impl<P: RecordFn> StatelessTask<P> {
     #[inline]
     pub(crate) async fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Result<(), Failure> {
         output.enrichment.take(raw, &self.schemas).await?;
-        output.clear();
+        output.begin(raw);
         let pass = || self.resources.settings().scope(|| (self.pass)(raw, &self.schemas, output));
         match catch_unwind(AssertUnwindSafe(pass)) {
             Ok(passed) => passed?.map_err(Failure::Handler),
