@@ -30,6 +30,7 @@ mod parameter;
 mod producer;
 mod outbox;
 mod consumer;
+mod context;
 mod routes;
 mod processor;
 mod rules;

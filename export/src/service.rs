@@ -186,6 +186,11 @@ pub(crate) fn has_state(service: &Service) -> bool {
     service.processor().is_some_and(topology::ir::Processor::has_state)
 }
 
+/// Whether a service has state stores or global tables in `TOPOLOGY_STATE_DIR`.
+pub(crate) fn has_state_dir(service: &Service) -> bool {
+    service.processor().is_some_and(|processor| processor.has_state() || processor.has_globals_on_disk())
+}
+
 /// Whether a service has an `SQLite` outbox. Unlike a state store, its file cannot be restored from Kafka.
 pub(crate) fn has_sqlite(service: &Service) -> bool {
     matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox == Some(Database::Sqlite))
@@ -193,7 +198,7 @@ pub(crate) fn has_sqlite(service: &Service) -> bool {
 
 /// Whether a service writes files that should survive a restart.
 pub(crate) fn has_volume(service: &Service) -> bool {
-    has_state(service) || has_sqlite(service)
+    has_state_dir(service) || has_sqlite(service)
 }
 
 /// The ports of a service's container by name: those that it declares, and that of `TOPOLOGY_HTTP_LISTEN`.
@@ -215,8 +220,8 @@ pub(crate) fn http_port(service: &Service) -> Option<u16> {
 /// The variables for the HTTP port and the state of a service in a container.
 pub(crate) fn container_variables(service: &Service) -> Vec<Variable> {
     let listen = http_port(service).map(|port| Variable::text("HTTP_LISTEN", format!("0.0.0.0:{port}")));
-    let state = has_state(service).then(|| [Variable::text("HTTP_STATE", "on"), Variable::state_dir(STATE)]);
-    listen.into_iter().chain(state.into_iter().flatten()).collect()
+    let state = has_state(service).then(|| Variable::text("HTTP_STATE", "on"));
+    listen.into_iter().chain(state).chain(has_state_dir(service).then(|| Variable::state_dir(STATE))).collect()
 }
 
 /// Whether the export includes a schema registry.

@@ -125,7 +125,7 @@ impl System<'_> {
         let listen = service::http_port(service).map(|_| Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
         let mut own = Vec::from_iter(listen);
         own.push(Variable::text("INSTANCE", (number - 1).to_string()));
-        let state = service::has_state(service).then(|| format!("{system}/{name}{suffix}"));
+        let state = service::has_state_dir(service).then(|| format!("{system}/{name}{suffix}"));
         own.extend(state.as_ref().map(|state| Variable::state_dir(format!("/var/lib/{state}"))));
         let client = Client::of(self.topology, service);
         let mut lines = vec![start.to_owned()];

@@ -1,9 +1,11 @@
 //! Flows over updates give the result that SQL would, in any order of their stages.
 //!
-//! `queries` pairs each flow with a batch computation over the complete input. All flows form one processor, which is declared
+//! `queries`, `extremes` and `time` pair each flow with a batch computation over the complete input. All flows form one processor, which is declared
 //! twice: as listed and shuffled. `topology test` runs both on the same random inputs, with crashes.
 
+mod extremes;
 mod queries;
+mod time;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -12,7 +14,7 @@ use std::fs;
 use serde_json::{Value, json};
 use topology_tests::{binary, project};
 
-use queries::{QUERIES, SHARED};
+use queries::{Query, SHARED};
 
 /// The keys of all input topics.
 const KEYS: [&str; 4] = ["a1", "a2", "b1", "b2"];
@@ -39,6 +41,8 @@ type Rows<V = i64> = BTreeMap<String, V>;
 struct Input {
     /// A stream of key, seconds since the start, and value.
     sales: Vec<(String, i64, i64)>,
+    /// The keys and times of the records of `stock` that have a value.
+    deliveries: Vec<(String, i64)>,
     /// The final rows of three tables. A row of `bosses` names another one.
     stock: Rows,
     prices: Rows,
@@ -54,7 +58,10 @@ fn draw(seed: u64) -> (Vec<Value>, Input) {
         let key = KEYS[random.usize(..KEYS.len())].to_owned();
         let number = (random.u8(..5) > 0).then(|| random.i64(1..20));
         let (topic, time, value) = match random.u8(..8) {
-            0 | 1 => ("stock", now, put(&mut input.stock, &key, number)),
+            0 | 1 => {
+                input.deliveries.extend(number.map(|_| (key.clone(), now)));
+                ("stock", now, put(&mut input.stock, &key, number))
+            }
             2 => ("prices", now, put(&mut input.prices, &key, number)),
             3 => (
                 "bosses",
@@ -82,10 +89,14 @@ fn put<V: Clone + Into<Value>>(rows: &mut Rows<V>, key: &str, row: Option<V>) ->
     row.into()
 }
 
+fn all_queries() -> impl Iterator<Item = &'static Query> {
+    [queries::QUERIES, extremes::QUERIES, time::QUERIES].into_iter().flatten()
+}
+
 /// A processor whose output topics start with its name.
 fn processor(name: &str, reorder: impl FnOnce(&mut [String])) -> String {
     let mut stages: Vec<String> = SHARED.iter().map(ToString::to_string).collect();
-    for query in QUERIES {
+    for query in all_queries() {
         stages.extend(query.stages.iter().map(ToString::to_string));
         stages.push(format!("{0}-out: {{ from: {0}, sink: {name}-{0} }}", query.result()));
     }
@@ -93,7 +104,7 @@ fn processor(name: &str, reorder: impl FnOnce(&mut [String])) -> String {
     let mut text = format!("  {name}:\n    idle: 1m\n    flow:\n      {}\n    tests:\n", stages.join("\n      "));
     for seed in 0..12 {
         let (given, input) = draw(seed);
-        let expected = QUERIES.iter().map(|query| (format!("{name}-{}", query.result()), (query.batch)(&input)));
+        let expected = all_queries().map(|query| (format!("{name}-{}", query.result()), (query.batch)(&input)));
         let expect: Rows<Rows<Option<i64>>> = expected.filter(|(_, rows)| !rows.is_empty()).collect();
         writeln!(text, "      seed {seed}: {}", json!({ "given": given, "expect": expect })).expect("a string grows");
     }
@@ -115,7 +126,7 @@ topics:
 "
     .to_owned();
     for name in ["listed", "shuffled"] {
-        for query in QUERIES {
+        for query in all_queries() {
             writeln!(text, "  {name}-{}: {{ key: string, value: long, cleanup: compact }}", query.result())
                 .expect("a string grows");
         }

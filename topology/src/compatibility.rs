@@ -29,7 +29,7 @@ pub use declared::{Compared, Declared};
 pub use formats::PRIMITIVE_CHANGED;
 pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
-pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND};
+pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change};
 pub use stored::{RowSchemas, Unreadable};
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.

@@ -49,10 +49,11 @@ impl Rule {
     }
 }
 
-/// Whether `allow` can suppress a finding. The one error that it can suppress is harmless for an empty topic, which lint
-/// cannot see.
+/// Whether `allow` can suppress a finding. The errors that it can suppress are harmless for an empty topic or rebuilt state, which
+/// lint cannot see.
 pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
-    severity != Severity::Error || code == crate::compatibility::PRIMITIVE_CHANGED
+    severity != Severity::Error
+        || [crate::compatibility::PRIMITIVE_CHANGED, crate::compatibility::STATE_CHANGED].contains(&code)
 }
 
 /// The rule of a code, or of an old name of that code.

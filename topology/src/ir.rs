@@ -19,6 +19,11 @@ mod workload;
 mod traffic;
 mod flow;
 mod aggregate;
+mod time_zone;
+mod extremes;
+mod context;
+mod unused_keys;
+mod routing;
 mod expressions;
 mod part;
 mod changelog;
@@ -46,6 +51,7 @@ pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
 };
 pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
+pub use context::RecordContext;
 pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
@@ -79,6 +85,7 @@ pub use test::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, NEEDS_ONE_PARTITION, Step, Test,
     TestPartitions, VALUE_MISMATCH,
 };
+pub use time_zone::TimeZone;
 pub use traffic::{Budget, Traffic};
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};
 pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};

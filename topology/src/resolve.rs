@@ -44,6 +44,7 @@ mod price;
 #[cfg(test)]
 mod tests;
 
+use std::cell::RefCell;
 use std::sync::Arc;
 
 pub(crate) use contract::{PAYLOAD_WORDS, Project};
@@ -84,7 +85,14 @@ pub(crate) fn resolve(
     let section = roots.section("topics", "topic", findings);
     let topic::Topics { list: topics, settings, declared } =
         topic::resolve(&section, &defaults, &contracts, &mut choices, findings);
-    let scope = flow::Scope { topology: &name.value, contracts: &contracts, topics: &topics, declared: &declared };
+    let choices = RefCell::new(choices);
+    let scope = flow::Scope {
+        topology: &name.value,
+        contracts: &contracts,
+        topics: &topics,
+        declared: &declared,
+        choices: &choices,
+    };
     let services = Services::resolve(&roots, &scope, project, findings);
     let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services };
     let (environments, environment_names) =
@@ -108,7 +116,7 @@ pub(crate) fn resolve(
         files,
         avro,
         avro_files,
-        choices,
+        choices: choices.into_inner(),
         topics,
         access,
         budget,

@@ -90,6 +90,8 @@ impl Catalog {
                 }
             }
         }
+        let of_stages = topology.multi_type_stages();
+        choices.extend(of_stages.map(|(service, stage, choice)| (choice, format!("{}-{}", service.name, stage.name))));
         let names: Vec<&str> = choices.iter().map(|(_, name)| name.as_str()).collect();
         let names = allocate(&names, upper_camel_case, &BTreeSet::new());
         let idents: Vec<&str> = names.iter().map(String::as_str).collect();

@@ -1,4 +1,4 @@
-//! Enums over the schemas of a topic that has several.
+//! Enums over the schemas of a topic or a `process` stage that has several.
 
 use std::collections::BTreeSet;
 
@@ -37,18 +37,22 @@ pub(crate) fn alternatives(topology: &Topology, catalog: &Catalog, choice: Choic
 
 /// The file of all enums.
 pub(super) fn module(topology: &Topology, catalog: &Catalog) -> syn::File {
-    let mut done = BTreeSet::new();
-    let mut enums = Vec::new();
-    for topic in &topology.topics {
-        for side in [Side::Key, Side::Value] {
-            let Payload::OneOf(choice) = topic.payload(side).value else { continue };
-            let Some(path) = catalog.choice(choice).filter(|_| done.insert(choice)) else { continue };
-            let doc = doc::lines(&format!("A {} of `{}`, with one variant per schema.", side.as_str(), topic.name));
-            let alternatives = alternatives(topology, catalog, choice);
-            let serde = attributes::of_type();
-            enums.push(definition(&quote!(#doc #serde), path, &alternatives));
-            enums.push(view(path, catalog.choice_view(choice), &alternatives));
-        }
+    let sides = topology.topics.iter().flat_map(|topic| [Side::Key, Side::Value].map(|side| (topic, side)));
+    let of_topics = sides.filter_map(|(topic, side)| {
+        let Payload::OneOf(choice) = topic.payload(side).value else { return None };
+        Some((choice, format!("A {} of `{}`", side.as_str(), topic.name)))
+    });
+    let of_stages = topology
+        .multi_type_stages()
+        .map(|(service, stage, choice)| (choice, format!("An output of stage `{}` of `{}`", stage.name, service.name)));
+    let (mut done, mut enums) = (BTreeSet::new(), Vec::new());
+    for (choice, what) in of_topics.chain(of_stages) {
+        let Some(path) = catalog.choice(choice).filter(|_| done.insert(choice)) else { continue };
+        let doc = doc::lines(&format!("{what}, with one variant per schema."));
+        let alternatives = alternatives(topology, catalog, choice);
+        let serde = attributes::of_type();
+        enums.push(definition(&quote!(#doc #serde), path, &alternatives));
+        enums.push(view(path, catalog.choice_view(choice), &alternatives));
     }
     parse_quote! {
         #![doc = " Enums for topics that have several schemas, with one variant per schema."]

@@ -3,8 +3,8 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::avro::{NamedKind, Type};
-use topology::ir::{Aggregate, Function, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId};
-use topology::rust::RustType;
+use topology::ir::{Aggregate, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId};
+use topology::rust::{RustType, record};
 
 use super::fields::{self, Field};
 use super::made::Value;
@@ -18,8 +18,10 @@ pub(crate) struct Result<'a> {
     pub(crate) outcome: &'a Outcome,
     /// Its destination in the output.
     pub(crate) target: Target,
-    /// The target's Rust type and Avro schema, if it is Avro.
-    avro: Option<(RustType, Type)>,
+    /// The target's Rust type, if it is a field.
+    rust_type: Option<RustType>,
+    /// Its schema, if it is an Avro field.
+    avro: Option<Type>,
     /// The accumulated type: the target's type without its `Option`.
     pub(crate) kept: TokenStream,
     /// The same type, qualified with `events::`.
@@ -28,6 +30,8 @@ pub(crate) struct Result<'a> {
     item: Option<[TokenStream; 2]>,
     /// Whether its accumulator stores all values, in order to retract them.
     stores_all: bool,
+    /// Whether it also reads the state of a release in which it did not.
+    is_upgraded: bool,
 }
 
 /// The functions generated for the expressions of one result.
@@ -77,9 +81,13 @@ impl<'a> Result<'a> {
                 fields.collect()
             }
         };
-        all.into_iter()
-            .map(|one| Self { stores_all: processor.stores_all_values(StageId(stage), one.outcome), ..one })
-            .collect()
+        let (modes, inputs) = (processor.changelog_modes(), &processor.flow[stage].inputs);
+        let is_table = inputs.iter().any(|input| Gives::from(modes[input.value.0]) != Gives::Records);
+        let all = all.into_iter().map(|one| {
+            let stores_all = processor.stores_all_values(StageId(stage), one.outcome);
+            Self { stores_all, is_upgraded: stores_all && !is_table && !one.is_ranked(), ..one }
+        });
+        all.collect()
     }
 
     fn whole(names: &Names<'_>, into: Payload, outcome: &'a Outcome, functions: Functions) -> Self {
@@ -88,26 +96,41 @@ impl<'a> Result<'a> {
             functions,
             outcome,
             target: Target::Whole(into),
+            rust_type: None,
             avro: None,
             kept,
             stored: names.owned(into),
             item: None,
             stores_all: false,
+            is_upgraded: false,
         }
     }
 
     fn field(names: &Names<'_>, schema: SchemaId, field: Field, outcome: &'a Outcome, functions: Functions) -> Self {
-        let avro = avro_type(names, schema, &field.name);
-        let kept = avro.as_ref().map(|(rust_type, _)| not_null(rust_type));
+        let (rust_type, avro) = avro_type(names, schema, &field.name).unzip();
+        let rust_type =
+            rust_type.or_else(|| record::aggregated_type(&names.topology[schema], &names.topology.avro, &field.name));
+        let kept = rust_type.as_ref().map(not_null);
         let written = |rust_type| [names.rust_type(rust_type), names.qualified(rust_type)];
         let item = kept.and_then(item).map(written);
         let [kept, stored] = kept.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
-        Self { functions, outcome, target: Target::Field(field), avro, kept, stored, item, stores_all: false }
+        Self {
+            functions,
+            outcome,
+            target: Target::Field(field),
+            rust_type,
+            avro,
+            kept,
+            stored,
+            item,
+            stores_all: false,
+            is_upgraded: false,
+        }
     }
 
     /// Whether its target can be null.
     fn is_nullable(&self) -> bool {
-        matches!(self.avro, Some((RustType::Option(..), _)))
+        matches!(self.rust_type, Some(RustType::Option(..)))
     }
 
     /// Whether its argument may be null, in which case the function ignores the record.
@@ -124,7 +147,7 @@ impl<'a> Result<'a> {
             | Function::MinBy
             | Function::MaxBy => self.is_nullable(),
             Function::Collect => {
-                let item = self.avro.as_ref().and_then(|(rust_type, _)| item(not_null(rust_type)));
+                let item = self.rust_type.as_ref().and_then(|rust_type| item(not_null(rust_type)));
                 !matches!(item, Some(RustType::Option(..)))
             }
             Function::Fold => false,
@@ -177,7 +200,7 @@ impl<'a> Result<'a> {
             quote!(aggregate::#name<#kept>)
         };
         let item = self.item.as_ref().map_or(kept, |[_, item]| item);
-        Some(match function {
+        let keeper = match function {
             Function::CountDistinct if self.stores_all => quote!(aggregate::DistinctRows),
             Function::Min if self.stores_all => of("MinOfRows"),
             Function::Max if self.stores_all => of("MaxOfRows"),
@@ -197,7 +220,8 @@ impl<'a> Result<'a> {
             Function::Last => of("Last"),
             Function::Fold => of("Fold"),
             Function::Collect => quote!(aggregate::Collect<#item>),
-        })
+        };
+        Some(if self.is_upgraded { quote!(aggregate::Upgraded<#keeper>) } else { keeper })
     }
 
     /// Whether its accumulator stores any number of values, and can spill them.
@@ -209,8 +233,10 @@ impl<'a> Result<'a> {
             // Spilled values are sorted by their `Rank`, which only scalar types have.
             Function::Min | Function::Max => {
                 use RustType::{Bool, Bytes, F32, F64, I32, I64, Logical, String};
-                let value = self.avro.as_ref().map(|(rust_type, _)| not_null(rust_type));
-                self.stores_all && matches!(value, Some(Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String))
+                let value = self.rust_type.as_ref().map(not_null);
+                let is_scalar = matches!(value, Some(Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String));
+                let is_primitive = matches!(self.target, Target::Whole(payload) if payload.primitive_name().is_some());
+                self.stores_all && (is_scalar || is_primitive)
             }
             _ => false,
         }
@@ -220,12 +246,12 @@ impl<'a> Result<'a> {
     pub(crate) fn form(&self, names: &Names<'_>) -> Option<String> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
         let meaning = match &self.avro {
-            Some((_, schema)) => format!("{:x}", names.topology.avro.fingerprint(schema)),
+            Some(schema) => format!("{:x}", names.topology.avro.fingerprint(schema)),
             None => self.kept.to_string(),
         };
         let selection = self.outcome.selection();
         let schema = self.whole_schema(names).filter(|_| self.is_ranked()).map(|schema| format!(" {schema:x}"));
-        let retracts = if self.stores_all { " of rows" } else { "" };
+        let retracts = if self.stores_all && !self.is_upgraded { " of rows" } else { "" };
         Some(format!("{} {meaning}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
     }
 

@@ -12,14 +12,14 @@ use syn::{Expr, ItemFn, Stmt, parse_quote};
 use topology::Topology;
 use topology::expression::{Expression, Used};
 use topology::ir::{
-    Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, Service, Setting, Stage,
+    Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, Service, Setting, Stage,
 };
 
 use super::aggregate::{Result, Target};
 use super::fields::{self, Bound, Field};
 use super::names::{Names, StageNames, ident};
-use super::settings;
 use super::syntax::{self, bare_name, is_field_path, is_inferred, qualify_calls};
+use super::{context, settings};
 
 /// The path of the module in the service's crate.
 pub(crate) const PATH: &str = "src/expressions.rs";
@@ -37,6 +37,8 @@ pub(crate) struct Site<'a> {
     pub(crate) event: Payload,
     /// Parameters that replace the value.
     instead: Option<TokenStream>,
+    /// The parameters that follow the value.
+    context: RecordContext,
     /// Whether there may be no value.
     is_optional: bool,
     /// The value type of a join's other side, and whether it is optional.
@@ -101,7 +103,7 @@ enum Makes {
 
 /// The expressions of a processor, in the order of its flow.
 pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &StageNames) -> Vec<Site<'a>> {
-    let mut sites = Vec::new();
+    let (mut sites, contexts) = (Vec::new(), context::used(names, processor));
     for (index, stage) in processor.flow.iter().enumerate() {
         // An expression receives the input of its stage: an upstream stage, or a topic.
         let from = processor.inputs(stage).next().unwrap_or(stage);
@@ -111,6 +113,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             key: from.key,
             event: from.value,
             instead: None,
+            context: contexts[index],
             is_optional: false,
             other: None,
             before: None,
@@ -205,7 +208,13 @@ fn of_result<'a>(
                 Target::Whole(payload) => Makes::Value(payload),
             };
             let instead = aggregate.window.as_ref().map(|_| quote!(window: ::topology_runtime::stream::Window));
-            vec![Site { event: Payload::Nothing, instead, ..site(result.functions.own, expression, makes, title) }]
+            let context = RecordContext::default();
+            vec![Site {
+                event: Payload::Nothing,
+                instead,
+                context,
+                ..site(result.functions.own, expression, makes, title)
+            }]
         }
     }
 }
@@ -229,6 +238,7 @@ fn of_function<'a>(
     let merge = merge.as_ref().map(|merge| Site {
         event: Payload::Nothing,
         instead: Some(quote!(before: #kept, other: #kept)),
+        context: RecordContext::default(),
         ..site(functions.merge.clone(), merge, makes(), format!("the `merge` of {title}"))
     });
     let remove = remove.as_ref().map(|remove| Site {
@@ -308,6 +318,7 @@ fn function(
         let other = passed(names, payload);
         if is_optional { quote!(, other: Option<#other>) } else { quote!(, other: #other) }
     });
+    let context = context::parameters(site.context);
     let before = site.before.as_ref().map(|before| quote!(, before: #before));
     let process = match site.makes {
         Makes::Calls { state, into } => {
@@ -340,7 +351,7 @@ fn function(
     let bindings = bindings(site.seen(names), &used);
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
-        pub(crate) fn #name(key: #key, #seen #other #before #process) #returns {
+        pub(crate) fn #name(key: #key, #seen #context #other #before #process) #returns {
             #(use crate::functions::#imports;)*
             #header
             #not_null

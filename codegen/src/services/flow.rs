@@ -10,7 +10,7 @@
 //! * `operation`: the function of each operation.
 //! * `totals`: `aggregate` and `late` stages; `held`: `suppress` stages.
 //! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
-//! * `range`: checks that sums and counts fit their types.
+//! * `range`: checks that an aggregate has a result.
 //! * `collections`: accumulators that spill large collections.
 //! * `keys`: keys that expressions compute.
 //! * `rows`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
@@ -51,12 +51,12 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use syn::parse_quote;
 use topology::ir::{
-    Deletion, FlowRole, Gives, Input, Join, Operation, Part, Payload, Processor, Retractions, Schedule, Service, Stage,
-    StageId,
+    Deletion, FlowRole, Gives, Input, Join, Operation, Part, Payload, Processor, RecordContext, Retractions, Schedule,
+    Service, Stage, StageId,
 };
 
-use super::fields;
 use super::names::{Names, StageNames, ident};
+use super::{context, fields};
 pub(crate) use enrich::Method;
 pub(super) use join::is_whole;
 use state::StateNames;
@@ -69,6 +69,8 @@ pub(super) struct Flow<'a> {
     stages: &'a StageNames,
     facts: Vec<Facts>,
     gives: Vec<Gives>,
+    /// What the expressions of each stage use.
+    contexts: Vec<RecordContext>,
     retractions: Retractions,
     schedule: Schedule<'a>,
     pub(super) parts: Vec<Part>,
@@ -119,9 +121,21 @@ impl<'a> Flow<'a> {
         let (retractions, schedule) = (names.topology.retractions(processor), processor.schedule());
         let gives = retractions.modes.iter().copied().map(Gives::from).collect();
         let facts = vec![Facts::default(); processor.flow.len()];
-        let event_time = processor.event_time();
-        let mut flow =
-            Self { names, service, processor, stages, facts, gives, retractions, schedule, parts, state, event_time };
+        let (event_time, contexts) = (processor.event_time(), context::used(names, processor));
+        let mut flow = Self {
+            names,
+            service,
+            processor,
+            stages,
+            facts,
+            gives,
+            contexts,
+            retractions,
+            schedule,
+            parts,
+            state,
+            event_time,
+        };
         for index in 0..processor.flow.len() {
             flow.facts[index].tombstones = flow.has_tombstones(index);
         }
@@ -355,6 +369,7 @@ impl Flow<'_> {
         stage: usize,
         body: &TokenStream,
     ) -> TokenStream {
+        let body = &context::define(body);
         let is_named = |name: &str| self.processor.has_state() || mentions(body, name);
         let parameter = |name: &str| if is_named(name) { ident(name) } else { ident(&format!("_{name}")) };
         let [key_name, event_name, state_name, output] = ["key", event_name, "state", "output"].map(parameter);

@@ -15,7 +15,7 @@ use super::{expressions, flow, head, rules};
 
 /// The modules of the crate.
 pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processor) -> Vec<Module> {
-    let stages = StageNames::new(processor);
+    let (stages, processor) = (StageNames::new(processor), &processor.without_unused_keys());
     let flow = Flow::new(names, service, processor, &stages);
     let expressions = expressions::module(names, service, processor, &stages).map(|file| (expressions::PATH, file));
     let state = flow::state::module(&flow, service).map(|file| ("src/state.rs", file));
@@ -76,6 +76,8 @@ fn library(
         service.writes().map(|topic| (topic.value, names.constant(topic.value))).collect();
     let sinks = sinks.into_values();
     let standby = service.processor().and_then(|processor| processor.standby).map(|_| quote!(.standby()));
+    let globals_on_disk =
+        service.processor().is_some_and(Processor::has_globals_on_disk).then(|| quote!(.globals_on_disk()));
     let replay_scope = replay_scope(names, service);
     let stages = flow.counted();
     let others = others.iter().filter_map(|(path, _)| Some(ident(path.strip_prefix("src/")?.strip_suffix(".rs")?)));
@@ -137,6 +139,7 @@ fn library(
                 #reads_settings
                 #commands
                 #standby
+                #globals_on_disk
                 #replay_scope
                 .stages(&[#(#stages),*])
                 #(.global(topics::#globals))*

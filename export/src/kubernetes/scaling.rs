@@ -84,7 +84,7 @@ impl System<'_> {
 
     fn scaled(&self, service: &Service, (min, max): (u32, u32), triggers: &[Json]) -> Document {
         let name = service.name.as_str();
-        let kind = if service::has_state(service) { "StatefulSet" } else { "Deployment" };
+        let kind = if service::has_state_dir(service) { "StatefulSet" } else { "Deployment" };
         let spec = json!({
             "scaleTargetRef": { "apiVersion": "apps/v1", "kind": kind, "name": self.name(name) },
             "minReplicaCount": min,

@@ -56,7 +56,7 @@ impl System<'_> {
         let account = self.service_account(&mut spec["template"]["spec"], &metadata);
         let environment = spec["template"]["spec"]["containers"][0]["env"].as_array();
         let open = environment.and_then(|known| known.iter().position(|known| known["name"] == "TOPOLOGY_HTTP_STATE"));
-        if service::has_state(service) {
+        if service::has_state_dir(service) {
             // The volume is only a cache, and is useless once its partitions are assigned to other pods.
             spec["persistentVolumeClaimRetentionPolicy"] = json!({ "whenDeleted": "Delete", "whenScaled": "Delete" });
         }
@@ -165,7 +165,7 @@ impl System<'_> {
 /// By default memory has a limit, because a pod that exhausts a node gets others killed. CPU has none, because a limit
 /// throttles the service even on an idle node.
 fn resources(service: &Service) -> Json {
-    let mebibytes = if service::has_state(service) { [512, 2048] } else { [128, 512] };
+    let mebibytes = if service::has_state_dir(service) { [512, 2048] } else { [128, 512] };
     let [default_memory, default_limit] = mebibytes.map(|count: u64| MemorySize(count << 20));
     let [memory, memory_limit] = service.workload.memory.amounts();
     let memory_limit = memory_limit.unwrap_or(default_limit.max(memory.unwrap_or_default()));

@@ -10,7 +10,7 @@ pub(super) struct Query {
 }
 
 /// `None` for a key that must be absent or deleted.
-type Expected = Rows<Option<i64>>;
+pub(super) type Expected = Rows<Option<i64>>;
 
 impl Query {
     pub(super) fn result(&self) -> &'static str {
@@ -356,7 +356,7 @@ pub(super) const SEQUENCES: &str = "      a diamond emits no intermediate result
 ";
 
 /// `SELECT key, SUM(value) GROUP BY key`. A group whose rows were all retracted keeps the value 0, and is not compared.
-fn groups(rows: impl Iterator<Item = (String, i64)>) -> Expected {
+pub(super) fn groups(rows: impl Iterator<Item = (String, i64)>) -> Expected {
     sum_by_key(rows).into_iter().map(|(key, sum)| (key, Some(sum))).collect()
 }
 
@@ -378,27 +378,27 @@ fn sum_by_key(rows: impl Iterator<Item = (String, i64)>) -> Rows {
     sums
 }
 
-fn each(row: impl Fn(&str) -> Option<i64>) -> Expected {
+pub(super) fn each(row: impl Fn(&str) -> Option<i64>) -> Expected {
     KEYS.iter().map(|key| ((*key).to_owned(), row(key))).collect()
 }
 
-fn select(rows: &Rows, condition: impl Fn(i64) -> bool) -> Expected {
+pub(super) fn select(rows: &Rows, condition: impl Fn(i64) -> bool) -> Expected {
     each(|key| rows.get(key).copied().filter(|row| condition(*row)))
 }
 
-fn counts(input: &Input) -> Rows {
+pub(super) fn counts(input: &Input) -> Rows {
     sum_by_key(input.sales.iter().map(|(key, ..)| (key.clone(), 1)))
 }
 
-fn sums(input: &Input) -> Rows {
+pub(super) fn sums(input: &Input) -> Rows {
     sum_by_key(input.sales.iter().map(|(key, _, value)| (key.clone(), *value)))
 }
 
-fn window_key(key: &str, start: i64) -> String {
+pub(super) fn window_key(key: &str, start: i64) -> String {
     format!("{key}@{}", START + start * 1000)
 }
 
-fn minutes(input: &Input) -> Rows {
+pub(super) fn minutes(input: &Input) -> Rows {
     sum_by_key(input.sales.iter().map(|(key, time, value)| (window_key(key, time / 60 * 60), *value)))
 }
 

@@ -17,10 +17,11 @@ use super::stored::{RowSchemas, Unreadable};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::ir::{
-    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, StageId, Topology,
-    WindowShape,
+    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, StageId, TimeZone,
+    Topology, WindowShape,
 };
 use crate::name::{StageName, TopicName};
+use crate::rust::record;
 
 /// The code for a stage whose existing state is incompatible.
 pub const STATE_CHANGED: &str = "flow::state-changed";
@@ -43,6 +44,12 @@ struct Keeper<'t> {
     stage: &'t Stage,
     /// Those of its changelog, unless that goes on with what it has.
     partitions: Option<NonZeroU32>,
+}
+
+/// Whether the manifest allows [`STATE_CHANGED`] for a stage, which declares that its state will be rebuilt.
+pub fn allows_state_change(topology: &Topology, stage: &Stage) -> bool {
+    let finding = Diagnostic::error(STATE_CHANGED, String::new()).label(stage.declared, "");
+    crate::allowance::settle(topology, vec![finding], |_| false).is_empty()
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
@@ -246,9 +253,12 @@ impl Keeper<'_> {
         .help(format!("write `was: {old}` to keep the existing state"))
     }
 
-    fn windows(&self) -> Option<(WindowShape, Duration)> {
+    fn windows(&self) -> Option<(WindowShape, Duration, Option<&'static str>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return None };
-        aggregate.window.as_ref().map(|window| (window.shape, window.offset))
+        aggregate
+            .window
+            .as_ref()
+            .map(|window| (window.shape, window.offset, window.time_zone.as_ref().map(TimeZone::name)))
     }
 
     /// The values that it keeps whole.
@@ -257,6 +267,9 @@ impl Keeper<'_> {
             Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
             Operation::Join(Join { within: Some(_), .. }) => {
                 self.processor.inputs(self.stage).map(|side| side.value).collect()
+            }
+            Operation::Join(Join { grace: Some(_), .. }) => {
+                self.processor.inputs(self.stage).take(1).map(|stream| stream.value).collect()
             }
             operation => vec![operation.declared_state().unwrap_or(self.stage.value)],
         };
@@ -275,7 +288,10 @@ impl Keeper<'_> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let (avro, into) = (&self.topology.avro, aggregate.into.value);
         let field_type = |name: &str| {
-            let root = self.topology[*self.topology.schemas_of(into).first()?].avro_root()?;
+            let schema = &self.topology[*self.topology.schemas_of(into).first()?];
+            let Some(root) = schema.avro_root() else {
+                return Some(format!("{:?}", record::aggregated_type(schema, avro, name)));
+            };
             let NamedKind::Record(fields) = &avro.get(root).kind else { return None };
             Some(format!("{:x}", avro.fingerprint(&fields.iter().find(|field| *field.name == *name)?.schema)))
         };

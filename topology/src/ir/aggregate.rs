@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::Payload;
+use super::{Payload, TimeZone};
 use crate::expression::Expression;
 use crate::source::{Location, Spanned};
 
@@ -16,6 +16,8 @@ pub struct Aggregate {
     pub results: Results,
     /// The output type (`into`).
     pub into: Spanned<Payload>,
+    /// The fields of that type that can be null.
+    pub nullable_fields: Box<[String]>,
 }
 
 /// The results of an aggregation.
@@ -100,6 +102,8 @@ pub struct Window {
     pub shape: WindowShape,
     /// How much later than a multiple of their advance interval tumbling and hopping windows start. Default: 0.
     pub offset: Duration,
+    /// The time zone in whose local time they start. Default: UTC.
+    pub time_zone: Option<TimeZone>,
     /// The grace period: how long after its end a window accepts out-of-order records. Default: 0.
     pub grace: Duration,
     /// When results are emitted. Default: on every update.
@@ -164,8 +168,8 @@ impl Function {
         matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect | Self::MinBy | Self::MaxBy)
     }
 
-    /// Whether it supports retraction only over a table. Over other updates, its existing state has no values to retract.
-    pub fn retracts_only_table_rows(self) -> bool {
+    /// Whether it supports retraction by storing all its values, which it does only where that changes its result.
+    pub fn retracts_with_all_values(self) -> bool {
         matches!(self, Self::Min | Self::Max | Self::CountDistinct)
     }
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::{Aggregate, Emit, Join, Operation, Outcome, Processor, Stage, StageId, Window, WindowShape};
+use super::{Aggregate, Emit, Join, Operation, Outcome, Processor, Stage, StageId, TimeZone, Window, WindowShape};
 
 /// How the records that a stage emits relate to each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +38,8 @@ pub struct Updates {
     pub period: Option<Duration>,
     /// The offset of that window.
     pub offset: Duration,
+    /// The name of its time zone.
+    pub time_zone: Option<&'static str>,
 }
 
 /// What identifies a row of an updating output.
@@ -96,6 +98,7 @@ impl Updates {
             is_table: false,
             period: None,
             offset: Duration::ZERO,
+            time_zone: None,
         }
     }
 
@@ -112,9 +115,12 @@ impl Updates {
     /// Whether all versions of a row fall into the same windows, so that each window can retract what it has counted.
     pub fn stay_within(self, window: &Window) -> bool {
         let (Some(period), WindowShape::Regular { size, every }) = (self.period, window.shape) else { return false };
-        [size, every, window.offset.abs_diff(self.offset)]
-            .iter()
-            .all(|length| length.as_millis().is_multiple_of(period.as_millis()))
+        let is_aligned = match (self.time_zone, &window.time_zone) {
+            (None, Some(zone)) => zone.is_aligned_with(period),
+            (own, zone) => own == zone.as_ref().map(TimeZone::name),
+        };
+        let lengths = [size, every, window.offset.abs_diff(self.offset)];
+        is_aligned && lengths.iter().all(|length| length.as_millis().is_multiple_of(period.as_millis()))
     }
 }
 
@@ -133,7 +139,9 @@ impl Processor {
         let Stage { operation: Operation::Aggregate(aggregate), inputs, .. } = self.stage(stage) else { return false };
         let [input] = &inputs[..] else { return false };
         let Some(updates) = modes[input.value.0].retractable() else { return false };
-        let retracts = |(_, outcome): (_, &Outcome)| outcome.input().is_some() && outcome.can_forget();
+        let retracts = |(_, outcome): (_, &Outcome)| {
+            outcome.input().is_some() && (outcome.can_forget() || self.needs_all_values(stage, outcome, modes))
+        };
         let fits = aggregate.window.as_ref().is_none_or(|window| updates.stay_within(window));
         updates.is_table || (fits && aggregate.results.iter().any(retracts))
     }
@@ -146,7 +154,10 @@ impl Processor {
             Operation::Table { .. } | Operation::Global { .. } => {
                 Some(Updates { deletion: Deletion::Tombstone, is_table: true, ..Updates::stored(id) })
             }
-            Operation::Aggregate(aggregate) => aggregated(id, aggregate),
+            Operation::Aggregate(aggregate) => aggregated(id, aggregate).map(|updates| {
+                let deletes = self.deletes_empty_groups(id, modes).is_some();
+                if deletes { Updates { deletion: Deletion::Tombstone, ..updates } } else { updates }
+            }),
             Operation::Peek { .. } | Operation::Map { .. } => input(),
             Operation::Filter { .. } | Operation::Else => input().map(filtered),
             Operation::KeyBy { .. } => input().map(|input| self.rekeyed(input)),
@@ -217,6 +228,7 @@ fn aggregated(id: StageId, aggregate: &Aggregate) -> Option<Updates> {
         row_key: RowKey::Window,
         period,
         offset: window.offset,
+        time_zone: window.time_zone.as_ref().map(TimeZone::name),
         ..Updates::stored(id).derived()
     })
 }
@@ -235,7 +247,9 @@ fn merged(id: StageId, inputs: impl Iterator<Item = ChangelogMode> + Clone) -> O
         retractions_lost_in: all.retractions_lost_in.or(one.retractions_lost_in),
         deletion: all.deletion.max(one.deletion),
         is_table: all.is_table || one.is_table,
-        period: all.period.filter(|_| (all.period, all.offset) == (one.period, one.offset)),
+        period: all
+            .period
+            .filter(|_| (all.period, all.offset, all.time_zone) == (one.period, one.offset, one.time_zone)),
         ..all
     })?;
     let all = Updates { row_key: RowKey::Merged, ..all.derived() };

@@ -76,7 +76,7 @@ impl Operation {
         matches!(
             self,
             Self::Aggregate(Aggregate { window: Some(_), .. })
-                | Self::Join(Join { within: Some(_), .. })
+                | Self::Join(Join { within: Some(_), .. } | Join { grace: Some(_), .. })
                 | Self::Dedupe { .. }
                 | Self::Suppress { .. }
                 | Self::Process { .. }

@@ -135,7 +135,7 @@ pub enum Operation {
 pub struct Sink {
     /// The target topics, of which each record goes to one; not empty.
     pub topics: Vec<Spanned<TopicId>>,
-    /// The expression for the name of a record's topic; `None` if there is only one topic.
+    /// The expression for the name of a record's topic; `None` if there is only one topic, or if the type of a record selects it.
     pub choice: Option<Expression>,
     /// An integer expression that gives the partition, modulo the partition count. Default: the partition of the key.
     pub partition: Option<Expression>,
@@ -190,6 +190,8 @@ pub struct Join {
     pub is_global: bool,
     /// The join window of a stream-stream join; `None` if the other stage is a table.
     pub within: Option<Within>,
+    /// How long a stream-table join delays a record, to wait for out-of-order rows. Default: not at all.
+    pub grace: Option<Spanned<Duration>>,
     /// How the output value is computed from both sides.
     pub mapping: Mapping,
     /// The output type (`into`).
@@ -288,7 +290,11 @@ impl Operation {
                 | Self::Aggregate(_)
                 | Self::Process { .. }
                 | Self::Decide { .. }
-                | Self::Join(Join { within: Some(_), .. } | Join { on: Some(_), is_global: false, .. })
+                | Self::Join(
+                    Join { within: Some(_), .. }
+                        | Join { grace: Some(_), .. }
+                        | Join { on: Some(_), is_global: false, .. }
+                )
         )
     }
 

@@ -11,7 +11,7 @@ use indexmap::IndexMap;
 
 use super::failure::LARGEST_BATCH;
 use super::{
-    Gives, Operation, Payload, Processor, Reading, SchemaId, Service, ServiceKind, Side, Stage, StageId, Topic,
+    Gives, Medium, Operation, Payload, Processor, Reading, SchemaId, Service, ServiceKind, Side, Stage, StageId, Topic,
     TopicId, Topology,
 };
 use crate::name::TopicName;
@@ -134,6 +134,11 @@ impl Processor {
             _ => None,
         };
         self.flow.iter().filter_map(topic).collect()
+    }
+
+    /// Whether it has global tables, and stores them on disk.
+    pub fn has_globals_on_disk(&self) -> bool {
+        self.state.as_ref().is_some_and(|state| state.value == Medium::Disk) && !self.globals().is_empty()
     }
 
     /// Whether any stage is stateful.

@@ -48,6 +48,13 @@ impl Topology {
                     _ if updates.is_table => true,
                     Operation::Join(_) => true,
                     Operation::Filter { .. } | Operation::Else | Operation::KeyBy { .. } | Operation::Merge => deletes,
+                    // It drops the tombstones of its input, but can delete a group.
+                    Operation::Aggregate(_) => {
+                        let reads = |reader: &Stage| reader.inputs.iter().any(|input| input.value.0 == index);
+                        let mut readers = processor.flow.iter().zip(&stores_deletions);
+                        updates.deletion == Deletion::Tombstone
+                            && readers.any(|(reader, stores)| *stores && reads(reader))
+                    }
                     Operation::Suppress { .. } => {
                         updates.row_key == RowKey::Window && processor.merges_sessions(updates)
                     }

@@ -1,6 +1,6 @@
 //! Questions about tables and their rows, answered from the changelog modes.
 
-use super::{ChangelogMode, Operation, Outcome, Processor, RowKey, Sink, Stage, StageId};
+use super::{ChangelogMode, Operation, Processor, RowKey, Sink, Stage, StageId};
 
 /// Whether the output of a stage is a declared table. [`ChangelogMode`] also describes the updates of aggregates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,17 +46,6 @@ impl Processor {
     /// Whether a stage is an aggregate that retracts the previous version of a row when the row changes.
     pub fn adds_up_rows(&self, stage: StageId) -> bool {
         self.applies_retractions(stage, &self.changelog_modes())
-    }
-
-    /// Whether a function of a stage stores all its values, so that it can retract the one that is its result.
-    pub fn stores_all_values(&self, stage: StageId, outcome: &Outcome) -> bool {
-        match (outcome, &self.stage(stage).inputs[..]) {
-            (Outcome::Function { ranking: Some(_), .. }, _) => self.adds_up_rows(stage),
-            (Outcome::Function { function, .. }, [input]) if function.retracts_only_table_rows() => {
-                self.gives()[input.value.0] != Gives::Records
-            }
-            _ => false,
-        }
     }
 
     /// Whether a stage reads the previous versions of the rows of a declared table.

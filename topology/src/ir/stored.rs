@@ -35,6 +35,9 @@ impl Topology {
             Operation::Join(Join { within: Some(_), .. }) => {
                 (Layout::StreamJoin, processor.inputs(stage).map(|side| side.value).collect())
             }
+            Operation::Join(Join { grace: Some(_), .. }) => {
+                (Layout::StreamJoin, vec![processor.inputs(stage).next()?.value])
+            }
             _ => return None,
         };
         rows.iter().find(|row| !self.schemas_of(**row).is_empty())?;

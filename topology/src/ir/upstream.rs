@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{
-    Aggregate, Emit, Enrich, Gives, Join, JoinKind, Operation, Processor, Stage, StageId, Window, WindowShape,
+    Aggregate, Emit, Enrich, Gives, Join, JoinKind, Operation, Processor, Stage, StageId, TimeZone, Window, WindowShape,
 };
 
 impl Operation {
@@ -19,11 +19,13 @@ impl Operation {
         match self {
             Self::Suppress { wait } => Some(*wait),
             Self::Aggregate(Aggregate { window: Some(window), .. }) if window.emit == Emit::Final => {
-                Some(window.length().saturating_add(window.grace))
+                let shift = window.time_zone.as_ref().map(TimeZone::largest_shift).unwrap_or_default();
+                Some(window.length().saturating_add(shift).saturating_add(window.grace))
             }
             Self::Join(Join { within: Some(within), kind, .. }) if kind.value != JoinKind::Inner => {
                 Some(within.before.max(within.after).saturating_add(within.grace))
             }
+            Self::Join(Join { grace: Some(grace), .. }) => Some(grace.value),
             // A timer passes on with the time at which it rings.
             Self::Process { .. } => Some(Duration::ZERO),
             _ => None,
@@ -90,7 +92,8 @@ impl Processor {
         for (stage, gives) in self.flow.iter().zip(gives) {
             let read = if let Operation::Join(_) = stage.operation { &stage.inputs[..1] } else { &stage.inputs[..] };
             let has_them = match &stage.operation {
-                Operation::Join(Join { within: Some(_), .. }) | Operation::Process { .. } => false,
+                Operation::Join(Join { within: Some(_), .. } | Join { grace: Some(_), .. })
+                | Operation::Process { .. } => false,
                 Operation::Late => read.iter().all(|aggregate| sees[aggregate.value.0]),
                 _ => read.iter().all(|input| passes_them[input.value.0]),
             };

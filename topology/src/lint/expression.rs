@@ -32,8 +32,8 @@ use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{
-    Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, SchemaId, Stage, StageId,
-    Topology,
+    Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, SchemaId,
+    Stage, Topology,
 };
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
@@ -51,23 +51,19 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let rust = RustTypes::new(&topology.avro);
     let types = Types::of(topology, &rust);
     for (service, processor) in topology.processors() {
-        for (index, (stage, has_headers)) in processor.flow.iter().zip(processor.sees_headers()).enumerate() {
+        let contexts = processor.sees_headers().into_iter().zip(processor.record_contexts());
+        for (stage, (has_headers, context)) in processor.flow.iter().zip(contexts) {
             // What an expression sees is what its stage reads: another stage, or a topic.
             let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
             let settings = service.expression_settings();
-            let over = |input| Scope { has_headers, functions, settings, ..scope(&types, input) };
+            let over = |input| Scope { has_headers, context, functions, settings, ..scope(&types, input) };
             let scope = over(input);
             for (expression, role) in stage.expressions() {
                 check_role((processor, stage), (expression, role), &scope, findings);
             }
             if let Operation::Aggregate(aggregate) = &stage.operation {
-                outcomes(
-                    (processor, StageId(index)),
-                    aggregate,
-                    &processor.inputs(stage).map(over).collect::<Vec<_>>(),
-                    findings,
-                );
+                outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), findings);
             }
         }
     }
@@ -134,6 +130,7 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
         is_optional: false,
         may_assign: false,
         has_headers: false,
+        context: RecordContext::default(),
         functions: None,
         settings: &[],
     }
@@ -151,16 +148,17 @@ fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnosti
 }
 
 /// What an aggregate takes of each record, and what it says of all. `scopes` are those of the stages that it reads.
-fn outcomes(
-    (processor, id): (&Processor, StageId),
-    aggregate: &Aggregate,
-    scopes: &[Scope<'_>],
-    findings: &mut Vec<Diagnostic>,
-) {
-    let stage = processor.stage(id);
+fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings: &mut Vec<Diagnostic>) {
     let Some(scope) = scopes.first() else { return };
-    let of_all =
-        |also| Scope { event: Payload::Nothing, record: None, is_of_all: true, has_headers: false, also, ..*scope };
+    let of_all = |also| Scope {
+        event: Payload::Nothing,
+        record: None,
+        is_of_all: true,
+        has_headers: false,
+        context: RecordContext::default(),
+        also,
+        ..*scope
+    };
     let shared = of_all(if aggregate.window.is_some() { &["window"] } else { &[] });
     let of_results = of_all(&["before", "other"]);
     findings.extend(aggregate::format(stage, aggregate, scope.types));
@@ -177,7 +175,7 @@ fn outcomes(
                 let rank =
                     ranking.as_ref().and_then(|ranking| Some((&ranking.by, made(&ranking.by, &of_record, findings)?)));
                 findings.extend(rank.iter().filter_map(|(by, made)| aggregate::rank(*function, by, made, scope.types)));
-                let empty_by = aggregate::may_be_empty((processor, id), outcome, rank.as_ref());
+                let empty_by = aggregate::may_be_empty(outcome, rank.as_ref());
                 let named =
                     [(remove, &of_record), (merge, &of_results)].into_iter().filter(|(named, _)| named.is_some());
                 for (argument, scope) in iter::once((argument, &of_record)).chain(named) {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Gives, Input, Join, JoinKind, Operation, Part, Payload, Processor, Stage, StageId, Topic, Topology};
+use crate::ir::{
+    ChangelogMode, Gives, Input, Join, JoinKind, Operation, Part, Payload, Processor, Stage, StageId, Topic, Topology,
+};
 use crate::source::Spanned;
 
 /// A manifest that puts clicks beside the names of pages.
@@ -114,6 +116,16 @@ const GLOBAL: Rule = Rule {
     fix: towns!("source", "global"),
 };
 
+const GRACE: Rule = Rule {
+    code: "flow::join-grace",
+    severity: Severity::Error,
+    summary: "`grace` on a join that is not between a stream and a versioned table with enough `history`.",
+    why: "The join delays each record, and then looks up the row that was valid at the record's event time. A table without \
+          history has only its latest row.",
+    example: pages!("6", "string", "table", ", grace: 1m"),
+    fix: SOUND,
+};
+
 const KEYS: Rule = Rule {
     code: "flow::join-keys",
     severity: Severity::Error,
@@ -133,7 +145,7 @@ const PARTITIONS: Rule = Rule {
     fix: SOUND,
 };
 
-pub(super) const RULES: &[Rule] = &[NO_TIME, TABLE_TIME, GROUPS, REFERENCE, GLOBAL, KEYS, PARTITIONS];
+pub(super) const RULES: &[Rule] = &[NO_TIME, TABLE_TIME, GROUPS, REFERENCE, GLOBAL, GRACE, KEYS, PARTITIONS];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
@@ -149,7 +161,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             });
             let [(left, _), (right, _)] = sides;
             let finding = groups(stage, sides).or_else(|| reference(stage, join, sides));
-            let finding = finding.or_else(|| time(stage, join, sides));
+            let finding =
+                finding.or_else(|| time(stage, join, sides)).or_else(|| grace(processor, stage, join, &modes));
             findings.extend(finding.or_else(|| keys(stage, left, right).filter(|_| join.on.is_none())));
         }
         if processor.flow.iter().any(|stage| stage.operation.needs_keys()) {
@@ -239,6 +252,31 @@ fn time(stage: &Stage, join: &Join, [(_, left), (other, right)]: [(&Stage, Gives
         ),
         _ => None,
     }
+}
+
+fn grace(processor: &Processor, stage: &Stage, join: &Join, modes: &[ChangelogMode]) -> Option<Diagnostic> {
+    let (grace, [left, right]) = (join.grace.as_ref()?, &stage.inputs[..]) else { return None };
+    let finding = |what: &str| {
+        GRACE.finding(format!("`grace` of stage `{}` {what}", stage.name)).label(grace.location, "the grace period")
+    };
+    if join.within.is_some() {
+        return Some(
+            finding("must be inside `within`").help("write `within: { before: ..., after: ..., grace: ... }`"),
+        );
+    }
+    if modes[left.value.0] != ChangelogMode::AppendOnly {
+        let finding = finding("needs a stream in `from`").label(left.location, "this input is updating");
+        return Some(finding.help("remove `grace`, or read the input through a `to_stream`"));
+    }
+    let has_history = |table: &&Stage| matches!(table.operation, Operation::Table { history: Some(history), .. } if history >= grace.value);
+    let table =
+        processor.stores_of(right.value).into_iter().map(|id| processor.stage(id)).find(|table| !has_history(table))?;
+    Some(
+        finding("needs a table whose `history` is at least as long")
+            .label(table.declared, "this stage does not retain earlier rows for that long")
+            .note("A delayed record must find the row that was valid at its event time.")
+            .help("join a `table` or `to_table` stage with `history`"),
+    )
 }
 
 fn keys(stage: &Stage, left: &Stage, right: &Stage) -> Option<Diagnostic> {

@@ -129,7 +129,7 @@ fn window(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnost
 fn function(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnostic> {
     let lasting = aggregate.results.iter().find_map(|(field, outcome)| match outcome {
         Outcome::Function { function, argument, .. }
-            if !outcome.can_forget() && !function.retracts_only_table_rows() =>
+            if !outcome.can_forget() && !function.retracts_with_all_values() =>
         {
             Some((field, *function, argument))
         }
@@ -138,7 +138,7 @@ fn function(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagno
     let (field, function, argument) = lasting?;
     let place = argument.as_ref().map(|argument| argument.location).or(field.map(|field| field.location));
     let forgetting =
-        Function::ALL.into_iter().filter(|(_, function)| function.can_forget() || function.retracts_only_table_rows());
+        Function::ALL.into_iter().filter(|(_, function)| function.can_forget() || function.retracts_with_all_values());
     let names: Vec<String> = forgetting.map(|(name, _)| format!("`{name}`")).collect();
     let finding = FUNCTION
         .finding(format!("`{}` of stage `{}` does not support retraction", function.name(), stage.name))

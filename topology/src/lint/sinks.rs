@@ -7,7 +7,7 @@ use syn::{Expr, Lit, LitStr, Stmt};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::expression::Expression;
-use crate::ir::{Operation, Processor, Sink, Stage, Topic, TopicId, Topology};
+use crate::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
 
 /// A manifest that sorts amounts: what its sink says, what the topic `large` has besides, and who reads that.
 macro_rules! amounts {
@@ -68,12 +68,31 @@ const APART: Rule = Rule {
     ),
 };
 
-pub(super) const RULES: &[Rule] = &[UNLISTED, COMPACTED, APART];
+const ROUTING: Rule = Rule {
+    code: "flow::ambiguous-topic",
+    severity: Severity::Error,
+    summary: "A sink with several topics and no `choose`, whose records cannot be routed by their types.",
+    why: "Without `choose`, each record goes to the one topic that has its type. That needs an append-only input with several \
+          types, such as a `process` with a list in `into`.",
+    example: "\
+topics: { amounts: { value: long }, small: { value: long }, large: { value: long } }
+producers: { till: { topics: [amounts] } }
+consumers: { log: { topics: [small, large] } }
+processors: { sort: { flow: { amounts: { source: amounts }, out: { from: amounts, sink: [small, large] } } } }
+",
+    fix: amounts!("large\" }", "", ""),
+};
+
+pub(super) const RULES: &[Rule] = &[UNLISTED, ROUTING, COMPACTED, APART];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    for stage in topology.processors().flat_map(|(_, processor)| &processor.flow) {
+    let processors = topology.processors().map(|(_, processor)| processor);
+    for (processor, stage) in
+        processors.flat_map(|processor| processor.flow.iter().map(move |stage| (processor, stage)))
+    {
         let Operation::Sink(sink) = &stage.operation else { continue };
         findings.extend(unlisted(topology, stage, sink));
+        findings.extend(routing(topology, (processor, stage), sink));
         let Some(partition) = &sink.partition else { continue };
         for topic in &sink.topics {
             let finding = compacted(stage, partition, &topology[topic.value]);
@@ -94,6 +113,29 @@ fn unlisted(topology: &Topology, stage: &Stage, sink: &Sink) -> Option<Diagnosti
             .label(sink.topics[0].location, "the listed topics")
             .note("A record that is routed to this topic would fail.")
             .help("correct the name, or add the topic to the list"),
+    )
+}
+
+fn routing(topology: &Topology, (processor, stage): (&Processor, &Stage), sink: &Sink) -> Option<Diagnostic> {
+    let input = stage.inputs.first().filter(|_| sink.routes_by_type())?;
+    let (from, place) = (processor.stage(input.value), sink.topics[0].location);
+    let finding = |message: String| ROUTING.finding(message).label(place, "the listed topics");
+    if !matches!(from.value, Payload::OneOf(_))
+        || processor.changelog_modes()[input.value.0] != ChangelogMode::AppendOnly
+    {
+        return Some(
+            finding(format!("stage `{}` has several topics, but no `choose`", stage.name))
+                .label(input.location, "only an append-only input with several types is routed by type")
+                .help("add `choose: EXPRESSION`"),
+        );
+    }
+    let counts = topology.schemas_of(from.value).into_iter().map(|id| (id, topology.topics_with(sink, id).len()));
+    let (schema, count) = counts.into_iter().find(|(_, count)| *count != 1)?;
+    let (name, topics) = (&topology[schema].name, if count == 0 { "no topic" } else { "several topics" });
+    Some(
+        finding(format!("stage `{}` has {topics} for records of `{name}`", stage.name))
+            .label(input.location, format!("this input can be a `{name}`"))
+            .help("list exactly one topic for each type"),
     )
 }
 

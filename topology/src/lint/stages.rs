@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Operation, Payload, Processor, SchemaId, SchemaKind, Service, Stage, Topic, TopicId, Topology};
+use crate::ir::{Operation, Payload, Processor, Service, Stage, Topic, TopicId, Topology};
 use crate::source::Spanned;
 
 const SINK_MISMATCH: Rule = Rule {
@@ -139,7 +139,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
         for stage in &processor.flow {
             let read = processor.inputs(stage).next();
-            findings.extend(stage.operation.sinks().iter().filter_map(|topic| mismatch(topology, read?, topic)));
+            let is_routed = matches!(&stage.operation, Operation::Sink(sink) if sink.routes_by_type());
+            let topics = stage.operation.sinks().iter();
+            findings.extend(topics.filter_map(|topic| mismatch(topology, read?, topic, is_routed)));
             findings.extend(read.and_then(|read| match stage.operation {
                 Operation::Late => never_late(read, stage),
                 Operation::Else => no_filter(processor, read, stage),
@@ -184,10 +186,10 @@ fn no_filter(processor: &Processor, read: &Stage, stage: &Stage) -> Option<Diagn
     })
 }
 
-/// What is wrong if the records of `source` are written to a topic.
-fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>) -> Option<Diagnostic> {
+/// What is wrong if the records of `source` are written to a topic. `sinks` checks the values that are routed by their types.
+fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>, is_routed: bool) -> Option<Diagnostic> {
     let target = &topology[topic.value];
-    let (what, made, declared) = if !is_same(topology, source.value, target.value.value) {
+    let (what, made, declared) = if !is_routed && !is_same(topology, source.value, target.value.value) {
         ("values", source.value, &target.value)
     } else if !is_same(topology, source.key, target.key.value) {
         ("keys", source.key, &target.key)
@@ -224,18 +226,13 @@ fn help(
 /// Whether what is made is what is declared: two schemas may be one record, and a topic may have several.
 fn is_same(topology: &Topology, left: Payload, right: Payload) -> bool {
     match (left, right) {
-        (Payload::Schema(left), Payload::Schema(right)) => is_same_record(topology, left, right),
+        (Payload::Schema(left), Payload::Schema(right)) => topology.is_same_record(left, right),
         (Payload::Schema(_) | Payload::OneOf(_), Payload::OneOf(_)) => {
             let (made, declared) = (topology.schemas_of(left), topology.schemas_of(right));
-            made.iter().all(|made| declared.iter().any(|declared| is_same_record(topology, *made, *declared)))
+            made.iter().all(|made| declared.iter().any(|declared| topology.is_same_record(*made, *declared)))
         }
         _ => left == right,
     }
-}
-
-fn is_same_record(topology: &Topology, left: SchemaId, right: SchemaId) -> bool {
-    let (left, right) = (&topology[left], &topology[right]);
-    left.kind == right.kind && (matches!(left.kind, SchemaKind::Avro { .. }) || left.source == right.source)
 }
 
 fn describe(topology: &Topology, payload: Payload) -> String {

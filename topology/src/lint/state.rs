@@ -115,7 +115,7 @@ const NOT_ON_DISK: Rule = Rule {
     code: "flow::nothing-on-disk",
     severity: Severity::Warning,
     summary: "`store: disk` on a processor that has no state stores.",
-    why: "`store: disk` moves the state stores of stateful stages to disk. Global tables stay in memory.",
+    why: "`store: disk` moves global tables and the state stores of stateful stages to disk.",
     example: clicks!("string", "      counts: { from: clicks, into: long, map: \"1\" }\n", "    store: disk\n"),
     fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", "    store: disk\n"),
 };
@@ -164,7 +164,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 fn not_on_disk(service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let state = processor.state.as_ref().filter(|state| state.value == Medium::Disk)?;
-    let fits = processor.flow.iter().any(|stage| stage.operation.fits_on_disk());
+    let fits = processor.flow.iter().any(|stage| stage.operation.fits_on_disk()) || processor.has_globals_on_disk();
     (!fits).then(|| {
         NOT_ON_DISK
             .finding(format!(
@@ -172,7 +172,7 @@ fn not_on_disk(service: &Service, processor: &Processor) -> Option<Diagnostic> {
                 service.name
             ))
             .label(state.location, "no stage uses this setting")
-            .note("`store: disk` moves the state stores of stateful stages to disk. Global tables stay in memory.")
+            .note("`store: disk` moves global tables and the state stores of stateful stages to disk.")
             .help("remove `store`")
     })
 }

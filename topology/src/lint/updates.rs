@@ -5,10 +5,9 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::expression::Expression;
 use crate::ir::{
-    Aggregate, ChangelogMode, Deletion, Function, Join, Mapping, Operation, Outcome, Processor, Retractions, RowKey,
-    Stage, StageId, Topology, Updates,
+    Aggregate, ChangelogMode, Deletion, Function, Join, Operation, Outcome, Processor, Retractions, RowKey, Stage,
+    StageId, Topology, Updates,
 };
 use crate::source::Spanned;
 
@@ -34,11 +33,11 @@ const AS_RECORDS: Rule = Rule {
           intended.",
     example: sales!(
         "minutes: { from: sales, window: { tumbling: 1m }, aggregate: count(), into: long }",
-        "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: min(event), into: long }"
+        "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: first(event), into: long }"
     ),
     fix: sales!(
         "minutes: { from: sales, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }",
-        "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: min(event), into: long }"
+        "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: first(event), into: long }"
     ),
 };
 
@@ -172,9 +171,9 @@ impl<'p> Site<'p> {
         }
         let retracts = self.retractions.are_consumed_by(self.id);
         let function = aggregate.results.iter().find_map(|(_, outcome)| {
-            let Outcome::Function { function, argument, filter, .. } = outcome else { return None };
-            let is_right = (retracts && outcome.can_forget())
-                || (filter.is_none() && self.ignores_earlier(*function, argument.as_ref(), input));
+            let Outcome::Function { function, .. } = outcome else { return None };
+            let is_right = (retracts && (outcome.can_forget() || function.retracts_with_all_values()))
+                || self.processor.ignores_earlier_versions(self.id, outcome, &self.retractions.modes);
             (outcome.input() == Some(input.position) && !is_right).then_some(*function)
         })?;
         let is_windowed = aggregate.window.as_ref().is_some_and(|window| !input.updates.stay_within(window));
@@ -184,7 +183,6 @@ impl<'p> Site<'p> {
             _ if is_windowed => format!("put the `window` and the functions on the input of `{}`", input.origin.name),
             _ if input.updates.retractions_lost_in.is_some() => self.restore_retractions(input),
             Function::Fold => "add `remove = ...` to the `fold`, such as `remove = before - amount`".to_owned(),
-            _ if function.retracts_only_table_rows() => to_table(input.origin),
             _ => format!("use `collect`, and compute `{}` from the list in a `map`", function.name()),
         };
         let (function, name) = (function.name(), &self.stage.name);
@@ -193,32 +191,9 @@ impl<'p> Site<'p> {
         Some(self.as_records(message, input, &fix).note("It cannot retract a value when an update replaces it."))
     }
 
-    /// Whether a function has the same result with the earlier versions of each row as without them.
-    fn ignores_earlier(&self, function: Function, argument: Option<&Expression>, input: &UpdatingInput<'p>) -> bool {
-        let is_unchanged = self.path(input).all(|stage| match stage.operation {
-            Operation::Map { .. } => function == Function::Last && input.updates.row_key != RowKey::Regrouped,
-            _ => input.keeps_rows(stage),
-        });
-        let argument = argument.map(Expression::words).unwrap_or_default();
-        let argument = argument.strip_prefix("event.").unwrap_or(&argument);
-        let source = input.results().find(|(name, _)| *name == argument).map(|(_, function)| function);
-        let is_monotonic = matches!(
-            (function, source),
-            (Function::Max, Some(Function::Count | Function::CountDistinct | Function::Max))
-                | (Function::Min, Some(Function::Min))
-        );
-        // The results of an aggregate that retracts can move in both directions.
-        let only_adds = || !self.retractions.are_consumed_by(input.updates.origin);
-        is_unchanged
-            && input.updates.deletion == Deletion::Never
-            && (function == Function::Last || (is_monotonic && only_adds()))
-    }
-
     /// The stages from an input up to the origin of its updates, without the origin.
     fn path(&self, input: &UpdatingInput<'p>) -> impl Iterator<Item = &'p Stage> {
-        let stages = std::iter::once((input.id.value, input.stage)).chain(self.processor.upstream(input.stage));
-        let origin = input.updates.origin;
-        stages.take_while(move |(id, _)| *id != origin).map(|(_, stage)| stage)
+        self.processor.path_to_origin(input.id.value, input.updates)
     }
 
     fn empty_groups(&self, aggregate: &Aggregate, input: &UpdatingInput<'p>) -> Option<Diagnostic> {
@@ -227,15 +202,15 @@ impl<'p> Site<'p> {
         let can_be_empty = rows.updates.deletion != Deletion::Never
             || upstream
                 .path(&rows)
-                .any(|stage| matches!(stage.operation, Operation::KeyBy { .. }) && !rows.keeps_rows(stage));
-        let is_filtered =
-            self.path(input).any(|stage| matches!(stage.operation, Operation::Filter { .. } | Operation::Else));
+                .any(|stage| matches!(stage.operation, Operation::KeyBy { .. }) && !stage.keeps_rows_of(rows.origin));
+        let is_filtered = self.processor.deletes_empty_groups(upstream.id, &self.retractions.modes).is_some()
+            || self.path(input).any(|stage| matches!(stage.operation, Operation::Filter { .. } | Operation::Else));
         let function = aggregate.results.iter().find_map(|(_, outcome)| match outcome {
             Outcome::Function { function, filter: None, .. } if *function != Function::Sum => Some(function.name()),
             _ => None,
         })?;
         let (name, origin) = (&self.stage.name, &input.origin.name);
-        let count = input.results().find(|(_, function)| *function == Function::Count).map(|(field, _)| field);
+        let count = input.origin.functions().find(|(_, function)| *function == Function::Count).map(|(field, _)| field);
         let (add, field) = count
             .map_or((format!("give `{origin}` a field `rows: count()`, "), "rows"), |field| (String::new(), field));
         (can_be_empty && !is_filtered).then(|| {
@@ -312,7 +287,7 @@ impl<'p> Site<'p> {
     /// Rows can share their new key, so none is deleted when it moves to another key.
     fn key_by(&self) -> Option<Diagnostic> {
         let input = self.first_input().filter(|_| self.retractions.stores_deletions(self.id))?;
-        (input.updates.is_table || !input.keeps_rows(self.stage)).then(|| {
+        (input.updates.is_table || !self.stage.keeps_rows_of(input.origin)).then(|| {
             self.deletion(format!("stage `{}` leaves rows under their previous key", self.stage.name), &input)
                 .note("When a row is deleted or gets another key, its last value stays in the compacted topic or the table downstream.")
                 .help(format!(
@@ -361,7 +336,7 @@ impl<'p> Site<'p> {
     fn suppress(&self) -> Option<Diagnostic> {
         let input = self.stage.inputs.first().filter(|_| self.processor.windows_before(self.stage).is_none())?;
         let upstream = self.processor.walk_back(input.value, |stage| !stage.operation.has_state());
-        let windows = upstream.into_iter().map(|id| self.processor.stage(id)).find(|stage| has_windows(stage));
+        let windows = upstream.into_iter().map(|id| self.processor.stage(id)).find(|stage| stage.window().is_some());
         let rows = self.first_input().filter(|input| input.updates.row_key == RowKey::Regrouped);
         let (what, origin) = windows.map(|stage| ("windows", stage)).or(rows.map(|input| ("rows", input.origin)))?;
         Some(
@@ -406,47 +381,13 @@ impl<'p> Site<'p> {
 }
 
 impl UpdatingInput<'_> {
-    /// The values of the origin that change, by their names in expressions, if it is an aggregate.
-    fn results(&self) -> impl Iterator<Item = (&str, Function)> {
-        let aggregate =
-            if let Operation::Aggregate(aggregate) = &self.origin.operation { Some(aggregate) } else { None };
-        aggregate.into_iter().flat_map(|aggregate| aggregate.results.iter()).filter_map(
-            |(field, outcome)| match outcome {
-                Outcome::Function { function, .. } => {
-                    Some((field.map_or("event", |field| field.value.as_str()), *function))
-                }
-                Outcome::Shared(_) => None,
-            },
-        )
-    }
-
-    /// Whether a stage emits every row of an aggregate unchanged, and all its versions with the same key.
-    fn keeps_rows(&self, stage: &Stage) -> bool {
-        let is_constant = |key: &Expression| {
-            let mut words = key.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            words.all(|word| word != "event" && self.results().all(|(name, _)| name != word))
-        };
-        match &stage.operation {
-            Operation::Peek { .. } | Operation::Suppress { .. } => true,
-            Operation::KeyBy { key: Mapping::Expression(key), .. } => is_constant(key),
-            Operation::KeyBy { key: Mapping::Fields(fields), .. } => {
-                fields.iter().all(|field| is_constant(&field.expression))
-            }
-            _ => false,
-        }
-    }
-
     fn is_of_windows(&self) -> bool {
-        has_windows(self.origin)
+        self.origin.window().is_some()
     }
 
     fn emit_final(&self) -> String {
         format!("add `emit: final` to the `window` of `{}`", self.origin.name)
     }
-}
-
-fn has_windows(stage: &Stage) -> bool {
-    matches!(stage.operation, Operation::Aggregate(Aggregate { window: Some(_), .. }))
 }
 
 fn to_table(Stage { name, .. }: &Stage) -> String {

@@ -26,6 +26,8 @@ mod sink;
 mod stage;
 mod test;
 
+use std::cell::RefCell;
+
 pub(super) use decided::aggregate;
 use indexmap::IndexMap;
 use order::Order;
@@ -37,7 +39,7 @@ use super::service::reading;
 use super::time;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Processor, ServiceKind, Stage, Topic, TopicId};
+use crate::ir::{Choice, Processor, ServiceKind, Stage, Topic, TopicId};
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
@@ -49,6 +51,8 @@ pub(super) struct Scope<'s, 't> {
     pub(super) contracts: &'s Contracts<'t>,
     pub(super) topics: &'s [Topic],
     pub(super) declared: &'s Declared<'t, TopicId>,
+    /// The lists of schemas, to which a `process` can add its output types.
+    pub(super) choices: &'s RefCell<Vec<Choice>>,
 }
 
 /// Reads the keys of a processor.

@@ -526,6 +526,10 @@ fn snapshots_of_flows() {
             "ranks and offsets",
             "      a: { source: orders }\n      b: { from: a, into: long, aggregate: max_by(1) }\n      c: { from: a, into: long, aggregate: 'max_by(1, 1, limit = 0)' }\n      d: { from: a, into: long, aggregate: count(), window: { session: 1m, offset: 1s } }\n",
         ),
+        flow(
+            "time zones",
+            "      a: { source: orders }\n      b: { from: a, into: long, aggregate: count(), window: { tumbling: 1d, time_zone: Europe/Berln } }\n      c: { from: a, into: long, aggregate: count(), window: { tumbling: 90m, time_zone: UTC } }\n",
+        ),
         flow("branch", "      a: { source: orders }\n      b: { from: a, branch: [x] }\n"),
         flow(
             "else with from",

@@ -18,7 +18,8 @@ use crate::ir::{Choice, Layer, Payload, Topic, TopicId, TopicSettings, Traffic};
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
-use payload::{Payloads, strategies, validate};
+pub(super) use payload::Payloads;
+use payload::{strategies, validate};
 
 /// Kafka keeps the number of partitions in 32 bits and that of replicas in 16, both with a sign.
 const MOST_PARTITIONS: u32 = i32::MAX.unsigned_abs();

@@ -1,7 +1,7 @@
 //! The fields of a schema's records in any format, which a `map` can set.
 
 use schema::Document;
-use schema::avro::NamedKind;
+use schema::avro::{NamedKind, Type};
 use schema::protobuf::{self, Cardinality, FieldDescriptor, Kind};
 
 use super::json::{self, Shape};
@@ -20,6 +20,8 @@ pub struct RecordField {
     pub is_required: bool,
     /// Whether the schema has a default for it, even one that cannot be expressed in Rust.
     pub has_default: bool,
+    /// Whether its Rust type is an `Option`, as far as that type is known.
+    pub is_nullable: bool,
     /// The `oneof` that it is or belongs to. At most one field of a `oneof` can be set.
     pub one_of: Option<String>,
     /// Its type, if Avro has an equivalent.
@@ -37,6 +39,7 @@ pub fn fields(schema: &Schema, avro: &schema::avro::Schemas) -> Option<Vec<Recor
                 location: None,
                 is_required: !field.default.as_ref().is_some_and(|json| default::has_value(avro, &field.schema, json)),
                 has_default: field.default.is_some(),
+                is_nullable: matches!(&field.schema, Type::Union(branches) if branches.contains(&Type::Null)),
                 one_of: None,
                 rust_type: None,
             };
@@ -52,6 +55,7 @@ pub fn fields(schema: &Schema, avro: &schema::avro::Schemas) -> Option<Vec<Recor
                     location: place.and_then(|place| schema.location(place)),
                     is_required: false,
                     has_default: false,
+                    is_nullable: false,
                     one_of: Some(one_of.name().to_owned()),
                     rust_type: None,
                 });
@@ -64,6 +68,18 @@ pub fn fields(schema: &Schema, avro: &schema::avro::Schemas) -> Option<Vec<Recor
         }
         _ => None,
     }
+}
+
+/// The type of a field of a Protobuf message or a JSON object, if an aggregate function can store it: a scalar, or a list of scalars.
+pub fn aggregated_type(schema: &Schema, avro: &schema::avro::Schemas, name: &str) -> Option<RustType> {
+    fn has_map(rust_type: &RustType) -> bool {
+        match rust_type {
+            RustType::Option(inner, _) | RustType::Vec(inner) => has_map(inner),
+            other => matches!(other, RustType::Map(_)),
+        }
+    }
+    let field = fields(schema, avro)?.into_iter().find(|field| field.name == name)?;
+    field.rust_type.filter(|rust_type| !has_map(rust_type))
 }
 
 fn of_message(schema: &Schema, document: &protobuf::Document, field: &FieldDescriptor) -> RecordField {
@@ -91,6 +107,7 @@ fn of_message(schema: &Schema, document: &protobuf::Document, field: &FieldDescr
         location: place.and_then(|place| schema.location(place)),
         is_required: field.cardinality() == Cardinality::Required,
         has_default: false,
+        is_nullable: matches!(rust_type, Some(RustType::Option(..))),
         one_of: one_of.map(|one_of| one_of.name().to_owned()),
         rust_type,
     }
@@ -108,6 +125,7 @@ fn of_object(field: json::Field) -> RecordField {
         location: field.location,
         is_required: field.is_required,
         has_default: false,
+        is_nullable: matches!(rust_type, Some(RustType::Option(..))),
         one_of: None,
         rust_type,
     }

@@ -27,13 +27,24 @@ impl Flow<'_> {
             Operation::Join(Join { within: Some(_), .. }) => {
                 self.processor.inputs(stage).map(|side| self.meaning(side.value)).collect::<Vec<_>>().join("\n")
             }
+            Operation::Join(Join { grace: Some(_), .. }) => {
+                format!("delayed {}", self.meaning(self.processor.inputs(stage).next()?.value))
+            }
             Operation::Aggregate(aggregate) => {
                 let results = Result::all((self.names, self.stages), self.processor, aggregate, id.0);
                 let shape = aggregate.window.as_ref().map(|window| match window.offset.as_millis() {
                     0 => format!("{:?}", window.shape),
                     offset => format!("{:?} + {offset}", window.shape),
                 });
-                results.iter().filter_map(|result| result.form(self.names)).chain(shape).collect::<Vec<_>>().join("\n")
+                let zone =
+                    aggregate.window.as_ref().and_then(|window| Some(window.time_zone.as_ref()?.name().to_owned()));
+                results
+                    .iter()
+                    .filter_map(|result| result.form(self.names))
+                    .chain(shape)
+                    .chain(zone)
+                    .collect::<Vec<_>>()
+                    .join("\n")
             }
             _ => return None,
         };

@@ -1,9 +1,11 @@
 //! Tables and stream-table joins.
 
-use proc_macro2::TokenStream;
+use std::collections::BTreeMap;
+
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::Format;
-use topology::ir::{Join, JoinKind, Operation, Payload, StageId};
+use topology::ir::{Join, JoinKind, Operation, Part, Payload, Stage, StageId};
 
 use super::Flow;
 use crate::services::names::Names;
@@ -154,7 +156,7 @@ impl Flow<'_> {
             JoinKind::Inner => quote!(let Some(other) = #other else { return Ok(()) };),
             JoinKind::Left | JoinKind::Outer => quote!(let other = #other;),
         };
-        let arguments = self.arguments(from);
+        let arguments = self.arguments(index, from);
         let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#arguments, other));
         let onward = self.onward(index, &quote!(key), &quote!(&event));
         let body = quote! {
@@ -163,6 +165,66 @@ impl Flow<'_> {
             let event = #made;
             #onward
         };
+        if join.grace.is_some() {
+            return self.delayed(index, from, &doc, &body);
+        }
         self.stage_function(index, &doc, &self.with_value(from, &body))
+    }
+
+    /// A join with a grace period buffers each record, and runs `body` for it when the watermark has passed its time by that period.
+    fn delayed(&self, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
+        let (store, due, look_up) = (self.stages.stage(index), self.stages.pair(index), self.stages.call(index));
+        let (name, stream) = (self.name(index), self.processor.stage(from));
+        let row = self.keep(stream.value, &quote!(event));
+        let buffer = quote! {
+            for pair in state.#store.left(key, output.time(), #row) {
+                #due(&pair, state, output)?;
+            }
+            Ok(())
+        };
+        let buffer_doc = format!(" Stage `{name}`: buffers each record for the grace period.");
+        let buffer = self.stage_function(index, &buffer_doc, &self.with_value(from, &buffer));
+        let [key, event] = [stream.key, stream.value].map(|payload| self.names.borrowed(payload));
+        let joined = self.signature(&quote!(fn #look_up), doc, &key, ("event", &event), index, body);
+        let (key_type, row_type) = (self.names.owned(stream.key), self.kept_type(stream.value));
+        let (key, lent, state) =
+            (self.borrow_key(from, &quote!(pair.key)), self.lent(stream.value), &self.facts[index].state);
+        let due_doc = format!(" Stage `{name}`: releases a record whose grace period has ended.");
+        quote! {
+            #buffer
+
+            #[doc = #due_doc]
+            fn #due(
+                pair: &stream::Joined<#key_type, #row_type, ()>,
+                state: &mut state::#state,
+                output: &mut Output,
+            ) -> Result<(), HandlerError> {
+                let Some(event) = &pair.left else { return Ok(()) };
+                #lent
+                output.at(pair.time, |output| #look_up(#key, event, state, output))
+            }
+
+            #joined
+        }
+    }
+
+    /// The statements that keep the versioned tables of a sub-topology from expiring rows that delayed records will look up.
+    pub(super) fn retain_versions(&self, part: &Part) -> TokenStream {
+        let mut joins: BTreeMap<StageId, Vec<Ident>> = BTreeMap::new();
+        for id in &part.stages {
+            let Stage { operation: Operation::Join(Join { grace: Some(_), .. }), inputs, .. } =
+                self.processor.stage(*id)
+            else {
+                continue;
+            };
+            for table in inputs.iter().skip(1).flat_map(|input| self.processor.stores_of(input.value)) {
+                joins.entry(table).or_default().push(self.stages.stage(id.0));
+            }
+        }
+        let statements = joins.into_iter().map(|(table, joins)| {
+            let (table, first, others) = (self.stages.stage(table.0), &joins[0], &joins[1..]);
+            quote!(self.#table.retain_since(self.#first.earliest_left() #(.min(self.#others.earliest_left()))*);)
+        });
+        statements.collect()
     }
 }

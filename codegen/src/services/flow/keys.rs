@@ -33,7 +33,7 @@ impl Flow<'_> {
         let stage = &self.processor.flow[index];
         match &stage.operation {
             Operation::KeyBy { key, .. } if !matches!(key, Mapping::Expression(key) if may_be_null(key, stage.key)) => {
-                NewKey::Required(self.mapped(index, key, stage.key, &self.arguments(from)))
+                NewKey::Required(self.mapped(index, key, stage.key, &self.arguments(index, from)))
             }
             _ => NewKey::Optional(self.nullable_key(stage.key, &self.call_expression(index, from))),
         }
@@ -114,12 +114,17 @@ impl Flow<'_> {
     ) -> TokenStream {
         let table = self.processor.stage(with);
         let (constant, on) = (self.names.constant(topic), self.stages.on(index));
-        let row = if join.on.is_some() {
-            let arguments = self.arguments(from);
-            let key = self.nullable_key(table.key, &quote!(expressions::#on(#arguments)));
-            quote!(let row = #key.and_then(|key| output.look_up(&topics::#constant, &key));)
-        } else {
-            quote!(let row = output.look_up(&topics::#constant, key);)
+        let key = join.on.as_ref().map(|_| {
+            let arguments = self.arguments(index, from);
+            self.nullable_key(table.key, &quote!(expressions::#on(#arguments)))
+        });
+        let row = match (key, self.processor.has_globals_on_disk()) {
+            (Some(key), false) => quote!(let row = #key.and_then(|key| output.look_up(&topics::#constant, &key));),
+            (Some(key), true) => {
+                quote!(let row = #key.map_or(Ok(None), |key| output.try_look_up(&topics::#constant, &key))?;)
+            }
+            (None, false) => quote!(let row = output.look_up(&topics::#constant, key);),
+            (None, true) => quote!(let row = output.try_look_up(&topics::#constant, key)?;),
         };
         let found = quote!(row.as_deref());
         let found = if self.facts[with.0].tombstones { quote!(#found.and_then(Option::as_ref)) } else { found };

@@ -5,6 +5,7 @@ use quote::quote;
 use topology::ir::{FieldMapping, Mapping, Operation, Payload, SchemaId, StageId};
 
 use super::{Facts, Flow};
+use crate::services::context;
 use crate::services::fields::{self, Field};
 use crate::services::made::Value;
 use crate::services::names::ident;
@@ -161,7 +162,7 @@ impl Flow<'_> {
         if self.follows_rows(index) {
             return self.changed(index, from, &doc);
         }
-        let made = self.mapped(index, mapping, into, &self.arguments(from));
+        let made = self.mapped(index, mapping, into, &self.arguments(index, from));
         let (made, passed) = match (self.facts[index].tombstones, into) {
             (false, _) => (made, quote!(&event)),
             (true, Payload::String | Payload::Bytes) => (quote!(event.map(|event| #made)), quote!(event.as_deref())),
@@ -248,16 +249,17 @@ impl Flow<'_> {
 
     pub(super) fn call_expression(&self, index: usize, from: StageId) -> TokenStream {
         let function = self.stages.stage(index);
-        let arguments = self.arguments(from);
+        let arguments = self.arguments(index, from);
         quote!(expressions::#function(#arguments))
     }
 
-    /// The key and the event as expression arguments. Numbers are passed by value.
-    pub(super) fn arguments(&self, from: StageId) -> TokenStream {
+    /// The arguments of the expressions of a stage that reads `from`: the key, the event and their context. Numbers are passed by value.
+    pub(super) fn arguments(&self, index: usize, from: StageId) -> TokenStream {
         let stage = self.processor.stage(from);
         let key = argument("key", stage.key);
         let event = argument("event", stage.value);
-        quote!(#key, #event)
+        let context = context::arguments(self.contexts[index]);
+        quote!(#key, #event #context)
     }
 }
 

@@ -1,11 +1,11 @@
-//! Checks that sums and counts fit their types before an aggregate emits them.
+//! Checks that an aggregate has a result before it emits one: that its sums and counts fit their types, and that it has a minimum.
 //!
 //! A record that takes a result out of range fails, which undoes it. A change of a row cannot be undone that way: its retraction
 //! would still arrive, and corrupt the sum. Such a change is applied, and the key has no result until the sum fits again.
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::Operation;
+use topology::ir::{Operation, StageId};
 
 use super::Flow;
 use crate::services::aggregate::Result;
@@ -18,8 +18,27 @@ impl Flow<'_> {
     }
 
     /// A `Result` that says whether the state in the variable `kept` is in range; none where stored state always is.
-    pub(super) fn stored_range(&self, index: usize) -> Option<TokenStream> {
+    fn stored_range(&self, index: usize) -> Option<TokenStream> {
         self.range_check(index).filter(|_| self.tolerates_overflow(index))
+    }
+
+    /// Whether the group in the variable `kept` still has rows; none where an empty group has a result too.
+    pub(super) fn has_rows(&self, index: usize) -> Option<TokenStream> {
+        let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
+        let position = self.processor.deletes_empty_groups(StageId(index), &self.retractions.modes)?;
+        let name = Result::all((self.names, self.stages), self.processor, aggregate, index).get(position)?.name();
+        Some(quote!(!kept.#name.is_empty()))
+    }
+
+    /// Whether the state in the variable `kept` has a result; none where it always has.
+    pub(super) fn has_result(&self, index: usize) -> Option<TokenStream> {
+        both(self.has_rows(index), self.stored_range(index).map(|range| quote!(#range.is_ok())))
+    }
+
+    /// The same for state that has just changed. It logs a result that is out of range.
+    pub(super) fn has_new_result(&self, index: usize) -> Option<TokenStream> {
+        let fits = |range| quote!(#range.inspect_err(stream::aggregate::OutOfRange::log).is_ok());
+        both(self.has_rows(index), self.stored_range(index).map(fits))
     }
 
     fn tolerates_overflow(&self, index: usize) -> bool {
@@ -33,4 +52,8 @@ impl Flow<'_> {
         let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         results.iter().filter_map(|result| result.range_check(stage)).reduce(|all, check| quote!(#all.and(#check)))
     }
+}
+
+fn both(first: Option<TokenStream>, second: Option<TokenStream>) -> Option<TokenStream> {
+    first.into_iter().chain(second).reduce(|first, second| quote!(#first && #second))
 }

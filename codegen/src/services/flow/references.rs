@@ -26,7 +26,7 @@ impl Flow<'_> {
     fn asking(&self, index: usize, from: StageId) -> TokenStream {
         let [referred, by] = self.reference_keys(StageId(index));
         let (on, arguments, lent) =
-            (self.stages.on(index), self.arguments(from), self.lent(self.processor.stage(from).value));
+            (self.stages.on(index), self.arguments(index, from), self.lent(self.processor.stage(from).value));
         let key = self.nullable_key(referred, &quote!(expressions::#on(#arguments)));
         let by = self.names.format(by);
         let both = self.stages.pair(index);

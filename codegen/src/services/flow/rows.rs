@@ -106,7 +106,7 @@ impl Flow<'_> {
     /// Applies a map to a row.
     fn made_of_row(&self, index: usize, from: StageId, mapping: &Mapping, into: Payload) -> TokenStream {
         let lent = self.lent(self.processor.stage(from).value);
-        let made = self.stored(into, &self.mapped(index, mapping, into, &self.arguments(from)));
+        let made = self.stored(into, &self.mapped(index, mapping, into, &self.arguments(index, from)));
         quote!({ #lent Some(#made) })
     }
 
@@ -292,8 +292,8 @@ impl Flow<'_> {
             (Operation::Aggregate(_), _) => {
                 let (store, made) = (self.stages.stage(index), self.stages.made(index));
                 let row = self.stored(stage.value, &quote!(#made(key, kept)));
-                let in_range = self.stored_range(index).map(|range| quote!(.filter(|(kept, _)| #range.is_ok())));
-                quote!(state.#store.row(key) #in_range .map(|(kept, time)| (#row, time)))
+                let exists = self.has_result(index).map(|has_result| quote!(.filter(|(kept, _)| #has_result)));
+                quote!(state.#store.row(key) #exists .map(|(kept, time)| (#row, time)))
             }
             (Operation::Join(Join { on: Some(_), .. }), _) => {
                 let (store, own) = (self.stages.stage(index), own(stage.value));

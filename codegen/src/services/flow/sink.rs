@@ -13,6 +13,7 @@ impl Flow<'_> {
         let names: Vec<String> =
             sink.topics.iter().map(|topic| format!("`{}`", self.names.topology[topic.value].name)).collect();
         let (what, body) = match sink.choice {
+            None if sink.routes_by_type() => ("each record by its type to one of", self.routed(index, from, sink)),
             None => ("to the topic", self.written(index, from, sink, sink.topics[0].value)),
             Some(_) => ("each record to one of", self.chosen(index, from, sink, &names.join(", "))),
         };
@@ -43,20 +44,60 @@ impl Flow<'_> {
         }
     }
 
+    /// Writes a record to the topic that has its type.
+    fn routed(&self, index: usize, from: StageId, sink: &Sink) -> TokenStream {
+        let (stage, topology) = (self.processor.stage(from), self.names.topology);
+        let Payload::OneOf(choice) = stage.value else { return TokenStream::new() };
+        let types = self.names.owned(stage.value);
+        let arms = alternatives(topology, &self.names.catalog, choice).into_iter().filter_map(|alternative| {
+            let (topic, variant) =
+                (*topology.topics_with(sink, alternative.schema).first()?, ident(&alternative.variant));
+            let send = Send::new(self.names, topic, [stage.key, Payload::Schema(alternative.schema)], false);
+            let written = if topology[topic].tombstones { send.value() } else { send.plain() };
+            Some(quote!(#types::#variant(event) => { #written }))
+        });
+        let (written, added) = (quote!(match event { #(#arms)* }), self.added(index, from, sink));
+        let written = if added.is_empty() { written } else { quote!(let sent = #written; sent?; #(#added)* Ok(())) };
+        if !self.facts[index].tombstones {
+            return written;
+        }
+        let compacted = sink.topics.iter().filter(|topic| topology[topic.value].tombstones);
+        let deletions =
+            compacted.map(|topic| Send::new(self.names, topic.value, [stage.key, Payload::Nothing], false).deletion());
+        quote! {
+            let Some(event) = event else {
+                #(#deletions)*
+                return Ok(());
+            };
+            #written
+        }
+    }
+
     fn send(&self, index: usize, from: StageId, topic: TopicId) -> Send {
-        Send::new(self.names, topic, self.processor.stage(from), self.processor.writes_updates(StageId(index)))
+        let Stage { key, value, .. } = self.processor.stage(from);
+        Send::new(self.names, topic, [*key, *value], self.processor.writes_updates(StageId(index)))
     }
 
     /// Writes a record to a topic, with the partition and the headers that the sink gives it. A tombstone gets neither.
     fn written(&self, index: usize, from: StageId, sink: &Sink, topic: TopicId) -> TokenStream {
-        let (node, send, arguments) =
-            (&self.names.topology[topic], self.send(index, from, topic), self.arguments(from));
+        let (node, send) = (&self.names.topology[topic], self.send(index, from, topic));
         let written = match (self.facts[index].tombstones, node.tombstones) {
             (false, false) => send.plain(),
             (false, true) => send.value(),
             (true, false) => send.value_or_nothing(),
             (true, true) => send.value_or_tombstone(),
         };
+        let added = self.added(index, from, sink);
+        if added.is_empty() {
+            return written;
+        }
+        let added = self.with_value(from, &quote!(#(#added)* Ok(())));
+        quote!(#written?; #added)
+    }
+
+    /// The statements that set the partition and the headers of the last record.
+    fn added(&self, index: usize, from: StageId, sink: &Sink) -> Vec<TokenStream> {
+        let arguments = self.arguments(index, from);
         let partition = sink.partition.as_ref().map(|_| {
             let function = self.stages.partition(index);
             quote!(output.select_partition(expressions::#function(#arguments));)
@@ -65,12 +106,7 @@ impl Flow<'_> {
             let (name, function) = (header.field.value.as_str(), self.stages.field(index, position));
             quote!(output.header(#name, expressions::#function(#arguments));)
         });
-        let added: Vec<TokenStream> = partition.into_iter().chain(headers).collect();
-        if added.is_empty() {
-            return written;
-        }
-        let added = self.with_value(from, &quote!(#(#added)* Ok(())));
-        quote!(#written?; #added)
+        partition.into_iter().chain(headers).collect()
     }
 }
 
@@ -86,7 +122,7 @@ struct Send {
 }
 
 impl Send {
-    fn new(names: &Names<'_>, topic: TopicId, from: &Stage, is_update: bool) -> Self {
+    fn new(names: &Names<'_>, topic: TopicId, [key, value]: [Payload; 2], is_update: bool) -> Self {
         let node = &names.topology[topic];
         let argument = |name: &str, given: Payload, payload: Payload| {
             let name = ident(name);
@@ -100,8 +136,8 @@ impl Send {
             constant: names.constant(topic),
             key_format: names.format(node.key.value),
             value_format: names.format(node.value.value),
-            key: argument("key", from.key, node.key.value),
-            event: argument("event", from.value, node.value.value),
+            key: argument("key", key, node.key.value),
+            event: argument("event", value, node.value.value),
             method: ident(if is_update { "update" } else { "send" }),
         }
     }

@@ -10,7 +10,7 @@ use syn::parse_quote;
 use topology::Topology;
 use topology::ir::{
     Aggregate, FlowRole, FlowTopic, Gives, Join, JoinKind, Medium, Operation, Part, Processor, Service, Side, StageId,
-    Window, WindowShape,
+    TimeZone, Window, WindowShape,
 };
 
 use super::Flow;
@@ -219,7 +219,7 @@ impl Flow<'_> {
         let first = part.stages.first().map(|stage| self.processor.stage(*stage).name.as_str()).unwrap_or_default();
         let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
         let on_disk = is_on_disk.then(|| quote! { fn is_on_disk() -> bool { true } });
-        let schemas = self.store_schemas(part, topics);
+        let (schemas, retained) = (self.store_schemas(part, topics), self.retain_versions(part));
         let doc = format!(" The per-partition state of the sub-topology that starts at `{first}`.");
         quote! {
             #[doc = #doc]
@@ -238,6 +238,7 @@ impl Flow<'_> {
 
                 fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
                     #(#shown)*
+                    #retained
                 }
 
                 fn show(&self, query: &mut stream::Query) {
@@ -276,7 +277,11 @@ impl Flow<'_> {
             _ => return quote!(query.size(#name, &self.#store);),
         };
         let format = self.names.format(kept);
-        quote!(query.stage(#name, &self.#store).gives::<#format>(#value);)
+        let gives = self.has_rows(id.0).map_or_else(
+            || quote!(gives::<#format>(#value)),
+            |has_rows| quote!(gives_where::<#format>(|kept| #has_rows, #value)),
+        );
+        quote!(query.stage(#name, &self.#store).#gives;)
     }
 
     /// The fingerprint that prefixes each value in the changelog of a stage.
@@ -344,6 +349,16 @@ impl Flow<'_> {
                 let new = quote!(stream::StreamJoin::new(#form, #within, stream::Join::#kind));
                 (quote!(stream::StreamJoin<#key, #(#types),*>), new)
             }
+            // To the buffer, this is a left join with a stream that has no records.
+            Operation::Join(Join { grace: Some(grace), .. }) => {
+                let (row, grace) =
+                    (self.kept_type(self.processor.inputs(stage).next()?.value), milliseconds(grace.value));
+                let within = quote!(stream::JoinWindow { before: 0, after: 0, grace: #grace });
+                (
+                    quote!(stream::StreamJoin<#key, #row, ()>),
+                    quote!(stream::StreamJoin::new(#form, #within, stream::Join::Left)),
+                )
+            }
             Operation::Aggregate(aggregate) => {
                 let kept = self.state.kept[id.0].as_ref()?;
                 let store = match &aggregate.window {
@@ -351,9 +366,10 @@ impl Flow<'_> {
                     Some(window) => {
                         let (store, shape) = shape(window);
                         let offset = (!window.offset.is_zero()).then(|| milliseconds(window.offset)).into_iter();
+                        let zone = window.time_zone.as_ref().map(time_zone);
                         (
                             quote!(stream::#store<#key, #kept>),
-                            quote!(stream::#store::new(#form, #shape) #(.with_offset(#offset))*),
+                            quote!(stream::#store::new(#form, #shape) #(.with_offset(#offset))* #zone),
                         )
                     }
                 };
@@ -411,6 +427,15 @@ fn shape(window: &Window) -> (Ident, TokenStream) {
         }
     };
     (ident(store), shape)
+}
+
+/// The builder call that passes the transitions of a time zone to a store.
+fn time_zone(zone: &TimeZone) -> TokenStream {
+    let transitions = zone.transitions().iter().map(|(time, offset)| {
+        let (time, offset) = (Literal::i64_unsuffixed(*time), Literal::i32_unsuffixed(*offset));
+        quote!((#time, #offset))
+    });
+    quote!(.with_time_zone(&[#(#transitions),*]))
 }
 
 pub(super) fn milliseconds(time: Duration) -> Literal {

@@ -81,7 +81,7 @@ impl Flow<'_> {
         let index = self.subtotal(stage)?;
         let (function, kept) = (self.stages.subtotal(index), self.state.kept(index)?);
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
-        let arguments = self.arguments(StageId(stage));
+        let arguments = self.arguments(index, StageId(stage));
         let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         let adds = results.iter().filter_map(|result| result.add(&arguments));
         let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));

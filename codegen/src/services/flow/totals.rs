@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
-use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, Stage, StageId, Window, WindowShape};
+use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, RecordContext, Stage, StageId, Window, WindowShape};
 
 use super::operation::argument;
 use super::state::milliseconds;
@@ -105,7 +105,7 @@ impl Flow<'_> {
     /// A closure that applies a record or a change from one input to the state of a key.
     fn accumulate(&self, (index, position): (usize, usize), results: &[Result<'_>]) -> TokenStream {
         let from = self.processor.flow[index].inputs[position].value;
-        let arguments = self.arguments(from);
+        let arguments = self.arguments(index, from);
         let own = results.iter().filter(|result| result.outcome.input() == Some(position));
         let adds = own.clone().filter_map(|result| result.add(&arguments));
         if !self.follows_rows(index) {
@@ -134,6 +134,7 @@ impl Flow<'_> {
         };
         let (store, made) = (self.stages.stage(index), self.stages.made(index));
         let row = self.stored(self.processor.flow[index].value, &quote!(#made(key, window, kept)));
+        let row = self.has_rows(index).map_or(row.clone(), |has_rows| quote!((#has_rows).then(|| #row)));
         Some(
             quote!(let mut previous = stream::WindowResults::around(&state.#store, key, (time, #margin), |window, kept| #row);),
         )
@@ -176,26 +177,26 @@ impl Flow<'_> {
     }
 
     fn emit_result(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
-        let range = self.stored_range(index);
-        let fits = range.as_ref().map(|range| quote!(#range.inspect_err(stream::aggregate::OutOfRange::log).is_ok()));
-        let skip = fits.as_ref().map(|fits| quote!(let fits = #fits; if !fits { return Ok(()); }));
+        let (had_result, fits) = (self.has_result(index), self.has_new_result(index));
         let Facts { readers, apart, .. } = &self.facts[index];
         if readers.is_empty() && apart.is_empty() {
-            return quote!(#skip Ok::<(), HandlerError>(()));
+            let check = fits.map(|fits| quote!(let _fits = #fits;));
+            return quote!(#check Ok::<(), HandlerError>(()));
         }
         let (store, made) = (self.stages.stage(index), self.stages.made(index));
         let window = aggregate.window.is_some().then(|| quote!(window,));
         let result = quote!(#made(key, #window kept));
         if !self.emits_changes(index) {
             let emit = self.emit(index, &self.onward(index, &quote!(key), &quote!(&event)));
-            return quote!(#skip let event = #result; #emit);
+            let Some(fits) = fits else { return quote!(let event = #result; #emit) };
+            return quote!(let event = (#fits).then(|| #result); event.map_or(Ok(()), |event| #emit));
         }
         let row = self.stored(aggregate.into.value, &result);
         let emit = self.emit(index, &self.onward_change(index, &quote!(key)));
         match aggregate.window.as_ref().map(|window| window.shape) {
-            None if range.is_some() => quote! {
+            None if fits.is_some() => quote! {
                 let (new, previous) = (if #fits { Some(#row) } else { None }, state.#store.previous());
-                let change = stream::Change { new, old: previous.filter(|kept| #range.is_ok()).map(|kept| #row), time };
+                let change = stream::Change { new, old: previous.filter(|kept| #had_result).map(|kept| #row), time };
                 if change.old.is_none() && change.new.is_none() {
                     return Ok(());
                 }
@@ -214,6 +215,12 @@ impl Flow<'_> {
                 }
                 #emit
             },
+            Some(_) if fits.is_some() => quote! {
+                let new = if #fits { Some(#row) } else { None };
+                let change = stream::Change { new, old: previous.take(window).flatten(), time };
+                let change = (change.old.is_some() || change.new.is_some()).then_some(change);
+                change.map_or(Ok(()), |change| #emit)
+            },
             Some(_) => quote! {
                 let change = stream::Change { new: Some(#row), old: previous.take(window), time };
                 #emit
@@ -221,14 +228,14 @@ impl Flow<'_> {
         }
     }
 
-    /// Runs `onward` with the variable `time` as event time and, if a `suppress` needs it, with the variable `window`.
+    /// Runs `onward` with the variable `time` as event time and, if a downstream stage needs it, with the variable `window`.
     fn emit(&self, index: usize, onward: &TokenStream) -> TokenStream {
-        let is_held = |stage: &Stage| {
-            matches!(stage.operation, Operation::Suppress { .. })
+        let needs_window = |(stage, context): (&Stage, &RecordContext)| {
+            (context.has_window || matches!(stage.operation, Operation::Suppress { .. }))
                 && self.processor.windows_before(stage).is_some_and(|(aggregate, _)| aggregate.0 == index)
         };
         let timed = quote!(output.at(time, |output| { #onward }));
-        if self.processor.flow.iter().any(is_held) {
+        if self.processor.flow.iter().zip(&self.contexts).any(needs_window) {
             quote!(stream::in_window(output, window, |output| #timed))
         } else {
             timed

@@ -84,8 +84,8 @@ impl Flow<'_> {
         let times: Vec<TokenStream> = sources.iter().map(time).collect();
         let time =
             if let [time] = &times[..] { time.clone() } else { quote!([#(#times),*].into_iter().flatten().min()) };
-        let (constant, lent) = (self.names.constant(topic), self.lent_value(timed.0));
-        Some(quote!(.event_time(topics::#constant, |key, event, timestamp| { #lent #time })))
+        let (constant, lent) = (self.source_topic(topic, sources), self.lent_value(timed.0));
+        Some(quote!(.event_time(#constant, |key, event, timestamp| { #lent #time })))
     }
 
     /// The fields `inputs` and `after`.

@@ -17,16 +17,16 @@ impl Flow<'_> {
             let Some(state) = state else {
                 for input in &part.inputs {
                     if let Input::Topic(topic, stages) = input {
-                        let (constant, read) = (self.names.constant(*topic), self.reader(stages, None));
-                        flows.insert(*topic, quote!(.flow(topics::#constant, #read)));
+                        let (constant, read) = (self.source_topic(*topic, stages), self.reader(stages, None));
+                        flows.insert(*topic, quote!(.flow(#constant, #read)));
                     }
                 }
                 continue;
             };
             let inputs = part.inputs.iter().map(|input| match input {
                 Input::Topic(topic, stages) => {
-                    let (constant, read) = (self.names.constant(*topic), self.reader(stages, Some(state)));
-                    quote!(.input(topics::#constant, #read))
+                    let (constant, read) = (self.source_topic(*topic, stages), self.reader(stages, Some(state)));
+                    quote!(.input(#constant, #read))
                 }
                 Input::Own(role) => {
                     let read = self.stages.reader(*role);
@@ -46,6 +46,13 @@ impl Flow<'_> {
             );
         }
         flows.into_values().chain(parts).chain(self.event_time()).collect()
+    }
+
+    /// A topic as its source stages read it: without decoding the keys, if they are unused.
+    pub(super) fn source_topic(&self, topic: TopicId, sources: &[StageId]) -> TokenStream {
+        let (constant, key) = (self.names.constant(topic), self.names.topology[topic].key.value);
+        let is_unused = sources.iter().any(|source| self.processor.stage(*source).key != key);
+        if is_unused { quote!(topics::#constant.without_keys()) } else { quote!(topics::#constant) }
     }
 
     /// Registers the event topic of an event-sourced aggregate, and the function that applies its events.

@@ -8,8 +8,8 @@ use super::scope::Types;
 use super::target;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{Aggregate, Function, Outcome, Payload, Processor, Stage, StageId, Window, WindowShape};
-use crate::rust::RustType;
+use crate::ir::{Aggregate, Function, Outcome, Payload, Stage, Window, WindowShape};
+use crate::rust::{RustType, record};
 use crate::source::{Location, Spanned};
 
 /// One function of an aggregate, with what it takes of each record.
@@ -26,21 +26,38 @@ pub(super) struct Call<'a> {
     pub(super) field: Option<&'a Spanned<String>>,
 }
 
-/// Functions make Avro records and plain values; only those can be kept.
+/// An accumulator is stored as Avro, which has no equivalent for some types of Protobuf and JSON Schema.
 pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) -> Option<Diagnostic> {
-    let schemas = types.topology.schemas_of(aggregate.into.value);
-    let other = schemas.into_iter().find(|schema| types.topology[*schema].avro_root().is_none())?;
-    let has_function = aggregate.results.iter().any(|(_, outcome)| matches!(outcome, Outcome::Function { .. }));
-    let name = &types.topology[other].name;
-    has_function.then(|| {
+    let Payload::Schema(schema) = aggregate.into.value else { return None };
+    let schema = Some(&types.topology[schema]).filter(|schema| schema.avro_root().is_none())?;
+    let is_storable =
+        |field: &Spanned<String>| record::aggregated_type(schema, &types.topology.avro, &field.value).is_some();
+    let (field, _) = aggregate
+        .results
+        .iter()
+        .find(|(field, outcome)| outcome.input().is_some() && !field.is_some_and(is_storable))?;
+    let (what, place, help) = match field {
+        Some(field) => (
+            format!("field `{}`", field.value),
+            field.location,
+            "aggregate into a field of one of those types, and convert it in a downstream `map`",
+        ),
+        None => (
+            "a whole record".to_owned(),
+            aggregate.into.location,
+            "write one function for each field, or use `to_table` for the latest record",
+        ),
+    };
+    Some(
         AGGREGATE_TYPE
-            .finding(format!("aggregate of stage `{}` cannot produce a schema that is not Avro", stage.name))
-            .label(aggregate.into.location, format!("`{name}` is not an Avro schema"))
-            .note("The results of aggregate functions are stored as Avro or as a primitive type.")
-            .help(format!(
-                "aggregate into an Avro record or a primitive type, then add a downstream `map` with `into: {name}`"
-            ))
-    })
+            .finding(format!("aggregate of stage `{}` cannot store {what} of schema `{}`", stage.name, schema.name))
+            .label(place, "this has another type")
+            .note(
+                "In Protobuf and JSON Schema, an aggregate function can compute a signed integer, a floating-point number, a \
+                 boolean, a string, bytes, or a list of those.",
+            )
+            .help(help),
+    )
 }
 
 /// A record that comes between two sessions makes one of them; how what a `fold` has made of each goes together, only its `merge`
@@ -63,16 +80,11 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
 }
 
 /// Where and why a function may be left without any record. `rank` is the second argument of `max_by` or `min_by`.
-pub(super) fn may_be_empty(
-    (processor, id): (&Processor, StageId),
-    outcome: &Outcome,
-    rank: Option<&(&Expression, Made)>,
-) -> Option<(Location, &'static str)> {
+pub(super) fn may_be_empty(outcome: &Outcome, rank: Option<&(&Expression, Made)>) -> Option<(Location, &'static str)> {
     let Outcome::Function { filter, .. } = outcome else { return None };
     let filtered = filter.as_ref().map(|filter| (filter.location, "no record may pass this"));
     let null = rank.filter(|(_, made)| made.is_nullable()).map(|(by, _)| (by.location, "this may be null"));
-    let input = processor.stage(id).inputs.first().filter(|_| processor.stores_all_values(id, outcome));
-    filtered.or(null).or(input.map(|input| (input.location, "all rows of a key may be retracted")))
+    filtered.or(null)
 }
 
 /// Checks that the second argument of `max_by` or `min_by` can be compared.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::{NamedKind, TypeId};
 
-use crate::ir::{Payload, Setting, Topology};
+use crate::ir::{Payload, RecordContext, Setting, Topology};
 use crate::rust::ident::snake_case;
 use crate::rust::{NullPlace, RustField, RustType, RustTypes, record};
 use crate::source::Location;
@@ -55,6 +55,8 @@ pub(super) struct Scope<'s> {
     pub(super) may_assign: bool,
     /// Whether it is about the record that was read, whose headers it can ask for.
     pub(super) has_headers: bool,
+    /// Whether it can use the event time and the window of the record.
+    pub(super) context: RecordContext,
     /// The functions that the processor has of its own.
     pub(super) functions: Option<&'s BTreeSet<String>>,
     /// The fields of the variable `settings`.
@@ -172,6 +174,7 @@ impl<'s> Scope<'s> {
             || self.also.contains(&name)
             || (self.other.is_some() && name == "other")
             || (!self.settings.is_empty() && name == Setting::VARIABLE)
+            || self.context.has(name)
             || (self.has_headers && name == "header");
         is_there || self.functions.is_some_and(|functions| functions.contains(name)) || self.name(name).is_some()
     }

@@ -13,7 +13,7 @@ use super::scope::{Defined, Scope};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::Setting;
+use crate::ir::{RecordContext, Setting};
 use crate::rust::{RustField, RustType};
 use crate::source::Location;
 use crate::verbatim::Verbatim;
@@ -176,16 +176,8 @@ impl Walk<'_> {
             self.findings.push(finding.help("declare them next to `flow`, such as `settings: { limit: 100 }`"));
             return;
         }
-        if name == "header" {
-            self.findings.push(
-                finding
-                    .label(self.at(ident), "these records have no headers")
-                    .note(
-                        "State stores do not retain headers, so table rows, aggregation results and records buffered \
-                         by a join or until a later time have none.",
-                    )
-                    .help("copy the header into the value with an upstream `map`"),
-            );
+        if let Some([label, note, help]) = unavailable(&name).filter(|_| name == "header" || !scope.is_of_all) {
+            self.findings.push(finding.label(self.at(ident), label).note(note).help(help));
             return;
         }
         if name == "state" && scope.also.contains(&alias::STATE_VARIABLE) {
@@ -370,6 +362,31 @@ impl Walk<'_> {
         };
         self.findings.push(finding);
     }
+}
+
+/// The label, the note and the help for a property of records that only some stages can see.
+fn unavailable(name: &str) -> Option<[&'static str; 3]> {
+    Some(match name {
+        "header" => [
+            "these records have no headers",
+            "State stores do not retain headers, so table rows, aggregation results and records buffered by a join or until a \
+             later time have none.",
+            "copy the header into the value with an upstream `map`",
+        ],
+        RecordContext::TIME => [
+            "the event time is not available in this stage",
+            "The retraction of an updated row does not have the time of that row. Sources, stream-stream joins, `process` and \
+             the filters upstream of an `enrich` do not have the variable either.",
+            "use it in an upstream or downstream stage with append-only input, such as one that reads a `to_stream`",
+        ],
+        RecordContext::WINDOW => [
+            "no window is available in this stage",
+            "An aggregation has its window only outside its functions. A stateless stage sees it if only filters and maps are between \
+             them, and for sessions only with `emit: final`.",
+            "copy the window into the value, with a field such as `start: window.start` in the aggregation",
+        ],
+        _ => return None,
+    })
 }
 
 /// What to write on the right instead, and whether that is certain.

@@ -34,11 +34,16 @@ fn findings(stages: &[&str]) -> Vec<&'static str> {
 #[test]
 fn a_stage_that_cannot_retract_is_a_warning() {
     let as_records: &[&[&str]] = &[
-        &["result: { from: sums, aggregate: max(event), into: long }"],
-        &["tiers: { from: counts, key_by: event % 2 }", "result: { from: tiers, aggregate: max(event), into: long }"],
+        &["result: { from: sums, aggregate: first(event), into: long }"],
+        &["result: { from: sums, window: { tumbling: 1h }, aggregate: max(event), into: long }"],
+        &[
+            "hours: { from: sales, window: { tumbling: 1h }, aggregate: count(), into: long }",
+            "result: { from: hours, window: { tumbling: 1d, time_zone: Asia/Kolkata }, aggregate: sum(event), into: long }",
+        ],
         &["result: { from: sums, window: { tumbling: 1h }, aggregate: sum(event), into: long }"],
         &["result: { from: minutes, window: { tumbling: 90s }, aggregate: sum(event), into: long }"],
         &["result: { from: minutes, window: { tumbling: 1h, offset: 30s }, aggregate: sum(event), into: long }"],
+        &["result: { from: minutes, window: { tumbling: 90s }, aggregate: max(event), into: long }"],
         &["once: { from: sums, dedupe: 1m }", "result: { from: once, aggregate: sum(event), into: long }"],
         &["all: { merge: [sums, sales] }", "result: { from: all, aggregate: sum(event), into: long }"],
         &["result: { from: sales, join: sums, within: 1m, map: other, into: long }"],
@@ -58,10 +63,38 @@ fn a_stage_that_cannot_retract_is_a_warning() {
 }
 
 #[test]
-fn a_maximum_whose_rows_can_all_be_retracted_must_be_nullable() {
-    for stage in ["from: stock, aggregate: max(event)", "from: sums, aggregate: 'max_by(event, event)'"] {
-        assert_eq!(findings(&[&format!("result: {{ {stage}, into: long }}")]), ["flow::aggregate-type"], "{stage}");
+fn a_maximum_over_updates_needs_no_nullable_result() {
+    for stage in
+        ["stock, aggregate: max(event)", "sums, aggregate: max(event)", "sums, aggregate: 'max_by(event, event)'"]
+    {
+        assert_eq!(findings(&[&format!("result: {{ from: {stage}, into: long }}")]), [""; 0], "{stage}");
     }
+}
+
+#[test]
+fn a_value_that_a_retraction_would_not_have_is_not_in_scope() {
+    let sessions = "visits: { from: sales, window: { session: 1m }, aggregate: count(), into: long }";
+    let unavailable: &[&[&str]] = &[
+        &["result: { from: sums, filter: event_time.0 > 0 }"],
+        &["result: { from: stock, map: event_time.0, into: long }"],
+        &["result: { from: sales, map: window.end.0, into: long }"],
+        &[sessions, "result: { from: visits, map: window.end.0, into: long }"],
+        &["calm: { from: minutes, suppress: 1m }", "result: { from: calm, map: window.end.0, into: long }"],
+    ];
+    for stages in unavailable {
+        assert_eq!(findings(stages), ["expression::unknown-name"], "{stages:?}");
+    }
+}
+
+#[test]
+fn a_grace_period_needs_a_stream_and_a_table_with_enough_history() {
+    let join = |from: &str, history: &str| {
+        let table = format!("versions: {{ to_table: sales, history: {history} }}");
+        findings(&[&table, &format!("result: {{ from: {from}, join: versions, grace: 1m, map: other, into: long }}")])
+    };
+    assert_eq!(join("sales", "1m"), [""; 0]);
+    assert_eq!(join("sales", "59s"), ["flow::join-grace"]);
+    assert_eq!(join("stock", "1m"), ["flow::join-grace"]);
 }
 
 #[test]

@@ -15,7 +15,8 @@ use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
 use crate::grammar::stage::WINDOW;
-use crate::ir::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
+use crate::ir::{Aggregate, Emit, Function, Lateness, Outcome, Payload, Results, TimeZone, Window, WindowShape};
+use crate::rust::record;
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
@@ -56,7 +57,14 @@ pub(super) fn resolve<'t>(
         None => None,
         Some(window) => Some(window?),
     };
-    Some(Aggregate { window, results, into: into? })
+    let into = into?;
+    Some(Aggregate { window, results, nullable_fields: nullable_fields(into.value, contracts), into })
+}
+
+fn nullable_fields(into: Payload, contracts: &Contracts<'_>) -> Box<[String]> {
+    let Payload::Schema(schema) = into else { return Box::default() };
+    let fields = record::fields(&contracts.schemas[schema.index()], &contracts.avro).into_iter().flatten();
+    fields.filter(|field| field.is_nullable).map(|field| field.name).collect()
 }
 
 /// A function over all records, or an expression over what they have in common. Whether that is Rust is the business of
@@ -162,6 +170,7 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
         _ => length.map(|size| WindowShape::Regular { size, every: size }),
     };
     let offset = fields.get("offset").map_or(Some(Duration::ZERO), |field| offset(&field, (name, shape?), findings));
+    let time_zone = fields.get("time_zone").map_or(Some(None), |field| time_zone(&field, shape?, findings).map(Some));
     let grace = fields.get("grace").map_or(Some(Duration::ZERO), |field| time::length(&field, findings));
     let emit = fields.get("emit").and_then(|field| field.word(findings));
     let emit = emit.map_or(Emit::Eager, |emit| emit.value);
@@ -171,6 +180,7 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
         declared,
         shape: shape?,
         offset: offset?,
+        time_zone: time_zone?,
         grace: grace?,
         emit,
         late: late.unwrap_or(Spanned::new(Lateness::Drop, declared)),
@@ -193,4 +203,32 @@ fn offset(field: &Field<'_>, (name, shape): (&str, WindowShape), findings: &mut 
     };
     let offset = offset.checked_rem(every.as_millis())?;
     u64::try_from(offset).ok().map(Duration::from_millis)
+}
+
+/// The `time_zone` of a window.
+fn time_zone(field: &Field<'_>, shape: WindowShape, findings: &mut Findings) -> Option<TimeZone> {
+    let is_in_hours = |length: Duration| length.as_millis().is_multiple_of(Duration::from_hours(1).as_millis());
+    if !matches!(shape, WindowShape::Regular { size, every } if is_in_hours(size) && is_in_hours(every)) {
+        let message = format!("`time_zone` of {} needs tumbling or hopping windows of whole hours", field.subject);
+        let finding = field.point(Diagnostic::error("flow::misplaced-key", message), "this key");
+        let finding = finding.note(
+            "Sliding and session windows do not start at fixed times, and a repeated hour would fall into one short window.",
+        );
+        findings.push(finding.help("remove `time_zone`"));
+        return None;
+    }
+    let name = field.text("the name of a time zone", findings)?.value;
+    let zone = TimeZone::named(name);
+    if zone.is_none() {
+        let finding = Diagnostic::error("reference::unresolved", format!("time zone `{name}` does not exist"));
+        let help = findings.nearest(name, TimeZone::names()).map_or_else(
+            || {
+                "write a name of the IANA database, such as `Europe/Berlin`, or use `offset` for a fixed offset"
+                    .to_owned()
+            },
+            |nearest| format!("did you mean `{nearest}`?"),
+        );
+        findings.push(field.point(finding, "no such time zone").help(help));
+    }
+    zone
 }

@@ -1,4 +1,4 @@
-//! Resolves `join`, with its `kind`, `within`, `map` and `into`.
+//! Resolves `join`, with its `kind`, `within`, `grace`, `map` and `into`.
 
 use std::time::Duration;
 
@@ -18,6 +18,8 @@ pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findin
     let kind = kind.flatten().unwrap_or(Spanned::new(JoinKind::Inner, fields.place));
     let on = fields.get("on").map(|field| mapping::expression(&field, findings));
     let within = fields.get("within").map(|field| within(&field, findings));
+    let grace =
+        fields.get("grace").and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.location())));
     let map = fields.require("map", "{ FIELD: EXPRESSION }", findings);
     let (mapping, into) = mapping::resolve(fields, &map?, contracts, findings)?;
     let within = match within {
@@ -29,7 +31,7 @@ pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findin
         Some(on) => Some(on?),
     };
     // Whether the other stage is a global table shows when it is there.
-    Some(Join { kind, on, is_global: false, within, mapping, into })
+    Some(Join { kind, on, is_global: false, within, grace, mapping, into })
 }
 
 /// One duration for both directions, or each by itself.

@@ -87,10 +87,9 @@ pub(super) fn state<'t>(
     let name = field.value.text();
     if matches!(name, "disk" | "memory") && contracts.declared.place(name).is_none() {
         let finding = Diagnostic::error("reference::unresolved", format!("schema `{name}` is not declared"));
-        let finding = field.point(finding, "no such schema").note(
-            "`state` is the type of the state of a `process`. `store` on the processor selects memory or disk, but \
-             the state of a `process` is always in memory.",
-        );
+        let finding = field
+            .point(finding, "no such schema")
+            .note("`state` is the type of the state of a `process`. `store` on the processor selects memory or disk.");
         findings.push_absence(finding.help("write the name of a schema, or `string`, `bytes`, `int` or `long`"));
         return None;
     }

@@ -8,7 +8,7 @@ use crate::findings::Findings;
 use crate::ir::{Sink, TopicId};
 use crate::syntax::Kind;
 
-/// Reads a topic, or a list of them with what chooses one.
+/// Reads a topic, or a list of them. Without `choose`, the type of a record selects one.
 pub(super) fn resolve<'t>(
     fields: &Fields<'t>,
     operation: &Field<'t>,
@@ -17,11 +17,9 @@ pub(super) fn resolve<'t>(
 ) -> Option<Sink> {
     let (topics, choice) = match (operation.value.kind(), fields.get("choose")) {
         (Kind::Sequence(_), _) | (_, Some(_)) => {
-            let choice = fields.require("choose", "EXPRESSION", findings);
-            (
-                list(operation, declared, findings).filter(|topics| !topics.is_empty()),
-                choice.and_then(|field| mapping::expression(&field, findings)).map(Some),
-            )
+            let choice =
+                fields.get("choose").map_or(Some(None), |field| mapping::expression(&field, findings).map(Some));
+            (list(operation, declared, findings).filter(|topics| !topics.is_empty()), choice)
         }
         _ => (declared.find(operation, findings).map(|topic| vec![topic]), Some(None)),
     };

@@ -2,6 +2,7 @@
 
 use super::super::fields::{Field, Fields, either, list, name};
 use super::super::time;
+use super::super::topic::Payloads;
 use super::{Scope, aggregate, enrich, join, mapping, sink};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
@@ -11,6 +12,7 @@ use crate::grammar::stage::STAGE;
 use crate::ir::{FieldMapping, Operation};
 use crate::name::StageName;
 use crate::source::{Location, Spanned};
+use crate::syntax::Kind;
 
 const OPERATIONS: [&str; 20] = [
     "source",
@@ -35,7 +37,7 @@ const OPERATIONS: [&str; 20] = [
     "sink",
 ];
 /// Keys that go with some operations only.
-const COMPANIONS: [(&str, &[&str]); 12] = [
+const COMPANIONS: [(&str, &[&str]); 13] = [
     ("history", &["table", "to_table"]),
     ("time", &["source", "table"]),
     ("choose", &["sink"]),
@@ -48,6 +50,7 @@ const COMPANIONS: [(&str, &[&str]); 12] = [
     ("kind", &["join"]),
     ("on", &["join"]),
     ("within", &["join"]),
+    ("grace", &["join"]),
 ];
 /// Operations that read a topic.
 const SOURCES: [&str; 3] = ["source", "table", "global"];
@@ -147,7 +150,11 @@ fn operation<'t>(
         "enrich" => Operation::Enrich(enrich::resolve(fields, operation, scope.contracts, findings)?),
         "process" => {
             let keeps = mapping::state(fields, scope.contracts, findings);
-            let into = mapping::into(fields, scope.contracts, findings);
+            let into = match fields.get("into").filter(|field| matches!(field.value.kind(), Kind::Sequence(_))) {
+                Some(list) => Payloads { contracts: scope.contracts, choices: &mut scope.choices.borrow_mut() }
+                    .read(&list, findings),
+                None => mapping::into(fields, scope.contracts, findings),
+            };
             Operation::Process { step: mapping::expression(operation, findings)?, keeps: keeps?, into: into? }
         }
         "aggregate" => {
@@ -230,6 +237,9 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
             .note("`state` declares the state type of a `process`. `store` selects where a processor stores its state.")
             .help(format!("remove `{key}`, and write `store: {}` on the processor", field.value.text())),
         "state" => finding.note("`state` declares the state type of a `process`.").help(format!("remove `{key}`")),
+        "grace" => finding
+            .note("On a stage, `grace` configures a stream-table join.")
+            .help("remove `grace`, or move it into the `window` of an aggregate"),
         "kind" | "on" | "within" => finding.note("This key configures a `join`.").help(format!("remove `{key}`")),
         _ => finding
             .note("`into` declares the output type of a stage that transforms its records.")

@@ -13,15 +13,15 @@ use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
 /// Reads keys and values.
-pub(super) struct Payloads<'c, 't> {
-    pub(super) contracts: &'c Contracts<'t>,
+pub(in crate::resolve) struct Payloads<'c, 't> {
+    pub(in crate::resolve) contracts: &'c Contracts<'t>,
     /// The lists of schemas so far.
-    pub(super) choices: &'c mut Vec<Choice>,
+    pub(in crate::resolve) choices: &'c mut Vec<Choice>,
 }
 
 impl<'t> Payloads<'_, 't> {
     /// A word, a schema or a list of schemas.
-    pub(super) fn read(&mut self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Payload>> {
+    pub(in crate::resolve) fn read(&mut self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Payload>> {
         match field.value.kind() {
             Kind::Sequence(items) => {
                 let items: Vec<_> = items.iter().map(|value| Field { value, ..*field }).collect();

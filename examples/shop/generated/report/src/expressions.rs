@@ -16,7 +16,7 @@ use crate::events::*;
 
 /// The key of stage `by-region`.
 pub(crate) fn stage_by_region(
-    key: &str,
+    key: &(),
     event: &Payment,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
@@ -52,7 +52,7 @@ pub(crate) fn stage_minutes_total(
 
 /// The flat map of stage `words`.
 pub(crate) fn stage_words(
-    key: &str,
+    key: &(),
     event: &Order,
 ) -> impl IntoIterator<Item = impl AsRef<str>> {
     let note = &event.note;
@@ -61,7 +61,7 @@ pub(crate) fn stage_words(
 
 /// The key of stage `by-word`.
 pub(crate) fn stage_by_word(
-    key: &str,
+    key: &(),
     event: &str,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;

@@ -13,7 +13,7 @@ use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `payments`: reads the topic `payments`.
 pub(crate) fn stage_payments(
-    key: &str,
+    key: &(),
     event: &events::Payment,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -23,7 +23,7 @@ pub(crate) fn stage_payments(
 
 /// Stage `by-region`: sets the key to `region`.
 fn stage_by_region(
-    key: &str,
+    key: &(),
     event: &events::Payment,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -107,7 +107,7 @@ fn stage_revenue(
 
 /// Stage `orders`: reads the topic `orders`.
 pub(crate) fn stage_orders(
-    key: &str,
+    key: &(),
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -117,7 +117,7 @@ pub(crate) fn stage_orders(
 
 /// Stage `words`: emits one record per item of `note.iter().flat_map(|note| note.split_whitespace())`.
 fn stage_words(
-    key: &str,
+    key: &(),
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -130,7 +130,7 @@ fn stage_words(
 
 /// Stage `by-word`: sets the key to `event.to_lowercase()`.
 fn stage_by_word(
-    key: &str,
+    key: &(),
     event: &str,
     output: &mut Output,
 ) -> Result<(), HandlerError> {

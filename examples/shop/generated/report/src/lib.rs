@@ -46,8 +46,8 @@ pub fn processor() -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Skip,
         })
-        .flow(topics::ORDERS, flow::stage_orders)
-        .flow(topics::PAYMENTS, flow::stage_payments)
+        .flow(topics::ORDERS.without_keys(), flow::stage_orders)
+        .flow(topics::PAYMENTS.without_keys(), flow::stage_payments)
         .part(
             topology_runtime::stream::SubTopology::<state::CountsState>::new()
                 .input(

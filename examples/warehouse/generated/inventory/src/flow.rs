@@ -91,21 +91,24 @@ fn stage_stock(
             },
         );
     let Some((kept, time)) = updated else { return Err(stream::unknown_row("stock")) };
-    let fits = kept
+    let event = (kept
         .pieces
         .check("the sum in field `pieces` of stage `stock`")
         .inspect_err(stream::aggregate::OutOfRange::log)
-        .is_ok();
-    if !fits {
-        return Ok(());
-    }
-    let event = stage_stock_made(key, kept);
-    output
-        .at(
-            time,
-            |output| {
-                stage_missing(key, &event, state, output)?;
-                stage_stock_out(key, &event, state, output)
+        .is_ok())
+        .then(|| stage_stock_made(key, kept));
+    event
+        .map_or(
+            Ok(()),
+            |event| {
+                output
+                    .at(
+                        time,
+                        |output| {
+                            stage_missing(key, &event, state, output)?;
+                            stage_stock_out(key, &event, state, output)
+                        },
+                    )
             },
         )
 }

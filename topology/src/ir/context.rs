@@ -1,0 +1,57 @@
+//! Decides which stages can see the event time and the window of a record in their expressions.
+//!
+//! A retraction evaluates an expression again for the previous version of a row, and must get the same result. A value that the row does not
+//! store is therefore available only if nothing is retracted, or if it is the same for all versions.
+
+use super::{ChangelogMode, Emit, Join, Operation, Processor, StageId, WindowShape};
+
+/// The properties of a record that the expressions of a stage can use besides its key, value and headers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RecordContext {
+    /// Whether the variable `event_time` exists.
+    pub has_time: bool,
+    /// Whether the variable `window` exists. It is that of the upstream aggregation.
+    pub has_window: bool,
+}
+
+impl RecordContext {
+    /// The name of the variable with the event time.
+    pub const TIME: &'static str = "event_time";
+    /// The name of the variable with the window.
+    pub const WINDOW: &'static str = "window";
+
+    /// Whether it has a variable with this name.
+    pub fn has(self, name: &str) -> bool {
+        (self.has_time && name == Self::TIME) || (self.has_window && name == Self::WINDOW)
+    }
+}
+
+impl Processor {
+    /// The context of each stage.
+    pub fn record_contexts(&self) -> Vec<RecordContext> {
+        let modes = self.changelog_modes();
+        // These filters also run ahead of the flow, to select the records for the external call.
+        let runs_ahead = |id: StageId| {
+            self.enrichers().any(|(enrich, _)| self.upstream(self.stage(enrich)).any(|(upstream, _)| upstream == id))
+        };
+        let contexts = self.flow.iter().enumerate().map(|(index, stage)| {
+            let inputs = match &stage.operation {
+                Operation::Join(Join { within: Some(_), .. }) | Operation::Process { .. } => &[][..],
+                Operation::Filter { .. } if runs_ahead(StageId(index)) => &[][..],
+                Operation::Join(_) => &stage.inputs[..1],
+                _ => &stage.inputs[..],
+            };
+            // A session grows, so the window of its previous result is unknown.
+            let is_fixed = self.windows_before(stage).is_some_and(|(_, window)| {
+                window.emit == Emit::Final || !matches!(window.shape, WindowShape::Session(_))
+            });
+            let is_delayed = stage.operation.has_state();
+            RecordContext {
+                has_time: !inputs.is_empty()
+                    && inputs.iter().all(|input| modes[input.value.0] == ChangelogMode::AppendOnly),
+                has_window: is_fixed && !is_delayed,
+            }
+        });
+        contexts.collect()
+    }
+}

@@ -1,0 +1,110 @@
+//! Decides which aggregate functions store all their values in order to retract them: `min`, `max`, `count_distinct`, `min_by` and `max_by`.
+//!
+//! That costs state for every row, so it is avoided where earlier versions of a row cannot change the result, as in the `max` of a count.
+
+use super::{
+    Aggregate, ChangelogMode, Deletion, Function, Mapping, Operation, Outcome, Processor, RowKey, Stage, StageId,
+    Updates, Window,
+};
+use crate::expression::Expression;
+use crate::rust::ident::snake_case;
+
+impl Processor {
+    /// Whether a function of a stage stores all its values, so that it can retract the one that is its result.
+    pub fn stores_all_values(&self, stage: StageId, outcome: &Outcome) -> bool {
+        self.stores_all(stage, outcome, &self.changelog_modes())
+    }
+
+    /// The position of a result that cannot be null, and has no value once all rows of its group are retracted. Such a group is deleted.
+    pub fn deletes_empty_groups(&self, stage: StageId, modes: &[ChangelogMode]) -> Option<usize> {
+        let Operation::Aggregate(Aggregate { results, nullable_fields, .. }) = &self.stage(stage).operation else {
+            return None;
+        };
+        results.iter().position(|(field, outcome)| {
+            field.is_none_or(|field| !nullable_fields.contains(&field.value))
+                && outcome.typed_as().is_some_and(Function::needs_a_record)
+                && self.stores_all(stage, outcome, modes)
+        })
+    }
+
+    fn stores_all(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
+        let is_ranked = matches!(outcome, Outcome::Function { ranking: Some(_), .. });
+        (is_ranked || self.needs_all_values(stage, outcome, modes)) && self.applies_retractions(stage, modes)
+    }
+
+    /// Whether a result is a `min`, `max` or `count_distinct` that earlier versions of a row would change.
+    pub(super) fn needs_all_values(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
+        outcome.typed_as().is_some_and(Function::retracts_with_all_values)
+            && !self.ignores_earlier_versions(stage, outcome, modes)
+    }
+
+    /// Whether a function has the same result with the earlier versions of each row as without them.
+    pub(crate) fn ignores_earlier_versions(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
+        let Outcome::Function { function, input, argument, filter: None, .. } = outcome else { return false };
+        let input = self.stage(stage).inputs[*input].value;
+        let Some(updates) = modes[input.0].updates() else { return false };
+        let origin = self.stage(updates.origin);
+        let is_unchanged = self.path_to_origin(input, updates).all(|stage| match stage.operation {
+            Operation::Map { .. } => *function == Function::Last && updates.row_key != RowKey::Regrouped,
+            _ => stage.keeps_rows_of(origin),
+        });
+        let argument = argument.as_ref().map(Expression::words).unwrap_or_default();
+        let argument = argument.strip_prefix("event.").unwrap_or(&argument);
+        let source = origin.functions().find(|(name, _)| *name == argument).map(|(_, function)| function);
+        let is_monotonic = matches!(
+            (function, source),
+            (Function::Max, Some(Function::Count | Function::CountDistinct | Function::Max))
+                | (Function::Min, Some(Function::Min))
+        );
+        // The results of an aggregate that retracts can move in both directions.
+        let only_adds = || !self.applies_retractions(updates.origin, modes);
+        // A window that is split between two others would leave an intermediate result in the first.
+        let is_split =
+            origin.window().and(self.stage(stage).window()).is_some_and(|window| !updates.stay_within(window));
+        is_unchanged
+            && !is_split
+            && updates.deletion == Deletion::Never
+            && (*function == Function::Last || (is_monotonic && only_adds()))
+    }
+
+    /// The stages from one with `updates` up to their origin, without the origin.
+    pub(crate) fn path_to_origin(&self, stage: StageId, updates: Updates) -> impl Iterator<Item = &Stage> {
+        let stages = std::iter::once((stage, self.stage(stage))).chain(self.upstream(self.stage(stage)));
+        stages.take_while(move |(id, _)| *id != updates.origin).map(|(_, stage)| stage)
+    }
+}
+
+impl Stage {
+    /// Its window, if it is a windowed aggregation.
+    pub(crate) fn window(&self) -> Option<&Window> {
+        if let Operation::Aggregate(aggregate) = &self.operation { aggregate.window.as_ref() } else { None }
+    }
+
+    /// The aggregate functions of the stage, by the names of their results in downstream expressions.
+    pub(crate) fn functions(&self) -> impl Iterator<Item = (&str, Function)> {
+        let aggregate = if let Operation::Aggregate(aggregate) = &self.operation { Some(aggregate) } else { None };
+        aggregate.into_iter().flat_map(|aggregate| aggregate.results.iter()).filter_map(|(field, outcome)| {
+            let Outcome::Function { function, .. } = outcome else { return None };
+            Some((field.map_or("event", |field| field.value.as_str()), *function))
+        })
+    }
+
+    /// Whether the stage emits every row of an aggregate unchanged, and all its versions with the same key.
+    pub(crate) fn keeps_rows_of(&self, aggregate: &Self) -> bool {
+        let is_constant = |key: &Expression| {
+            let mut words = key.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            words.all(|word| {
+                word != "event"
+                    && aggregate.functions().all(|(name, _)| snake_case(name).trim_start_matches("r#") != word)
+            })
+        };
+        match &self.operation {
+            Operation::Peek { .. } | Operation::Suppress { .. } => true,
+            Operation::KeyBy { key: Mapping::Expression(key), .. } => is_constant(key),
+            Operation::KeyBy { key: Mapping::Fields(fields), .. } => {
+                fields.iter().all(|field| is_constant(&field.expression))
+            }
+            _ => false,
+        }
+    }
+}
