@@ -27,6 +27,7 @@ use topology::Topology;
 use topology::ir::Environment;
 
 pub(crate) use self::recipe::Recipe;
+pub(crate) use self::state::refuse_incompatible_schemas;
 use crate::args::Format;
 use crate::failure::Failure;
 use crate::project::Project;

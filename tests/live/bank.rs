@@ -87,16 +87,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
         (&of_eve["replayed"]["state"]["balance"], &of_eve["kept"]["state"]["balance"]),
         (&1000.into(), &500.into())
     );
-    // Another schema of what is kept would need the same as other rules.
-    let (schema, owner, other) = (
-        folder.join("schemas/account.avdl"),
-        "union { null, string } owner = null;",
-        "union { null, long } owner = null;",
-    );
-    edit(&schema, owner, other);
-    let planned = bank.run(&["plan"]).expect_code(0);
-    assert!(planned.stdout.contains("Aggregate account cannot read its state"), "{}", planned.transcript());
-    edit(&schema, other, owner);
+    plan_refuses_an_incompatible_state_schema(&mut bank, &folder, rules);
     // What is kept follows the new rules from here on. Commands that fail have a topic.
     bank.run(&["apply", "--yes"]).expect_code(0);
     bank.run(&["aggregates", "rebuild", "account"]).expect_code(3);
@@ -117,6 +108,23 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     send(&mut bank, r#"{"Withdraw": {"amount": 12}}"#, &[]).expect_code(0);
     bank.run(&["dlq", "replay", "account"]).expect_code(2);
     bank.take_up().end_well();
+}
+
+/// `rules` is a line of the aggregate's declaration.
+fn plan_refuses_an_incompatible_state_schema(bank: &mut Story, folder: &std::path::Path, rules: &str) {
+    let (schema, owner, other) = (
+        folder.join("schemas/account.avdl"),
+        "union { null, string } owner = null;",
+        "union { null, long } owner = null;",
+    );
+    edit(&schema, owner, other);
+    let planned = bank.run(&["plan"]).expect_code(1);
+    assert!(planned.stdout.contains("Aggregate account cannot read its state"), "{}", planned.transcript());
+    let allowed = format!("{rules}    allow: {{ flow::state-changed: it will be rebuilt }}\n");
+    edit(&folder.join("topology.yaml"), rules, &allowed);
+    bank.run(&["plan"]).expect_code(0);
+    edit(&folder.join("topology.yaml"), &allowed, rules);
+    edit(&schema, other, owner);
 }
 
 /// What `replay` of the ledger says of its rows.

@@ -168,7 +168,8 @@ pub(crate) fn a_rolling_upgrade_converts_state() {
     visits.expect_results(&kafka, || fleet.last_words());
     let plan = new.plan(&kafka);
     assert!(plan.contains("Processor tracker will convert the state of stage counts to the new schema"), "{plan}");
-    let plan = Version::of("required", r#"[{"name": "label", "type": "string"}, "#).plan(&kafka);
+    let required = Version::of("required", r#"[{"name": "label", "type": "string"}, "#);
+    let plan = required.run(&["plan", "--bootstrap-servers", &kafka.servers()]).expect_code(1).stdout;
     assert!(
         plan.contains("Processor tracker cannot read the state of stage counts: `Tally` has changed incompatibly"),
         "{plan}"

@@ -51,6 +51,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if plan.is_blocked() {
         return Err(planning::blocked(&plan));
     }
+    planning::refuse_incompatible_schemas(topology, &plan)?;
     if args.detailed_exitcode && plan.is_empty() && plan.is_incomplete() {
         return Err(planning::incomplete("the plan"));
     }

@@ -5,11 +5,13 @@ mod recorded;
 use codec::state_schema::WRITER_KEY;
 use codegen::services::Store;
 use provision::plan::Notice;
-use provision::{Connection, Observed};
+use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
+use topology::compatibility::{STATE_CHANGED, allows_state_change};
 
 use super::latest;
+use crate::failure::Failure;
 
 /// A notice for each stage whose state is converted or must be rebuilt.
 pub(super) async fn outdated(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
@@ -37,6 +39,27 @@ pub(super) async fn outdated(topology: &Topology, observed: &Observed, connectio
     }
     notices.extend(denied);
     notices
+}
+
+/// Fails if a service could not read its stored schemas, unless the manifest allows that. `apply` does not check this, because a
+/// rebuild needs the new schemas to be registered.
+pub(crate) fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+    let is_incompatible = |store: &Store<'_>| {
+        plan.notices.iter().any(|notice| {
+            matches!(notice, Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) }
+                if service == store.service.name.as_str() && stage.as_ref().is_none_or(|stage| stage == store.stage.name.as_str()))
+        })
+    };
+    let mut stores = codegen::services::stores(topology).into_iter();
+    let Some(store) = stores.find(|store| is_incompatible(store) && !allows_state_change(topology, store.stage)) else {
+        return Ok(());
+    };
+    let (service, command) =
+        (&store.service.name, if store.service.is_aggregate() { "aggregates rebuild" } else { "replay" });
+    Err(Failure::findings(format!("the new version of `{service}` cannot read its state")).help(format!(
+        "make the schema change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{service}`, and run `topology apply` \
+         and `topology {command} {service}` before you deploy it"
+    )))
 }
 
 /// The end of a changelog partition.
