@@ -65,8 +65,7 @@ impl Failure {
     pub(crate) fn is_the_records_fault(&self) -> bool {
         match self {
             Self::Undelivered(error) => matches!(error, SendError::Refused { .. }),
-            #[cfg(feature = "streams")]
-            Self::Handler(error) if error.cause().is::<crate::record::error::UnreadableTable>() => false,
+            Self::Handler(error) if error.is_fatal => false,
             // A handler or a flow may propagate a send error.
             Self::Handler(error) => {
                 error.cause().downcast_ref().is_none_or(|error| matches!(error, SendError::Refused { .. }))

@@ -18,18 +18,26 @@ use std::fmt;
 /// ```
 pub struct HandlerError {
     retryable: bool,
+    /// Whether the machine has failed, and not the record.
+    pub(crate) is_fatal: bool,
     cause: Box<dyn Error + Send + Sync>,
 }
 
 impl HandlerError {
     /// A transient failure: the record is retried according to the service's `on_error`.
     pub fn retry(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
-        Self { retryable: true, cause: cause.into() }
+        Self { retryable: true, is_fatal: false, cause: cause.into() }
     }
 
     /// A permanent failure: the record is not retried, and `on_error.then` applies immediately.
     pub fn reject(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
-        Self { retryable: false, cause: cause.into() }
+        Self { retryable: false, is_fatal: false, cause: cause.into() }
+    }
+
+    /// A failure of the machine, which stops the service regardless of `on_error`.
+    #[doc(hidden)]
+    pub fn fatal(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
+        Self { is_fatal: true, ..Self::reject(cause) }
     }
 
     /// Whether the record may be retried.
@@ -60,16 +68,6 @@ impl fmt::Debug for HandlerError {
         let word = if self.retryable { "retry" } else { "reject" };
         write!(f, "HandlerError::{word}({:?})", self.cause)
     }
-}
-
-/// A lookup in a global table on disk has failed.
-#[derive(Debug, thiserror::Error)]
-#[error("cannot read the global table `{topic}` in TOPOLOGY_STATE_DIR; a restart rebuilds it")]
-#[cfg(feature = "streams")]
-pub(crate) struct UnreadableTable {
-    pub(crate) topic: &'static str,
-    #[source]
-    pub(crate) cause: std::io::Error,
 }
 
 /// Why a record could not be sent.

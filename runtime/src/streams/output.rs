@@ -9,7 +9,7 @@ use super::state::key::Key;
 use super::sub_topology::State;
 use crate::engine::output::Output;
 use crate::librdkafka::Compaction;
-use crate::record::error::{HandlerError, UnreadableTable};
+use crate::record::error::HandlerError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 
@@ -82,7 +82,12 @@ impl Output {
     ) -> Result<Option<Arc<V::Value>>, HandlerError> {
         let globals = self.stage_context.global_tables.as_ref().and_then(|tables| tables.downcast_ref::<Globals>());
         let row = globals.map_or(Ok(None), |globals| globals.look_up(topic, key));
-        row.map_err(|cause| HandlerError::reject(UnreadableTable { topic: topic.name(), cause }))
+        row.map_err(|cause| {
+            HandlerError::fatal(format!(
+                "cannot read the global table `{}`, which a restart rebuilds: {cause}",
+                topic.name()
+            ))
+        })
     }
 
     /// Reports that a stage dropped the record in flight as late.
