@@ -44,7 +44,7 @@ fn main() {
     let jobs: Vec<Job> = Job::ALL.into_iter().filter(|job| is_wanted(job.name)).collect();
     let mut filled: Vec<&str> = Vec::new();
     if !jobs.is_empty() {
-        println!("\n                                            k/s   CPU s/M     MB |  rate x  CPU x  memory x");
+        println!("\n{:>57}   CPU s/M     MB |  rate x  CPU x  memory x", "k/s (range)");
     }
     for job in jobs {
         for topic in job.inputs {
@@ -72,45 +72,60 @@ fn main() {
     }
 }
 
-/// Prints a row for the service, and one for Kafka Streams with each guarantee: each the best of its rounds, taken in turn.
+/// Prints a row for the service, and one for Kafka Streams with each guarantee: each the median of its rounds, taken in turn.
 fn run(node: &Node, job: &Job) {
-    let mut best: Vec<Option<Cost>> = vec![None; 1 + job.guarantees.len()];
-    let mut keep = |place: usize, cost: Cost| {
-        best[place] = Some(best[place].map_or(cost, |best| if cost.seconds < best.seconds { cost } else { best }));
-    };
+    let mut costs: Vec<Vec<Cost>> = vec![Vec::new(); 1 + job.guarantees.len()];
     let mut expected = (job.name == REKEYED).then(|| records::rekeyed_digest(node));
     for round in 1..=ROUNDS {
         if round > 1 {
             side::reset(node, job.name);
         }
-        keep(0, Service::start(node, job.name).cost(job.given));
+        costs[0].push(Service::start(node, job.name).cost(job.given));
         let written = records::digest(node, job.output, job.outcome);
         let expected = *expected.get_or_insert(written);
         assert_eq!(written, expected.repeated(round, job.outcome), "each round writes the expected results once more");
         for (guarantee, place) in job.guarantees.iter().zip(1..) {
             let mut peer = Peer::start(node, Application { job: job.peer, guarantee, round }, job.inputs, job.read);
-            keep(place, peer.cost());
+            costs[place].push(peer.cost());
             assert_eq!(records::digest(node, &peer.output, job.outcome), expected, "both write the same");
         }
     }
-    let best: Vec<Cost> = best.into_iter().flatten().collect();
-    println!("{:<40} {}", job.name, row(job, best[0]));
-    for (guarantee, theirs) in job.guarantees.iter().zip(&best[1..]) {
+    let ours = median(&costs[0]);
+    println!("{:<40} {}", job.name, row(job, &costs[0]));
+    for (guarantee, rounds) in job.guarantees.iter().zip(&costs[1..]) {
+        let theirs = median(rounds);
         println!(
             "{:<40} {} | {:>7.1} {:>6.1} {:>9.1}",
             format!("  Kafka Streams, {guarantee}"),
-            row(job, *theirs),
-            theirs.seconds / best[0].seconds,
-            theirs.processor_seconds / best[0].processor_seconds,
-            theirs.peak_megabytes / best[0].peak_megabytes
+            row(job, rounds),
+            theirs.seconds / ours.seconds,
+            theirs.processor_seconds / ours.processor_seconds,
+            theirs.peak_megabytes / ours.peak_megabytes
         );
     }
 }
 
-fn row(job: &Job, cost: Cost) -> String {
-    let records = f64::from(job.records);
-    let (rate, processor) = (records / cost.seconds / 1e3, cost.processor_seconds * 1e6 / records);
-    format!("{rate:>6.0} {processor:>9.2} {:>6.0}", cost.peak_megabytes)
+/// The median of each figure.
+fn median(rounds: &[Cost]) -> Cost {
+    let of = |figure: fn(&Cost) -> f64| {
+        let mut figures: Vec<f64> = rounds.iter().map(figure).collect();
+        figures.sort_by(f64::total_cmp);
+        figures[figures.len() / 2]
+    };
+    Cost {
+        seconds: of(|cost| cost.seconds),
+        processor_seconds: of(|cost| cost.processor_seconds),
+        peak_megabytes: of(|cost| cost.peak_megabytes),
+    }
+}
+
+fn row(job: &Job, rounds: &[Cost]) -> String {
+    let (records, cost) = (f64::from(job.records), median(rounds));
+    let rate = |cost: &Cost| records / cost.seconds / 1e3;
+    let rates = || rounds.iter().map(rate);
+    let (lowest, highest) = (rates().fold(f64::INFINITY, f64::min), rates().fold(0.0, f64::max));
+    let rates = format!("{:.0} ({lowest:.0}-{highest:.0})", rate(&cost));
+    format!("{rates:>16} {:>9.2} {:>6.0}", cost.processor_seconds * 1e6 / records, cost.peak_megabytes)
 }
 
 /// Prints how soon results are seen, exactly once.
