@@ -5,12 +5,12 @@
 //! state on the cluster. It replaces that state only on request.
 //!
 //! * [`flow`]: runs a whole flow in one process.
-//! * [`diff`]: compares rebuilt and stored rows; [`sorter`] spills them to disk.
+//! * [`diff`]: compares rebuilt and stored rows; [`spill`] moves them to disk.
 //! * [`swap`]: replaces the stored rows.
 //! * [`placement`]: refuses records from before their topic got more partitions.
 
 mod flow;
-mod sorter;
+mod spill;
 mod diff;
 mod swap;
 mod placement;

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use topology_codec::admin::TopicDiff;
 use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 
-use super::sorter::{Entry, ExternalSorter};
+use super::spill::{Entry, SpillMap};
 use crate::admin::writer::StateRecord;
 use crate::engine::RawRecord;
 use crate::processor::stateful::offline::OfflineState;
@@ -22,19 +22,19 @@ use crate::streams::state::time_indexed::undated;
 use crate::streams::watermark::checkpoint::{self, Checkpoint};
 
 /// The number of bytes of rows held in memory before they spill to disk.
-const MAX_BUFFER_BYTES: usize = 64 << 20;
+const MAX_BUFFER_BYTES: usize = 48 << 20;
 
 /// The rebuilt and stored rows of some topics, and the current round.
 pub(super) struct StateDiff {
     topics: Vec<Topic>,
     /// Keyed by topic index, partition and record key.
-    rows: ExternalSorter<Row>,
+    rows: SpillMap<Row>,
     /// Keyed by changelog and partition. Checkpoints always differ, so they are not compared as rows.
     checkpoints: BTreeMap<(&'static str, i32), Checkpoints>,
     round: i64,
     /// The first I/O error of the spill files.
     error: Option<io::Error>,
-    /// A reusable buffer for the sort key.
+    /// A reusable buffer for the key of `rows`.
     key: Vec<u8>,
 }
 
@@ -99,7 +99,7 @@ impl StateDiff {
         topics.sort_unstable_by_key(|topic| topic.name);
         Self {
             topics,
-            rows: ExternalSorter::new(path, MAX_BUFFER_BYTES),
+            rows: SpillMap::new(path, MAX_BUFFER_BYTES),
             checkpoints: BTreeMap::new(),
             round: 0,
             error: None,
@@ -181,8 +181,7 @@ impl StateDiff {
         }
     }
 
-    /// Takes the first I/O error since the last call. After an error, rows accumulate in memory, so the caller must
-    /// stop.
+    /// Takes the first I/O error since the last call. The caller must stop after one.
     pub(super) fn take_error(&mut self) -> Option<io::Error> {
         self.error.take()
     }
@@ -217,7 +216,7 @@ impl StateDiff {
     }
 }
 
-/// Splits a sort key into topic index, partition and record key.
+/// Splits a key of `rows` into topic index, partition and record key.
 fn split_key(key: &[u8]) -> Option<(usize, i32, &[u8])> {
     let (topic, rest) = key.split_first_chunk()?;
     let (partition, key) = rest.split_first_chunk()?;

@@ -1,4 +1,4 @@
-//! The encoding of a key and its value in state files.
+//! The encoding of a key and its value in snapshots.
 
 use std::ffi::OsString;
 use std::io;

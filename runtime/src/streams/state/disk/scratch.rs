@@ -1,6 +1,5 @@
-//! A map on disk that several threads share, and that lasts only as long as the process. It holds the rows of a global table.
-//!
-//! It has no checkpoints, because a global table is read from its start whenever an instance starts.
+//! A map on disk that several threads share, and that lasts only as long as the process. It holds the rows of a global table, or
+//! those that a replay compares. It has no checkpoints, because both are read from their start each time.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -46,6 +45,20 @@ impl ScratchStore {
         let _writer = (key.len() > MAX_NAME).then(|| self.lock());
         let value = self.entries.get(&self.entries.name(key)).and_then(|bytes| self.entries.check(decode(&bytes)));
         self.check().map(|()| value)
+    }
+
+    /// Visits every key with its decoded value. Fails as [`get`](Self::get) does.
+    pub(crate) fn each<T>(
+        &self,
+        decode: impl Fn(&[u8]) -> Option<T>,
+        mut visit: impl FnMut(&[u8], T) -> io::Result<()>,
+    ) -> io::Result<()> {
+        for (name, bytes) in self.entries.scan(&[]) {
+            let (key, value) = (self.entries.key_of(&name), self.entries.check(decode(&bytes)));
+            self.check()?;
+            value.map_or(Ok(()), |value| visit(&key, value))?;
+        }
+        self.check()
     }
 
     /// The first error of the store.
