@@ -7,6 +7,7 @@ mod accounts;
 mod admin;
 #[cfg(feature = "tls")]
 mod authentication;
+mod budget;
 mod checkpoints;
 mod clusters;
 mod commands;
@@ -321,6 +322,14 @@ const CLAIMS: &[Claim] = &[
     (
         "watermarks::state_on_disk_survives_kills_and_damage_on_apache_kafka",
         watermarks::disk::state_on_disk_survives_kills_and_damage,
+    ),
+    (
+        "budget::memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_on_apache_kafka",
+        budget::memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes,
+    ),
+    (
+        "budget::a_full_disk_stops_the_service_and_loses_nothing",
+        budget::a_full_disk_stops_the_service_and_loses_nothing,
     ),
     (
         "watermarks::an_unusable_state_directory_stops_the_service",

@@ -62,6 +62,8 @@ pub(crate) struct Enrichment {
     prefetched: HashMap<RecordPosition, EnrichCall>,
     /// The result of each `enrich` for the current record.
     results: Vec<Option<EnrichResult>>,
+    /// Whether the next attempt is for the same record, and none of its results has been taken.
+    pub(crate) is_retained: bool,
 }
 
 /// The index of an `enrich`, and the offset of a record in its topic.
@@ -142,7 +144,7 @@ impl Enrichment {
     /// Prepares a record's results and headers. Its stages must run next, without an intervening `.await`.
     #[inline]
     pub(crate) async fn take(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
-        if !self.enrich_config.enrichers.is_empty() {
+        if !self.enrich_config.enrichers.is_empty() && !std::mem::take(&mut self.is_retained) {
             Box::pin(self.wait(raw, schemas)).await?;
         }
         self.enrich_config.expose_headers(raw);

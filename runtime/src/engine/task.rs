@@ -115,6 +115,22 @@ pub(crate) trait Lifecycle: Task {
         false
     }
 
+    /// Whether the last call of [`process`](Task::process) or [`punctuate`](Punctuation::punctuate) has only emitted a part of the
+    /// results that were due. That part must be submitted, and the call repeated.
+    fn take_interruption(&self, _task_state: &mut Self::State) -> bool {
+        false
+    }
+
+    /// Whether the state changes since the last [`flush`](Self::flush) should be written now.
+    fn needs_flush(&self, _task_state: &Self::State) -> bool {
+        false
+    }
+
+    /// Whether its stores cannot take more changes until earlier ones are committed.
+    fn is_congested(&self, _task_state: &Self::State) -> bool {
+        false
+    }
+
     /// Moves as much of an offline task's state as possible to disk. Called before the first record.
     fn spill(
         &self,

@@ -8,8 +8,10 @@
 //! * `writers`: the two transactional clients.
 //! * `refused`: finds the record that a broker refuses.
 //! * `fenced`: replaces clients that are fenced or have failed.
+//! * `memory`: bounds the pending commits while the brokers are slow.
 
 mod fenced;
+mod memory;
 mod refused;
 mod writers;
 
@@ -34,6 +36,7 @@ use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
 use crate::record::error::SendError;
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
+use memory::{PendingMemory, Reservation};
 use refused::RefusedOutput;
 use writers::Writers;
 
@@ -88,6 +91,7 @@ struct PendingCommit {
     /// One partition, or the same partition of several co-partitioned topics.
     ends: Vec<ProcessedOffset>,
     written: RecordBuffer,
+    _reservation: Reservation,
     broadcasts: Vec<Broadcast>,
     /// The input records, if one can be skipped or dead-lettered individually when a topic refuses its output.
     origins: Option<Origins>,
@@ -146,6 +150,7 @@ pub(crate) struct Transactions {
     sending_offsets: Arc<Mutex<()>>,
     /// The metadata that is committed with every offset.
     offset_metadata: Arc<str>,
+    pub(crate) memory: PendingMemory,
 }
 
 impl fmt::Debug for Transactions {
@@ -200,7 +205,8 @@ impl Transactions {
             return Err(ServiceError::client(error));
         }
         let sending_offsets = Arc::clone(&committing.sending_offsets);
-        Ok((Self { producer: producer.clone(), requests, group, sending_offsets, offset_metadata }, committing))
+        let (producer, memory) = (producer.clone(), PendingMemory::default());
+        Ok((Self { producer, requests, group, sending_offsets, offset_metadata, memory }, committing))
     }
 
     /// Whether offsets are committed with metadata.
@@ -252,7 +258,17 @@ impl Transactions {
         let sent = self.producer.shared.client.transactional().map_or_else(Instant::now, Transactor::now);
         let broadcasts = std::mem::take(&mut acks.broadcasts);
         acks.close();
-        let pending = PendingCommit { ends, written, broadcasts, origins, rollback, receipt, sent, is_awaited };
+        let pending = PendingCommit {
+            ends,
+            _reservation: self.memory.reserve(written.size()),
+            written,
+            broadcasts,
+            origins,
+            rollback,
+            receipt,
+            sent,
+            is_awaited,
+        };
         // If the commit thread has exited, the service is shutting down.
         if let Err(unsent) = self.requests.send(Request::Commit(pending)) {
             unsent.0.abandon();

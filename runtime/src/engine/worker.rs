@@ -7,6 +7,7 @@
 //! One worker can process the same partition of several co-partitioned topics, with a [`PartitionState`] for each.
 //!
 //! * [`batch`]: records that wait together for the acknowledgement of their output.
+//! * [`backpressure`]: the limits on what is in flight.
 //! * [`retry`]: retries after a failed attempt.
 //! * [`on_error`]: stopping, skipping or dead-lettering after the last attempt.
 //! * [`idle`]: advancing time while the input is idle.
@@ -18,6 +19,7 @@ mod retry;
 mod on_error;
 mod idle;
 mod rollback;
+mod backpressure;
 mod batch;
 mod batch_handler;
 #[cfg(feature = "opentelemetry")]
@@ -58,20 +60,12 @@ use idle::IdleTimer;
 
 /// The maximum number of records that are taken from the queue at once.
 const MAX_POLL_RECORDS: usize = 256;
-/// The maximum number of records per partition that wait for acknowledgements.
-const MAX_IN_FLIGHT: usize = 2000;
-/// The same limit with transactions, because a commit takes longer than an acknowledgement.
-const MAX_UNCOMMITTED: usize = 20_000;
-/// This many records count as one towards that limit if they only change state, because they buffer no output.
-const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
 /// A batch of this many records indicates a backlog, and lingers for the next fetch, so that a key that changes in both
 /// is written once.
 const BACKLOG: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
 /// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
 const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
-/// How long output may be unacknowledged before the service is unready. A leader election takes less.
-const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
 const _: () = assert!(MAX_POLL_RECORDS <= MAX_RECORDS, "a tracker can distinguish all records of a batch");
 
@@ -302,7 +296,7 @@ impl<H: EngineTask> Worker<H> {
         }
         self.task.answer_queries(&mut self.task_state);
         self.settle().await?;
-        let has_room = self.in_flight.iter().map(|batch| batch.weight).sum::<usize>() < self.max_in_flight();
+        let has_room = self.has_room();
         if has_room {
             let records = self.record_queue.take(MAX_POLL_RECORDS);
             self.check_sequencer()?;
@@ -340,19 +334,6 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns when it will be.
-    fn report_overdue(&mut self) -> Option<Instant> {
-        let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
-        if overdue > Instant::now() {
-            return Some(overdue);
-        }
-        let (topic, partition) = (self.task.topic(0), self.partition_state().partition());
-        let reason =
-            format!("the brokers have not accepted the output of {topic}[{partition}] for over {ACK_OVERDUE:?}");
-        self.unacknowledged = Some(self.task_context.readiness.stall(reason));
-        None
-    }
-
     /// Reports the errors that a sequencer has found while reading ahead.
     fn check_sequencer(&mut self) -> Result<(), Halted> {
         let RecordQueue::Sequenced(sequencer) = &mut self.record_queue else { return Ok(()) };
@@ -362,10 +343,6 @@ impl<H: EngineTask> Worker<H> {
             self.task_context.ending.fail(crate::service::ServiceError::Fatal { reason });
             Halted
         })
-    }
-
-    fn max_in_flight(&self) -> usize {
-        if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT }
     }
 
     /// Processes records sequentially.
@@ -413,6 +390,9 @@ impl<H: EngineTask> Worker<H> {
             }
             batch.acks.at(index);
             outcome = traced!(self.process_span(&raw), self.handle(&raw, records.arrived, &mut batch.acks));
+            if outcome.is_ok() && self.task.take_interruption(&mut self.task_state) {
+                outcome = Box::pin(self.resume(&raw, &records, &mut batch)).await;
+            }
             if outcome.is_err() {
                 break;
             }
@@ -420,7 +400,7 @@ impl<H: EngineTask> Worker<H> {
             if self.should_close(&batch) {
                 outcome = self.rotate_batch(&records, &mut batch).await;
                 if outcome.is_ok() {
-                    outcome = self.settle().await;
+                    outcome = self.wait_for_memory().await;
                 }
                 if outcome.is_err() {
                     break;
@@ -461,20 +441,10 @@ impl<H: EngineTask> Worker<H> {
         let now = self.latency.tried(&self.task_context.metrics);
         // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
         (self.task_context.transactions.is_some() && self.task.may_wait())
-            || self.weight(batch) >= MAX_UNCOMMITTED
+            || self.is_full(batch)
             // The record that a rollback has found is committed at once, so that the next refusal does not undo it.
             || (self.rollbacks > 0 && self.has_skipped_record)
             || now.is_some_and(|now| now - batch.started > MAX_BATCH_TIME)
-    }
-
-    /// How many records a batch counts as towards the in-flight limit.
-    fn weight(&self, batch: &PendingBatch) -> usize {
-        let is_state = self.task_context.transactions.is_some() && self.task.is_stateful();
-        if is_state {
-            batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
-        } else {
-            batch.count
-        }
     }
 
     fn new_batch(&self, records: &Arc<Records>) -> PendingBatch {

@@ -191,6 +191,9 @@ impl<S: State> Task for StreamTask<S> {
         task_state: &mut StreamTaskState<S>,
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
+        if task_state.tracker.expire(&mut task_state.stores.state) {
+            return Ok(());
+        }
         if !raw.is_record() || task_state.tracker.is_left_over(raw) {
             return Box::pin(self.control(raw, task_state, acks)).await;
         }
@@ -228,7 +231,11 @@ impl<S: State> Task for StreamTask<S> {
             },
             failed => failed,
         };
+        let is_interrupted = task_state.tracker.is_interrupted();
         self.settle(task_state, outcome)?;
+        if is_interrupted && task_state.stores.check_disks().is_ok() {
+            task_state.output.enrichment.is_retained = true;
+        }
         let output = &mut task_state.output;
         task_state.latest = output.time_of_record().max(task_state.latest);
         if let (Some(calls), Some(answer)) = (&self.resources.calls, output.take_answer()) {
@@ -253,6 +260,9 @@ impl<S: State> StreamTask<S> {
         task_state.tracker.aim(raw, timestamp);
         task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
         task_state.output.end_due(task_state.tracker.fired(), &mut task_state.stores.state);
+        if task_state.tracker.is_interrupted() {
+            return Ok(());
+        }
         let first = task_state.output.staged();
         self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output)?;
         task_state.tracker.stamp(first, &mut task_state.output).map_err(Failure::Handler)

@@ -164,6 +164,11 @@ impl AckTracker {
         self.buffer.len()
     }
 
+    /// The memory of those records, in bytes.
+    pub(crate) fn buffered_bytes(&self) -> usize {
+        self.buffer.size()
+    }
+
     /// Sets the savepoint to which the buffer can be rolled back.
     pub(crate) fn mark(&mut self) -> usize {
         self.buffer.mark()

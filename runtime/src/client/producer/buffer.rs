@@ -154,6 +154,11 @@ impl RecordBuffer {
         self.records.len()
     }
 
+    /// The memory that it has allocated, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        self.bytes.capacity() + self.records.capacity() * size_of::<BufferedRecord>()
+    }
+
     /// Rolls back to the last savepoint. `first` is the value that [`mark`](Self::mark) returned.
     pub(crate) fn truncate(&mut self, first: usize) {
         while self.records.len() > first {

@@ -25,11 +25,13 @@ pub(super) struct IdleTimer {
     last_tick: Instant,
     /// The number of consecutive failures to emit due results.
     failures: u32,
+    /// Whether the last tick has emitted only a part of what was due, so that the next one follows at once.
+    is_interrupted: bool,
 }
 
 impl IdleTimer {
     pub(super) fn new() -> Self {
-        Self { since: Instant::now(), last_tick: Instant::now(), failures: 0 }
+        Self { since: Instant::now(), last_tick: Instant::now(), failures: 0, is_interrupted: false }
     }
 
     /// Restarts the idle period, because a record has arrived or may have.
@@ -38,7 +40,7 @@ impl IdleTimer {
     }
 
     pub(super) fn next_tick(&self) -> Instant {
-        self.last_tick + TICK
+        if self.is_interrupted { self.last_tick } else { self.last_tick + TICK }
     }
 }
 
@@ -60,7 +62,7 @@ impl<H: EngineTask> Worker<H> {
         if !is_drained || quiet.last_tick.elapsed() > 3 * TICK {
             quiet.reset();
         }
-        quiet.last_tick = Instant::now();
+        (quiet.last_tick, quiet.is_interrupted) = (Instant::now(), false);
         let (idle_time, positions) = (quiet.since.elapsed(), self.record_queue.positions());
         if !is_drained || positions.iter().all(Option::is_none) {
             return Ok(());
@@ -100,7 +102,8 @@ impl<H: EngineTask> Worker<H> {
             Ok(is_due) => is_due,
             Err(failure) => return self.fail_punctuation(&failure),
         };
-        self.quiet.iter_mut().for_each(|quiet| quiet.failures = 0);
+        let is_interrupted = self.task.take_interruption(&mut self.task_state);
+        self.quiet.iter_mut().for_each(|quiet| (quiet.failures, quiet.is_interrupted) = (0, is_interrupted));
         self.task.publish(&mut self.task_state);
         if is_due { self.submit(batch).await } else { Ok(()) }
     }

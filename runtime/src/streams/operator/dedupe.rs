@@ -99,6 +99,10 @@ impl<K: Key> Store for Deduplicate<K> {
         Some(self.store.now())
     }
 
+    fn limit(&mut self, entries: usize) -> usize {
+        self.store.limit(entries)
+    }
+
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.store.attach(disk, 1)
     }

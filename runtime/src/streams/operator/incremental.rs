@@ -42,6 +42,8 @@ pub struct Spiller<V> {
     previous: Option<V>,
     /// The latest event time of an update, which is the timestamp of elements in the changelog.
     time: i64,
+    /// A window start, and the rest of a name. No closed window has elements before that position.
+    swept: (i64, Vec<u8>),
     /// A reusable buffer for the current key.
     key: Vec<u8>,
 }
@@ -52,9 +54,9 @@ pub trait Aggregation: Readable {
     #[doc(hidden)]
     fn before_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 
-    /// The same between two records.
+    /// Removes the elements of the accumulators that have been deleted.
     #[doc(hidden)]
-    fn before_changes(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
+    fn after_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 }
 
 /// What the stores require of an accumulator.
@@ -66,7 +68,8 @@ impl<S: Aggregation> Incremental<S> {
     /// Wraps an empty store.
     pub fn new(store: S) -> Self {
         let (elements, key) = (ElementStore::default(), Vec::new());
-        let spiller = Spiller { elements, is_eager: true, current: None, previous: None, time: i64::MIN, key };
+        let (time, swept) = (i64::MIN, (i64::MIN, Vec::new()));
+        let spiller = Spiller { elements, is_eager: true, current: None, previous: None, time, swept, key };
         Self { store, spiller }
     }
 
@@ -126,6 +129,9 @@ impl<K: Key, V: Stored> Incremental<Table<K, V>> {
 impl<K: Key, V: Stored> Incremental<Windows<K, V>> {
     /// See [`Windows::update`].
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
+        if window.start.0 < self.spiller.swept.0 {
+            self.spiller.swept = (window.start.0, Vec::new());
+        }
         let (value, time) = self.store.update(key, window, time, |value| {
             change(value);
             self.spiller.settle::<K>((key, time), window.start.0, value);
@@ -164,8 +170,21 @@ impl<K: Key, V: Stored> Incremental<Sessions<K, V>> {
 impl<K: Key, V: Stored> Aggregation for Table<K, V> {}
 
 impl<K: Key, V: Stored> Aggregation for Windows<K, V> {
-    fn before_changes(&mut self, spiller: &mut Spiller<V>) {
-        self.closed_starts().for_each(|start| spiller.elements.remove_all(&sortable(start)));
+    fn after_keep(&mut self, Spiller { elements, swept, .. }: &mut Spiller<V>) {
+        let end = self.first_start().unwrap_or(i64::MAX);
+        if swept.0 >= end {
+            return;
+        }
+        let (limit, first) = (self.limit(0), [&sortable(swept.0), &swept.1[..]].concat());
+        let closed = elements.scan(&[], &first).map(|(name, _)| name).take_while(|name| name[..] < sortable(end)[..]);
+        let names: Vec<Vec<u8>> = closed.take(limit).collect();
+        if names.len() < limit {
+            *swept = (end, Vec::new());
+        } else if let Some((start, rest)) = names.last().and_then(|name| name.split_first_chunk()) {
+            *swept = (i64::from_be_bytes(*start) ^ i64::MIN, rest.to_vec());
+        }
+        self.limit(limit - names.len());
+        names.into_iter().for_each(|name| elements.set(name, None, true));
     }
 }
 
@@ -256,11 +275,13 @@ impl<S: Aggregation<Kept: Stored>> Readable for Incremental<S> {
 
 impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
     fn keep(&mut self) {
-        if !self.spiller.elements.is_unused() {
-            self.store.before_keep(&mut self.spiller);
+        if self.spiller.elements.is_unused() {
+            return self.store.keep();
         }
-        self.spiller.elements.keep();
+        self.store.before_keep(&mut self.spiller);
         self.store.keep();
+        self.store.after_keep(&mut self.spiller);
+        self.spiller.elements.keep();
     }
 
     fn undo(&mut self) {
@@ -269,7 +290,6 @@ impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.before_changes(&mut self.spiller);
         // The accumulators come last, because `plan` looks for a fingerprint at the end of a changelog.
         self.spiller.elements.changes(self.time(), sink);
         self.store.changes(sink);
@@ -290,6 +310,7 @@ impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
             return self.store.restore(key, value, time);
         }
         self.spiller.elements.restore(key, value);
+        self.spiller.swept = (i64::MIN, Vec::new());
         Ok(())
     }
 
@@ -341,6 +362,10 @@ impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
 
     fn reset_clock(&mut self, watermark: i64) {
         self.store.reset_clock(watermark);
+    }
+
+    fn limit(&mut self, entries: usize) -> usize {
+        self.store.limit(entries)
     }
 
     fn due(&self) -> Option<i64> {

@@ -238,6 +238,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
         Some(self.store.now())
     }
 
+    fn limit(&mut self, entries: usize) -> usize {
+        self.store.limit(entries)
+    }
+
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.store.attach(disk, 1)
     }

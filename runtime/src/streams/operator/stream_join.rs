@@ -122,10 +122,10 @@ where
     pub fn left(&mut self, key: &K::Borrowed, time: i64, value: L) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
         let (JoinWindow { before, after, .. }, emits_unmatched) = (self.within, self.join != Join::Inner);
-        let is_closed = time < self.left_open();
+        let (is_closed, earliest) = (time < self.left_open(), time.saturating_sub(before).max(self.right_open()));
         self.was_late = is_closed;
         let key = written::<K>(&mut self.key, key);
-        let others = find_matches(&mut self.right, key, (time.saturating_sub(before), time.saturating_add(after)));
+        let others = find_matches(&mut self.right, key, (earliest, time.saturating_add(after)));
         let is_unmatched = others.is_empty();
         let pair = |right, time| Some(Joined { key: K::read(key)?, left: Some(value.clone()), right, time });
         pairs.extend(others.into_iter().filter_map(|(right, at)| pair(Some(right), time.max(at))));
@@ -142,10 +142,10 @@ where
     pub fn right(&mut self, key: &K::Borrowed, time: i64, value: R) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
         let (JoinWindow { before, after, .. }, emits_unmatched) = (self.within, self.join == Join::Outer);
-        let is_closed = time < self.right_open();
+        let (is_closed, earliest) = (time < self.right_open(), time.saturating_sub(after).max(self.left_open()));
         self.was_late = is_closed;
         let key = written::<K>(&mut self.key, key);
-        let others = find_matches(&mut self.left, key, (time.saturating_sub(after), time.saturating_add(before)));
+        let others = find_matches(&mut self.left, key, (earliest, time.saturating_add(before)));
         let is_unmatched = others.is_empty();
         let pair = |left, time| Some(Joined { key: K::read(key)?, left, right: Some(value.clone()), time });
         pairs.extend(others.into_iter().filter_map(|(left, at)| pair(Some(left), time.max(at))));
@@ -158,24 +158,26 @@ where
         pairs.into_iter()
     }
 
-    /// Advances the stream time, and removes the records whose windows have closed. Returns the unmatched ones that the
-    /// join type emits, the earliest first.
+    /// Advances the stream time. Returns the unmatched records whose windows have closed, if the join type emits them, the earliest
+    /// first.
     pub fn over(&mut self, time: i64) -> Vec<Joined<K::Value, L, R>> {
         self.left.pass(time);
         self.right.pass(time);
         let (left_open, right_open) = (self.left_open(), self.right_open());
         let mut pairs = Vec::new();
-        while let Some(due) = self.left.next_due(left_open) {
-            if self.join != Join::Inner
-                && let (false, left) = due.value
+        while self.join != Join::Inner
+            && let Some(due) = self.left.next_due(left_open)
+        {
+            if let (false, left) = due.value
                 && let Some(key) = K::read(due.key)
             {
                 pairs.push(Joined { key, left: Some(left.clone()), right: None, time: due.time });
             }
         }
-        while let Some(due) = self.right.next_due(right_open) {
-            if self.join == Join::Outer
-                && let (false, right) = due.value
+        while self.join == Join::Outer
+            && let Some(due) = self.right.next_due(right_open)
+        {
+            if let (false, right) = due.value
                 && let Some(key) = K::read(due.key)
             {
                 pairs.push(Joined { key, left: None, right: Some(right.clone()), time: due.time });
@@ -249,6 +251,9 @@ where
     R: Encode + Decode + Clone + Send + Sync,
 {
     fn keep(&mut self) {
+        let (left_open, right_open) = (self.left_open(), self.right_open());
+        while self.join == Join::Inner && self.left.next_due(left_open).is_some() {}
+        while self.join != Join::Outer && self.right.next_due(right_open).is_some() {}
         self.left.keep();
         self.right.keep();
     }
@@ -302,6 +307,10 @@ where
 
     fn now(&self) -> Option<i64> {
         Some(self.left.now())
+    }
+
+    fn limit(&mut self, entries: usize) -> usize {
+        self.left.limit(entries).min(self.right.limit(entries))
     }
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {

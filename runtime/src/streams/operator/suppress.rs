@@ -210,6 +210,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for Sup
         Some(self.store.now())
     }
 
+    fn limit(&mut self, entries: usize) -> usize {
+        self.store.limit(entries)
+    }
+
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.store.attach(disk, 1)
     }

@@ -63,7 +63,7 @@ use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::time_index::TimeIndex;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store, UNLIMITED};
 use key_state::{KeyState, KeyTimers};
 use queue::TimerQueue;
 
@@ -83,6 +83,8 @@ pub struct Timers<K, V> {
     /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
     ahead: Option<(Arc<[u8]>, i64)>,
     clock: Clock,
+    /// How many more timers may fire.
+    limit: usize,
     /// The latest time that was written to the changelog.
     logged: i64,
     fingerprint: StateFingerprint,
@@ -122,6 +124,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
             firing: None,
             ahead: None,
             clock: Clock::default(),
+            limit: UNLIMITED,
             logged: i64::MIN,
             fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
@@ -157,7 +160,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
         let now = self.clock.now();
         self.firing = None;
-        while let Some((time, bytes)) = self.queue.pop_due(now).or_else(|| self.due_ahead()) {
+        while self.limit > 0
+            && let Some((time, bytes)) = self.queue.pop_due(now).or_else(|| self.due_ahead())
+        {
+            self.limit -= 1;
             let name = self.slots.get(&bytes).and_then(|(state, _)| self.queue.select((time, &bytes), &state.timers));
             let Some((key, name)) = K::read(&bytes).zip(name) else { continue };
             if self.queue.count_firing(bytes) > MAX_FIRINGS {
@@ -232,6 +238,9 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn keep(&mut self) {
         self.slots.keep();
         self.clock.keep();
+        if self.limit == 0 {
+            return self.queue.retain_busiest();
+        }
         self.queue.release_deferred();
         // Many timers can fire before one record, and a cleared map would retain that capacity.
         self.queue.changed = HashMap::new();
@@ -241,7 +250,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
         self.slots.undo();
         self.clock.undo();
         (self.firing, self.ahead) = (None, None);
-        self.queue.deferred.clear();
+        self.queue.release_deferred();
         for (key, _) in std::mem::take(&mut self.queue.changed) {
             for (_, time) in self.slots.get(&key).iter().flat_map(|(state, _)| state.timers.iter()) {
                 self.queue.order.insert(time, &key);
@@ -291,6 +300,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
             }
         };
         self.slots.restore((key, value, time), Some(&mut reschedule))
+    }
+
+    fn limit(&mut self, entries: usize) -> usize {
+        std::mem::replace(&mut self.limit, entries)
     }
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {

@@ -144,6 +144,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<
         Ok(())
     }
 
+    fn limit(&mut self, entries: usize) -> usize {
+        self.store.limit(entries)
+    }
+
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.store.attach(disk, 1)
     }

@@ -1,7 +1,8 @@
 //! Tumbling and hopping windows: one value for each key and window.
 //!
 //! A window is open until its grace period has passed in the stream time of this store. Then it accepts no more
-//! records, its values are final, and they are removed.
+//! records, its values are final, and they are removed. A window with more keys than the [limit](Store::limit) of the step is
+//! removed key by key, so the changelog always has exactly the keys whose results are still to be emitted.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +17,7 @@ use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::{self, Disk, ENTRIES};
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::{KeyedStore, Position};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store, UNLIMITED};
 
 /// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
 const CLOCK_WINDOW: i64 = i64::MIN;
@@ -24,14 +25,19 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 /// Values by key and window.
 pub struct Windows<K, V> {
     grid: WindowGrid,
+    /// The first of them can have closed, if the limit has delayed their removal.
     open: BTreeMap<i64, KeyedStore<V>>,
     /// Has a section for each window, if the store is on disk.
     disk: Option<Disk>,
     /// The closed windows whose tombstones are not in the changelog yet, each with the time at which it closed.
     closed: Vec<Closed<V>>,
-    /// The cursor of `next_final`: an index into `closed`. `next` is the position in that window.
+    /// How many of them had closed before the record in flight.
+    closed_before: usize,
+    /// The cursor of `next_final`: an index into `closed`. `next` is the position in that window, or else in the first of `open`.
     next_window: usize,
     next: Position,
+    /// How many more keys may be removed.
+    limit: usize,
     clock: Clock,
     /// The latest time that was written to the changelog.
     logged: i64,
@@ -69,8 +75,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
             open: BTreeMap::new(),
             disk: None,
             closed: Vec::new(),
+            closed_before: 0,
             next_window: 0,
             next: Position::default(),
+            limit: UNLIMITED,
             clock: Clock::default(),
             logged: i64::MIN,
             touched: Vec::new(),
@@ -98,7 +106,6 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
         let (grid, now) = (self.grid, self.clock.pass(time));
-        self.close();
         grid.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
@@ -106,9 +113,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// change.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
         let start = window.start.0;
-        if self.touched.last() != Some(&start) {
-            self.touched.push(start);
-        }
+        self.touch(start);
         let slots =
             self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
         slots.update(written::<K>(&mut self.key, key), time, change)
@@ -117,67 +122,108 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
         self.clock.pass(time);
-        self.close();
     }
 
     /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
-        while let Some(closed) = self.closed.get(self.next_window) {
-            let window = self.grid.starting(closed.start);
-            let result =
-                |key: &[u8], value: &V, time| Some(Final { key: K::read(key)?, window, value: value.clone(), time });
-            match closed.slots.next(&mut self.next, result) {
-                Some(None) => {}
-                Some(result) => return result,
-                None => (self.next_window, self.next) = (self.next_window + 1, Position::default()),
+        loop {
+            let (start, key, value, time) = if let Some(closed) = self.closed.get(self.next_window) {
+                let entry = |key: &[u8], value: &V, time| (closed.start, K::read(key), value.clone(), time);
+                let Some(entry) = closed.slots.next(&mut self.next, entry) else {
+                    (self.next_window, self.next) = (self.next_window + 1, Position::default());
+                    continue;
+                };
+                entry
+            } else {
+                let start = self.first_expired()?;
+                let Some((key, value, time)) = self.close_or_pop(start) else { continue };
+                (start, K::read(&key), value, time)
+            };
+            if let Some(key) = key {
+                return Some(Final { key, window: self.grid.starting(start), value, time });
             }
         }
+    }
+
+    /// The start of the first window that has not been removed.
+    pub(super) fn first_start(&self) -> Option<i64> {
+        self.open.keys().next().copied()
+    }
+
+    /// The start of the first window, if it is to be removed and the limit allows some of that.
+    #[inline]
+    fn first_expired(&self) -> Option<i64> {
+        self.first_start().filter(|start| self.limit > 0 && self.is_over(*start))
+    }
+
+    fn is_over(&self, start: i64) -> bool {
+        self.grid.close_time(self.grid.starting(start)) <= self.clock.now()
+    }
+
+    /// The windows that accept records.
+    fn accepting(&self) -> impl Iterator<Item = (&i64, &KeyedStore<V>)> {
+        self.open.iter().skip_while(|(start, _)| self.is_over(**start))
+    }
+
+    /// Moves a window to `closed` if the limit allows. Otherwise removes one of its keys, and returns that with its value and time.
+    fn close_or_pop(&mut self, start: i64) -> Option<(Vec<u8>, V, i64)> {
+        let (slots, time) = (self.open.get_mut(&start)?, self.clock.now());
+        if slots.len() > self.limit
+            && let Some(entry) = slots.pop(&mut self.next, time)
+        {
+            self.limit -= 1;
+            self.touch(start);
+            return Some(entry);
+        }
+        let slots = self.open.remove(&start)?;
+        (self.limit, self.next) = (self.limit.saturating_sub(slots.len()), Position::default());
+        self.closed.push(Closed { start, slots, time });
         None
     }
 
-    /// The starts of the closed windows whose tombstones are not in the changelog yet.
-    pub(super) fn closed_starts(&self) -> impl Iterator<Item = i64> {
-        self.closed.iter().map(|closed| closed.start)
+    fn touch(&mut self, start: i64) {
+        if self.touched.last() != Some(&start) {
+            self.touched.push(start);
+        }
     }
 
-    fn close(&mut self) {
-        let (grid, now) = (self.grid, self.clock.now());
-        while let Some(first) =
-            self.open.first_entry().filter(|first| grid.close_time(grid.starting(*first.key())) <= now)
-        {
-            let (start, slots) = first.remove_entry();
-            self.closed.push(Closed { start, slots, time: now });
-        }
+    /// Ends the record in flight.
+    fn rewind(&mut self) {
+        (self.closed_before, self.next_window, self.next) = (self.closed.len(), self.closed.len(), Position::default());
     }
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windows<K, V> {
     fn keep(&mut self) {
+        while let Some(start) = self.first_expired() {
+            if self.next_window < self.closed.len() {
+                (self.next_window, self.next) = (self.closed.len(), Position::default());
+            }
+            self.close_or_pop(start);
+        }
         for start in self.touched.drain(..) {
             if let Some(slots) = self.open.get_mut(&start) {
                 slots.keep();
             }
         }
         self.clock.keep();
-        (self.next_window, self.next) = (self.closed.len(), Position::default());
+        self.rewind();
     }
 
     fn undo(&mut self) {
         // Reopen the windows that this record has closed.
-        let before = self.clock.before();
-        self.open.extend(
-            self.closed.extract_if(.., |closed| closed.time > before).map(|closed| (closed.start, closed.slots)),
-        );
+        self.open.extend(self.closed.drain(self.closed_before..).map(|closed| (closed.start, closed.slots)));
         for start in self.touched.drain(..) {
             if let Some(slots) = self.open.get_mut(&start) {
                 slots.undo();
             }
         }
         self.clock.undo();
-        (self.next_window, self.next) = (self.closed.len(), Position::default());
+        self.rewind();
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
+        let expired = self.first_expired();
         let (whole, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
         for (start, slots) in &mut self.open {
             cached_bytes += slots.write_changes(&mut |key, value, time| {
@@ -188,10 +234,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         if self.disk.as_ref().is_some_and(|disk| cached_bytes > disk.cache_limit()) {
             self.open.values_mut().for_each(KeyedStore::empty_cache);
         }
+        // Each step would sort the cached keys of a window that is being removed.
+        expired.and_then(|start| self.open.get_mut(&start)).into_iter().for_each(KeyedStore::empty_cache);
         for Closed { start, slots, time } in self.closed.drain(..) {
             slots.delete(|key| sink(in_window(whole, key, start), None, time));
         }
-        self.next_window = 0;
+        (self.closed_before, self.next_window) = (0, 0);
         // A record between two windows advances the clock without changing any value.
         if self.clock.now() > logged {
             sink(in_window(whole, &[], CLOCK_WINDOW), None, self.clock.now());
@@ -251,7 +299,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn advance(&mut self, watermark: i64) {
         self.clock.advance(watermark);
-        self.close();
+    }
+
+    fn limit(&mut self, entries: usize) -> usize {
+        std::mem::replace(&mut self.limit, entries)
     }
 
     fn reset_clock(&mut self, watermark: i64) {
@@ -279,13 +330,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
     type Span = Window;
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
-        for (start, slots) in &self.open {
+        for (start, slots) in self.accepting() {
             slots.each(|key, _| visit(key, self.grid.starting(*start)));
         }
     }
 
     fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
-        for (start, slots) in &self.open {
+        for (start, slots) in self.accepting() {
             slots.peek(key, |value, time| visit(self.grid.starting(*start), Some(value), time));
         }
     }

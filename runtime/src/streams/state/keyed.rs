@@ -31,6 +31,8 @@ struct Backing {
     uncached: usize,
     /// The estimated size of the cache.
     cached_bytes: usize,
+    /// Once [`KeyedStore::pop`] is used: the name before which the disk has only tombstones, which a scan need not pass again.
+    popped: Option<Vec<u8>>,
 }
 
 /// Receives the old and the new value of a key.
@@ -57,7 +59,8 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
 
     /// A store on a disk that has `len` keys.
     pub(crate) fn on(store: Disk, len: usize, fingerprint: StateFingerprint) -> Self {
-        let backing = Backing { entries: store.section(&[ENTRIES]), store, uncached: len, cached_bytes: 0 };
+        let backing =
+            Backing { entries: store.section(&[ENTRIES]), store, uncached: len, cached_bytes: 0, popped: None };
         Self { backing: Some(Box::new(backing)), ..Self::new(fingerprint) }
     }
 
@@ -176,7 +179,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
     /// Deletes the store, and visits the keys that its changelog has a value for.
     pub(crate) fn delete(self, mut visit: impl FnMut(&[u8])) {
         let Some(backing) = self.backing else { return self.cache.logged().for_each(visit) };
-        for (name, _) in backing.entries.scan(&[]) {
+        for (name, _) in backing.scan() {
             backing.entries.remove(&name);
             visit(&backing.entries.key_of(&name));
         }
@@ -203,6 +206,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
             self.cache.restore(key, value, time);
             return Ok(());
         };
+        backing.popped = None;
         let old = backing.entries.get(&backing.entries.name(key));
         if let Some(see) = see {
             let old = old.as_ref().and_then(|record| backing.decode::<V>(self.fingerprint, record));
@@ -272,11 +276,26 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         Some(visit(key, value, time))
     }
 
+    /// Removes the entry at a position as of time `now`, and returns it with its timestamp. Once such a removal is committed, the store
+    /// must not be changed in any other way.
+    pub(crate) fn pop(&mut self, position: &mut Position, now: i64) -> Option<(Vec<u8>, V, i64)> {
+        let (key, value, time) = self.next(position, |key, value, time| (key.to_vec(), value.clone(), time))?;
+        if let Some(backing) = &mut self.backing {
+            backing.popped.get_or_insert_default();
+            if !self.cache.has(&key) {
+                self.cache.restore(&key, Some(value.clone()), time);
+                backing.uncached = backing.uncached.saturating_sub(1);
+            }
+        }
+        self.cache.replace(&key, now, None);
+        Some((key, value, time))
+    }
+
     fn merge(&self, backing: &Backing) -> Merge {
         let named = |slot| Some((backing.entries.name(self.cache.at(slot)?.0).into_owned(), slot));
         let mut cached: Vec<_> = (0..self.cache.slot_count()).filter_map(named).collect();
         cached.sort_unstable_by(|one, other| other.cmp(one));
-        Merge { cached, on_disk: backing.entries.scan(&[]).peekable() }
+        Merge { cached, on_disk: backing.scan().peekable() }
     }
 
     /// Loads the keys on disk that start with `prefix`, and visits them.
@@ -306,12 +325,19 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
 }
 
 impl Backing {
-    fn write(&self, key: &[u8], value: Option<&[u8]>, time: i64) {
+    fn write(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) {
         let name = self.entries.name(key);
-        match value {
-            Some(value) => self.entries.put(&name, &disk::timestamped(time, value)),
-            None => self.entries.remove(&name),
+        if let Some(value) = value {
+            return self.entries.put(&name, &disk::timestamped(time, value));
         }
+        self.entries.remove(&name);
+        if let Some(popped) = self.popped.as_mut().filter(|popped| popped[..] < name[..]) {
+            name[..].clone_into(popped);
+        }
+    }
+
+    fn scan(&self) -> Scan {
+        self.entries.tail(self.popped.as_deref().unwrap_or_default())
     }
 
     fn decode<V: Decode>(&self, fingerprint: StateFingerprint, record: &[u8]) -> Option<(V, i64)> {

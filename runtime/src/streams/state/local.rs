@@ -64,6 +64,16 @@ impl<S: State> Checkpointed<S> {
         self.disks.iter().flatten().try_for_each(LocalStore::check)
     }
 
+    /// Whether a store on disk cannot take more changes until earlier ones are committed.
+    pub(crate) fn is_congested(&self) -> bool {
+        self.disks.iter().flatten().any(LocalStore::is_congested)
+    }
+
+    /// How many entries a step may emit or expire, if any store is on disk.
+    pub(crate) fn step_limit(&self) -> Option<usize> {
+        self.disks.iter().flatten().next().map(LocalStore::step_limit)
+    }
+
     /// Deletes the files of all stores when the state is dropped.
     pub(crate) fn discard_disks(&self) {
         self.disks.iter().flatten().for_each(LocalStore::discard);

@@ -112,6 +112,13 @@ pub trait Store: Send + Sync + fmt::Debug {
         self.due()
     }
 
+    /// Limits how many more entries it emits as due, or removes as expired in [`keep`](Self::keep). The others stay in the store.
+    /// Returns what was left of the previous limit. A limit of 0 in `keep` means that the step is continued.
+    #[doc(hidden)]
+    fn limit(&mut self, _entries: usize) -> usize {
+        UNLIMITED
+    }
+
     /// The time of the timer that is firing.
     #[doc(hidden)]
     fn rings(&self) -> Option<i64> {
@@ -134,6 +141,9 @@ pub trait Store: Send + Sync + fmt::Debug {
         self.len() == 0
     }
 }
+
+/// The initial [limit](Store::limit) of a store.
+pub(crate) const UNLIMITED: usize = usize::MAX;
 
 /// The start of the changelog keys that are no keys of records: checkpoints, schemas, command ids and the elements of collections.
 pub(crate) const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";

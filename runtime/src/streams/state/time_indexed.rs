@@ -22,7 +22,7 @@ use super::clock::Clock;
 use super::disk::{self, Disk};
 use super::interner::{KeyId, KeyInterner};
 use super::ordered::OrderedEntries;
-use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
+use super::store::{ChangeSink, IncompatibleState, StateFingerprint, UNLIMITED};
 use backing::Backing;
 
 /// Orders the values of one key.
@@ -89,6 +89,8 @@ pub(crate) struct TimeIndexedStore<P, V> {
     order: BTreeSet<(i64, KeyId, P)>,
     /// The position of `next_between` in that index.
     position: Option<(i64, KeyId)>,
+    /// How many more items may be taken from the time index.
+    limit: usize,
     backing: Option<Box<Backing<P>>>,
     /// The entries that changed since the last write to the changelog, without duplicates.
     changed: Vec<(KeyId, P)>,
@@ -172,6 +174,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             due,
             order: BTreeSet::new(),
             position: None,
+            limit: UNLIMITED,
             backing: None,
             changed: Vec::new(),
             changed_before: 0,
@@ -219,6 +222,11 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     pub(crate) fn reset_clock(&mut self, watermark: i64) {
         self.clock.reset(watermark);
         self.logged = watermark;
+    }
+
+    /// See [`Store::limit`](super::store::Store::limit).
+    pub(crate) fn limit(&mut self, entries: usize) -> usize {
+        std::mem::replace(&mut self.limit, entries)
     }
 
     /// The stream time.

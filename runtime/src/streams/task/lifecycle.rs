@@ -97,6 +97,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         // A test has a task for each step, and counts the idle time itself.
         if let Changelogs::Cluster(_) = self.resources.changelogs {
             task_state.tracker.resume_idle_timeout();
+            task_state.stores.step_limit().into_iter().for_each(|limit| task_state.tracker.pace(limit));
         }
         self.resources.engine.metrics.watermarks.add(Arc::downgrade(&task_state.tracker.report) as _);
         if self.needs_ends() {
@@ -115,7 +116,21 @@ impl<S: State> Lifecycle for StreamTask<S> {
 
     fn owes_commit(&self, task_state: &mut StreamTaskState<S>) -> bool {
         // The attempt to commit is what rebuilds a faulty store.
-        task_state.tracker.owes_markers() || task_state.stores.check_disks().is_err()
+        task_state.tracker.owes_markers()
+            || task_state.tracker.owes_expiry()
+            || task_state.stores.check_disks().is_err()
+    }
+
+    fn take_interruption(&self, task_state: &mut StreamTaskState<S>) -> bool {
+        task_state.tracker.take_interruption()
+    }
+
+    fn needs_flush(&self, task_state: &StreamTaskState<S>) -> bool {
+        task_state.tracker.needs_flush()
+    }
+
+    fn is_congested(&self, task_state: &StreamTaskState<S>) -> bool {
+        task_state.stores.is_congested()
     }
 
     fn spill(&self, task_state: &mut StreamTaskState<S>, partition: i32, config: &SpillConfig) -> io::Result<()> {
@@ -134,6 +149,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
             memory.latest(self.part, partition, |_| task_state.latest);
         }
         let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
+        task_state.tracker.before_flush(&mut task_state.stores.state);
         let mut changes = ChangelogBuffer::default();
         if let Changelogs::Cluster(_) = self.resources.changelogs {
             for (store, catalog) in task_state.stores.catalogs.iter_mut().enumerate() {

@@ -22,6 +22,9 @@ impl<S: State> Punctuation for StreamTask<S> {
         acks: &mut AckTracker,
     ) -> Result<bool, Failure> {
         let Some((idle, tick)) = self.idle else { return Ok(false) };
+        if task_state.tracker.expire(&mut task_state.stores.state) {
+            return Ok(true);
+        }
         let elapsed = time::milliseconds(quiet).saturating_sub(time::milliseconds(idle));
         let Some(tick) = tick else {
             task_state.tracker.aim_idle(elapsed);

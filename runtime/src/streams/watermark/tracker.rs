@@ -4,6 +4,7 @@
 //! in the same order, however far a single step of the input jumps.
 
 mod markers;
+mod pacer;
 mod restore;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -24,8 +25,9 @@ use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
 use crate::record::time::MaxClockSkew;
 use crate::service::panics;
-use crate::streams::state::store::Store;
+use crate::streams::state::store::{Store, UNLIMITED};
 use crate::streams::sub_topology::{State, Tick};
+use pacer::{Backlog, Pacer};
 
 pub(crate) struct Tracker {
     pub(super) plan: Arc<Plan>,
@@ -47,6 +49,7 @@ pub(crate) struct Tracker {
     pub(super) horizon: MaxClockSkew,
     /// The stage that fired last.
     fired: &'static str,
+    pacer: Pacer,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -92,6 +95,7 @@ impl Tracker {
             sequence: 0,
             horizon,
             fired: "",
+            pacer: Pacer::UNLIMITED,
         }
     }
 
@@ -154,7 +158,8 @@ impl Tracker {
         upstream.after.iter().fold(target, |limit, stage| limit.min(self.stages[*stage].due.saturating_sub(1)))
     }
 
-    /// Advances the stages to their targets. Returns whether anything was emitted.
+    /// Advances the stages to their targets. Returns whether anything was emitted. If the step [is interrupted](Self::is_interrupted)
+    /// afterwards, it must be committed without its item.
     #[inline]
     pub(crate) fn advance<S: State>(
         &mut self,
@@ -162,13 +167,20 @@ impl Tracker {
         state: &mut S,
         output: &mut Output,
     ) -> Result<bool, Failure> {
-        let mut has_fired = false;
+        let (mut has_fired, mut left) = (false, self.pacer.limit);
         while let Some(stage) = self.next_due() {
+            if left == 0 || output.staged() >= self.pacer.limit {
+                return Ok(self.interrupt(Backlog::Results));
+            }
             self.fired = self.plan.stages[stage].name;
-            let fired = catch_unwind(AssertUnwindSafe(|| self.fire(stage, fires[stage], state, output)));
+            let fired = catch_unwind(AssertUnwindSafe(|| self.fire((stage, fires[stage]), &mut left, state, output)));
             let fired = fired.unwrap_or_else(|payload| Err(HandlerError::reject(panics::message(&*payload))));
             has_fired |=
                 fired.map_err(|error| Failure::Due { stage: self.fired, cause: Box::new(Failure::Handler(error)) })?;
+        }
+        // If the item failed, it would take the last part of the results with it.
+        if self.pacer.backlog == Backlog::Results {
+            return Ok(self.interrupt(Backlog::Nothing));
         }
         for (index, plan) in self.plan.stages.iter().enumerate() {
             let limit = self.limit(self.stages[index].target, &plan.upstream);
@@ -176,6 +188,12 @@ impl Tracker {
         }
         self.each_store(state, |tracker, stage, store| store.advance(tracker.stages[stage].next));
         Ok(has_fired)
+    }
+
+    /// Ends the step in flight before its item. Returns that it has to be committed.
+    fn interrupt(&mut self, backlog: Backlog) -> bool {
+        (self.current, self.pacer.interruption) = (None, Some(backlog));
+        true
     }
 
     /// The stage with the earliest due time that its watermark reaches.
@@ -190,10 +208,11 @@ impl Tracker {
         due.min_by_key(|(_, (state, _))| state.due).map(|(stage, _)| stage)
     }
 
+    /// Emits what is due at the next due time of a stage. `left` is the number of entries that the step may still emit.
     fn fire<S: State>(
         &mut self,
-        stage: usize,
-        fire: Option<Tick<S>>,
+        (stage, fire): (usize, Option<Tick<S>>),
+        left: &mut usize,
         state: &mut S,
         output: &mut Output,
     ) -> Result<bool, HandlerError> {
@@ -203,13 +222,20 @@ impl Tracker {
         self.each_store(state, |_, of, store| {
             if of == stage {
                 store.advance(watermark);
+                store.limit(*left);
             }
         });
         let has_emitted = fire.map_or(Ok(false), |fire| fire(watermark, state, output))?;
         // What is due at a time precedes the records of that time.
         let time = due.saturating_sub(1);
         self.stamp_from(first, output, |upstream| if upstream.after.contains(&stage) { time } else { UNKNOWN })?;
-        self.each_store(state, Self::note_due);
+        self.each_store(state, |tracker, of, store| {
+            if of == stage {
+                let before = std::mem::replace(left, store.limit(UNLIMITED).min(*left));
+                tracker.pacer.used += before - *left;
+            }
+            tracker.note_due(of, store);
+        });
         Ok(has_emitted)
     }
 
@@ -250,22 +276,30 @@ impl Tracker {
         }
         self.stages.iter_mut().for_each(|stage| stage.watermark = stage.next);
         self.outputs.iter_mut().for_each(|output| output.stamp = output.next);
-        self.settle(state, |store| store.keep());
+        if self.pacer.is_limited() {
+            self.pacer.end_step();
+            self.settle(state, Pacer::keep);
+        } else {
+            self.settle(state, |_, store| store.keep());
+        }
     }
 
     /// Rolls back the item in flight.
     pub(crate) fn roll_back<S: State>(&mut self, state: &mut S) {
-        self.current = None;
+        (self.current, self.pacer.interruption) = (None, None);
         self.stages.iter_mut().for_each(|stage| stage.next = stage.watermark);
         self.outputs.iter_mut().for_each(|output| output.next = output.stamp);
-        self.settle(state, |store| store.undo());
+        self.settle(state, |_, store| {
+            store.limit(UNLIMITED);
+            store.undo();
+        });
     }
 
     #[inline]
-    fn settle<S: State>(&mut self, state: &mut S, settle: impl Fn(&mut dyn Store)) {
+    fn settle<S: State>(&mut self, state: &mut S, settle: impl Fn(&mut Pacer, &mut dyn Store)) {
         let mut index = 0;
         state.each(&mut |_, store| {
-            settle(store);
+            settle(&mut self.pacer, store);
             if let Some(Some(stage)) = self.stores.get(index).copied() {
                 self.note_due(stage, store);
             }

@@ -59,6 +59,15 @@ impl TimerQueue {
         }
     }
 
+    /// Forgets the counts of all but a few keys, when the timers before one record fire in several steps. Those few suffice to detect
+    /// a timer that fires without end.
+    pub(super) fn retain_busiest(&mut self) {
+        const RETAINED: usize = 64;
+        let mut counts = Vec::from_iter(std::mem::take(&mut self.changed));
+        counts.sort_unstable_by(|(key, firings), (other_key, other)| (other, key).cmp(&(firings, other_key)));
+        self.changed = counts.into_iter().take(RETAINED).collect();
+    }
+
     /// Records that a timer fires. Returns how often the timers of its key have fired before the record in flight.
     pub(super) fn count_firing(&mut self, key: Arc<[u8]>) -> u32 {
         let firings = self.changed.entry(key).or_default();

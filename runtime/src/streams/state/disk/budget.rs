@@ -10,6 +10,10 @@ use lsm_tree::{Cache, DescriptorTable};
 
 /// How many files all trees keep open. The usual limit of a process is 1,024.
 const MAX_OPEN_FILES: usize = 256;
+/// The budget for each entry that a step emits or expires. Many tasks can be at such a step, and each has several in flight.
+const BYTES_PER_STEP_ENTRY: usize = 32 << 10;
+/// Larger steps would gain nothing.
+const MAX_STEP_ENTRIES: usize = 8192;
 
 /// What the trees of an instance share.
 pub(crate) struct Budget {
@@ -51,6 +55,11 @@ impl Budget {
     /// The size at which a write buffer is flushed.
     pub(super) fn write_buffer(&self) -> usize {
         self.share() / 6
+    }
+
+    /// How many entries a step may emit or expire.
+    pub(super) fn step_limit(&self) -> usize {
+        (self.bytes / BYTES_PER_STEP_ENTRY).clamp(1, MAX_STEP_ENTRIES)
     }
 
     fn share(&self) -> usize {

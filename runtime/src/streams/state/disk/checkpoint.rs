@@ -89,6 +89,16 @@ impl LocalStore {
         self.complete_at = time::now();
     }
 
+    /// Whether it cannot take more changes until its last checkpoint is committed.
+    pub(crate) fn is_congested(&self) -> bool {
+        self.tree.is_congested()
+    }
+
+    /// How many entries a step of its task may emit or expire.
+    pub(crate) fn step_limit(&self) -> usize {
+        self.tree.budget().step_limit()
+    }
+
     /// Whether it is time for a checkpoint. Blocks while the disk is too far behind.
     pub(crate) fn is_due(&self) -> bool {
         (self.tree.is_full() || self.sealed_at.elapsed() >= INTERVAL) && self.tree.can_seal()

@@ -421,6 +421,23 @@ fn a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint() {
 }
 
 #[test]
+fn a_stalled_store_is_discarded() {
+    let mut folder = Folder::new("stalled", 1);
+    folder.1 = StateDirectory::new(folder.0.clone(), Budget::new(1));
+    // The background thread waits for this after its first flush, as it would for a disk that does not respond.
+    let stall = folder.1.budget.compaction.lock().expect("nothing has panicked");
+    let mut table = Table::<Utf8, i64>::new(1);
+    let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");
+    local.seal(&mut table, Some(at(0))).flush();
+    assert!(!local.is_due());
+    let error = local.check().expect_err("no write finishes");
+    assert!(super::is_repaired_by_rebuild(&error) && error.to_string().contains("no write has finished"), "{error}");
+    drop((table, local));
+    assert_eq!(folder.open(&mut Table::<Utf8, i64>::new(1), 0).expect("it has another copy").1, None);
+    drop(stall);
+}
+
+#[test]
 fn only_expired_stores_that_are_not_in_use_are_deleted() {
     let folder = Folder::new("expired", 1 << 20);
     let [_used, expired, recent] = [(); 3].map(|()| filled(&folder, 100));

@@ -167,9 +167,18 @@ impl Tree {
         self.buffered.load(Ordering::Relaxed) >= self.budget.write_buffer()
     }
 
+    fn is_far_ahead(&self) -> bool {
+        self.buffered.load(Ordering::Relaxed) >= 2 * self.budget.write_buffer()
+    }
+
+    /// Whether writes have to wait for the commit of the frozen buffer.
+    pub(super) fn is_congested(&self) -> bool {
+        self.is_far_ahead() && matches!(*self.phase(), Phase::Sealed)
+    }
+
     /// Whether a write buffer can be sealed. If writes are far ahead of the last flush, this waits for it.
     pub(super) fn can_seal(&self) -> bool {
-        if self.buffered.load(Ordering::Relaxed) >= 2 * self.budget.write_buffer() {
+        if self.is_far_ahead() {
             self.wait();
         }
         let mut phase = self.phase();

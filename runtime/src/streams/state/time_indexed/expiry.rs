@@ -80,10 +80,12 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         loop {
             let (due, place) = if let Some(backing) = &mut self.backing {
                 backing.index.first().filter(|due| is_due(*due))?;
+                self.limit = self.limit.checked_sub(1)?;
                 let (due, whole) = backing.index.pop_first()?;
                 (due, self.locate(&whole))
             } else {
                 self.order.first().filter(|(due, ..)| is_due(*due))?;
+                self.limit = self.limit.checked_sub(1)?;
                 self.order.pop_first().map(|(due, number, place)| (due, Some((number, place))))?
             };
             let entry = place.and_then(|place| self.entries.get(place)).filter(|entry| entry.value.is_some());
@@ -113,7 +115,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 /// For stores whose sort key is the due time.
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
     /// The next value that is due from `from` on and before `horizon`, which stays in the store. Each is returned once for the
-    /// record in flight.
+    /// record in flight. It counts towards the limit, but ignores it, because nothing would record where it has stopped.
     pub(crate) fn next_between(&mut self, from: i64, horizon: i64) -> Option<Due<'_, i64, V>> {
         let place = loop {
             let place = if let Some(backing) = &mut self.backing {
@@ -134,6 +136,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
                 break place;
             }
         };
+        self.limit = self.limit.saturating_sub(1);
         let entry = self.entries.get(place)?;
         Some(Due { key: self.interner.key(place.0), place: place.1, value: entry.value.as_ref()?, time: entry.time })
     }

@@ -15,6 +15,8 @@ pub(super) enum Operator {
         size: i64,
         every: i64,
     },
+    /// Sums in final tumbling windows of this size, in the local time of [`ZONE`].
+    Zoned(i64),
     /// Sums in final sessions with this gap.
     Session(i64),
     /// Sums in final sliding windows of this size.
@@ -31,6 +33,20 @@ pub(super) enum Operator {
     },
     /// Joins with the latest side record of the key.
     Lookup,
+    /// The same with this grace period.
+    DelayedLookup(i64),
+}
+
+/// A time zone whose clocks skip a second soon after the first record, and later repeat one.
+pub(super) const ZONE: &[(i64, i32)] = &[(0, 0), (1001, 1), (1002, 0)];
+
+/// The local time of an instant. It stands still while clocks repeat a time.
+fn local(time: i64) -> i64 {
+    match time {
+        1_001_000..1_002_000 => time + 1000,
+        1_002_000..1_003_000 => 1_002_999,
+        _ => time,
+    }
 }
 
 /// The events that an operator emits, in event-time order.
@@ -72,6 +88,15 @@ fn of_key(operator: Operator, own: &[&Event], side: &[&Event]) -> Vec<(i64, i64)
             own.iter().flat_map(|event| (0..=size / every).map(|back| (event.time / every - back) * every)).collect(),
             size,
         ),
+        Operator::Zoned(size) => {
+            let groups = own.chunk_by(|earlier, later| local(earlier.time) / size == local(later.time) / size);
+            let result = |group: &[&Event]| {
+                let (first, last) = (group[0].time, group[group.len() - 1].time);
+                let start = (0..=first).rev().take_while(|time| local(*time) / size == local(first) / size).last()?;
+                window(start, last + 1)
+            };
+            groups.filter_map(result).collect()
+        }
         Operator::Sliding(size) => {
             windows(own.iter().flat_map(|event| [event.time - size, event.time + 1]).collect(), size + 1)
         }
@@ -89,7 +114,7 @@ fn of_key(operator: Operator, own: &[&Event], side: &[&Event]) -> Vec<(i64, i64)
             let bursts = own.chunk_by(|earlier, later| later.time - earlier.time < wait);
             bursts.filter_map(|burst| burst.last()).map(|last| (last.time + wait, last.value)).collect()
         }
-        Operator::Lookup => {
+        Operator::Lookup | Operator::DelayedLookup(_) => {
             let row = |event: &Event| side.iter().rfind(|row| row.time <= event.time).map_or(-1, |row| row.value);
             own.iter().map(|event| (event.time, mixed(event.value, row(event)))).collect()
         }

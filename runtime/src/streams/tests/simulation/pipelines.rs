@@ -81,7 +81,7 @@ impl Pipeline {
             6 if is_ordered => Operator::Timeout(size),
             7 if is_ordered && self.side.is_none() => {
                 self.side = Some((level, [Side::Direct, Side::Repartitioned][dice.below(2)]));
-                Operator::Lookup
+                if size % 2 == 0 { Operator::Lookup } else { Operator::DelayedLookup(size) }
             }
             8 | 9 if self.side.is_none() => {
                 let side = [Side::Direct, Side::Repartitioned, Side::Loop][dice.below(if level == 0 { 3 } else { 2 })];
@@ -89,6 +89,7 @@ impl Pipeline {
                 let kind = dice.below(3);
                 Operator::Join { before: below(dice, 100), after: size / 2, is_left: kind > 0, is_right: kind > 1 }
             }
+            _ if size % 3 == 0 => Operator::Zoned(size),
             _ => Operator::Window { size, every: size },
         }
     }

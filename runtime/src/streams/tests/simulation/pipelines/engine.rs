@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::super::*;
 use super::{CLOSING, Pipeline, Side, rekeyed};
 use crate::streams::sub_topology::Tick;
-use crate::streams::tests::simulation::batch::Operator;
+use crate::streams::tests::simulation::batch::{Operator, ZONE};
 use crate::streams::tests::simulation::drawn::{Event, mixed};
 use crate::streams::watermark::plan::{Shuffle, Watermark, Writer};
 
@@ -51,6 +51,7 @@ enum Stage {
     Timeout(Timers<Utf8, i64>, i64),
     Join(Box<StreamJoin<Utf8, i64, i64>>),
     Lookup(Table<Utf8, i64>),
+    DelayedLookup(Box<StreamJoin<Utf8, i64, ()>>, VersionedTable<Utf8, i64>),
 }
 
 /// The state of sub-topology `L`.
@@ -63,6 +64,13 @@ impl<const L: usize> State for Level<L> {
         let stage = |operator: &Operator| match *operator {
             Operator::Filter(by) => Stage::Filter(by),
             Operator::Window { size, every } => Stage::Window(Windows::new(1, TimeWindows { size, every, grace })),
+            Operator::Zoned(size) => {
+                Stage::Window(Windows::new(1, TimeWindows { size, every: size, grace }).with_time_zone(ZONE))
+            }
+            Operator::DelayedLookup(grace) => {
+                let buffer = StreamJoin::new(1, JoinWindow { before: 0, after: 0, grace }, Join::Left);
+                Stage::DelayedLookup(Box::new(buffer), VersionedTable::new(1, grace))
+            }
             Operator::Session(gap) => Stage::Session(Sessions::new(1, SessionWindows { gap, grace })),
             Operator::Sliding(reach) => Stage::Sliding(Sliding::new(1, SlidingWindows { reach, grace })),
             Operator::Dedupe(within) => Stage::Dedupe(Deduplicate::new(1, within)),
@@ -92,6 +100,11 @@ impl<const L: usize> State for Level<L> {
                 Stage::Timeout(store, _) => see(changelog, store),
                 Stage::Join(store) => see(changelog, &mut **store),
                 Stage::Lookup(store) => see(changelog, store),
+                Stage::DelayedLookup(buffer, rows) => {
+                    rows.retain_since(buffer.earliest_left());
+                    see(changelog, &mut **buffer);
+                    see("versions-changelog", rows);
+                }
             }
         }
     }
@@ -99,6 +112,12 @@ impl<const L: usize> State for Level<L> {
 
 fn joined(pair: Joined<String, i64, i64>) -> Event {
     Event { time: pair.time, key: pair.key, value: mixed(pair.left.unwrap_or(-1), pair.right.unwrap_or(-1)) }
+}
+
+/// Joins the records whose grace period has ended.
+fn looked_up(due: impl Iterator<Item = Joined<String, i64, ()>>, rows: &mut VersionedTable<Utf8, i64>) -> Vec<Event> {
+    due.map(|Joined { key, left, time, .. }| joined(Joined { right: rows.get(&key, time).copied(), key, left, time }))
+        .collect()
 }
 
 impl Stage {
@@ -128,6 +147,7 @@ impl Stage {
                 timers.put(key, turn);
                 return Ok(Some(fired));
             }
+            Self::DelayedLookup(buffer, rows) => return Ok(Some(looked_up(buffer.left(key, time, event.value), rows))),
             Self::Window(store) => store.of(time).map(|window| store.update(key, window, time, add).1).count(),
             Self::Session(store) => {
                 let windows = store.of(key, time, |all, one| *all = all.wrapping_add(one));
@@ -148,6 +168,7 @@ impl Stage {
             Self::Session(store) => std::iter::from_fn(|| store.next_final()).collect(),
             Self::Sliding(store) => std::iter::from_fn(|| store.next_final()).collect(),
             Self::Join(pairs) => return Ok(pairs.over(time).into_iter().map(joined).collect()),
+            Self::DelayedLookup(buffer, rows) => return Ok(looked_up(buffer.over(time).into_iter(), rows)),
             Self::Timeout(timers, _) => {
                 let mut fired = Vec::new();
                 timers.pass(time);
@@ -220,6 +241,10 @@ impl<const L: usize> Level<L> {
                 rows.change(key, time, Some(*value));
                 Ok(())
             }
+            Stage::DelayedLookup(_, rows) => {
+                rows.change(key, time, Some(*value));
+                Ok(())
+            }
             _ => unreachable!("no other stage has a second input"),
         }
     }
@@ -260,7 +285,9 @@ impl<const L: usize> Level<L> {
 impl Pipeline {
     /// The stage of a sub-topology that has the second input.
     fn side_stage(&self, level: usize) -> Option<usize> {
-        self.levels[level].iter().position(|operator| matches!(operator, Operator::Join { .. } | Operator::Lookup))
+        self.levels[level].iter().position(|operator| {
+            matches!(operator, Operator::Join { .. } | Operator::Lookup | Operator::DelayedLookup(_))
+        })
     }
 
     fn side_input(&self) -> Topic<Utf8, Long> {
@@ -274,6 +301,8 @@ impl Pipeline {
                 Some(size + self.disorder)
             }
             Operator::Join { before, after, is_left: true, .. } => Some(before.max(after) + self.disorder),
+            Operator::Zoned(size) => Some(size + 1000 + self.disorder),
+            Operator::DelayedLookup(grace) => Some(grace),
             Operator::Timeout(_) => Some(0),
             _ => None,
         }
@@ -332,6 +361,10 @@ pub(super) fn processor() -> Processor {
                 processor.shuffle(Shuffle { topic: topic.name(), writers: vec![writer].leak(), is_timed: true });
         }
     }
-    let has_lookup = pipeline.levels.iter().flatten().any(|operator| matches!(operator, Operator::Lookup));
+    let has_lookup = pipeline
+        .levels
+        .iter()
+        .flatten()
+        .any(|operator| matches!(operator, Operator::Lookup | Operator::DelayedLookup(_)));
     if has_lookup && pipeline.has_watermarks { processor.table_input(pipeline.side_input().name()) } else { processor }
 }

@@ -1,0 +1,107 @@
+//! Limits what a task has in flight, so that its memory stays bounded while the brokers are slow, and while many results are due.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::batch::PendingBatch;
+use super::{Halted, Worker, idle};
+use crate::engine::EngineTask;
+use crate::engine::queue::Records;
+use crate::engine::raw::RawRecord;
+
+/// The maximum number of records per partition that wait for acknowledgements.
+const MAX_IN_FLIGHT: usize = 2000;
+/// The same limit with transactions, because a commit takes longer than an acknowledgement.
+const MAX_UNCOMMITTED: usize = 20_000;
+/// This many records count as one towards that limit if they only change state, because they buffer no output.
+const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
+/// The memory of the buffered output at which a batch is closed.
+const MAX_BATCH_BYTES: usize = 4 << 20;
+/// How long output may be unacknowledged before the service is unready. A leader election takes less.
+const ACK_OVERDUE: Duration = Duration::from_secs(15);
+
+impl<H: EngineTask> Worker<H> {
+    /// Whether more records may be taken from the queue.
+    pub(super) fn has_room(&self) -> bool {
+        let limit = if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT };
+        self.in_flight.iter().map(|batch| batch.weight).sum::<usize>() < limit && self.has_memory()
+    }
+
+    /// Whether there is memory for another batch. A task may always have one in flight, so it waits only for its own commits.
+    fn has_memory(&self) -> bool {
+        let is_full = self.task_context.transactions.as_ref().is_some_and(|transactions| transactions.memory.is_full());
+        self.in_flight.is_empty() || !(is_full || self.task.is_congested(&self.task_state))
+    }
+
+    /// Whether a batch is too large for another record.
+    pub(super) fn is_full(&self, batch: &PendingBatch) -> bool {
+        self.weight(batch) >= MAX_UNCOMMITTED
+            || batch.acks.buffered_bytes() >= MAX_BATCH_BYTES
+            || self.task.needs_flush(&self.task_state)
+    }
+
+    /// How many records a batch counts as towards the in-flight limit.
+    pub(super) fn weight(&self, batch: &PendingBatch) -> usize {
+        let is_state = self.task_context.transactions.is_some() && self.task.is_stateful();
+        if is_state {
+            batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
+        } else {
+            batch.count
+        }
+    }
+
+    /// Completes the settled batches, and waits for further ones until there is memory for the next.
+    pub(super) async fn wait_for_memory(&mut self) -> Result<(), Halted> {
+        self.settle().await?;
+        while !self.has_memory() {
+            self.task.answer_queries(&mut self.task_state);
+            let overdue = self.report_overdue();
+            tokio::select! {
+                biased;
+                () = self.partition_states[0].halted() => return Err(Halted),
+                () = self.settled.notified() => {}
+                () = idle::until(overdue) => {}
+                () = self.task.query_arrived(&mut self.task_state) => {}
+            }
+            self.settle().await?;
+            self.latency.restart();
+        }
+        Ok(())
+    }
+
+    /// Commits the due results that precede a record part by part, each with the offset of that record, and then processes it.
+    pub(super) async fn resume(
+        &mut self,
+        raw: &RawRecord<'_>,
+        records: &Arc<Records>,
+        batch: &mut PendingBatch,
+    ) -> Result<(), Halted> {
+        loop {
+            batch.ends[raw.input] = Some(raw.offset.min(raw.resume()));
+            let part = std::mem::replace(batch, self.new_batch(records));
+            self.submit(part).await?;
+            self.task.publish(&mut self.task_state);
+            self.wait_for_memory().await?;
+            if self.partition_state().is_halted() {
+                return Err(Halted);
+            }
+            self.handle(raw, records.arrived, &mut batch.acks).await?;
+            if !self.task.take_interruption(&mut self.task_state) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns when it will be.
+    pub(super) fn report_overdue(&mut self) -> Option<Instant> {
+        let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
+        if overdue > Instant::now() {
+            return Some(overdue);
+        }
+        let (topic, partition) = (self.task.topic(0), self.partition_state().partition());
+        let reason =
+            format!("the brokers have not accepted the output of {topic}[{partition}] for over {ACK_OVERDUE:?}");
+        self.unacknowledged = Some(self.task_context.readiness.stall(reason));
+        None
+    }
+}

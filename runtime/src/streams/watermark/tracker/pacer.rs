@@ -1,0 +1,120 @@
+//! Divides large amounts of due work into steps, for tasks whose state may not fit in memory.
+//!
+//! A step is held in memory until it is committed, and one record can close a window with millions of keys. So a step that reaches its
+//! limit is interrupted: it is committed without its item, which is then tried again. Each result is committed together with the
+//! removal of its entry, so a restart continues where the last commit has stopped.
+//!
+//! Entries that expire without a result are removed after their step, in further steps if there are many. No item is processed while
+//! work of either kind remains, so the limit does not change what an operator sees.
+
+use super::Tracker;
+use crate::streams::state::store::{Store, UNLIMITED};
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::UNBOUNDED;
+
+/// The limit on the steps of one task, and what it has left undone.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pacer {
+    /// How many entries a step may emit, and how many each store may expire.
+    pub(super) limit: usize,
+    /// How many have been emitted or expired since the last flush.
+    pub(super) used: usize,
+    /// What the last committed step has left.
+    pub(super) backlog: Backlog,
+    /// If the step in flight ends before its item, what that leaves.
+    pub(super) interruption: Option<Backlog>,
+    /// Whether the last step was committed without its item.
+    was_interrupted: bool,
+}
+
+/// Work that remains for later steps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Backlog {
+    Nothing,
+    /// Entries that have expired.
+    Expiry,
+    /// Results that are due.
+    Results,
+}
+
+impl Pacer {
+    pub(super) const UNLIMITED: Self =
+        Self { limit: UNLIMITED, used: 0, backlog: Backlog::Nothing, interruption: None, was_interrupted: false };
+
+    pub(super) fn is_limited(self) -> bool {
+        self.limit < UNLIMITED
+    }
+
+    /// Starts to commit the step in flight.
+    pub(super) fn end_step(&mut self) {
+        self.was_interrupted = self.interruption.is_some();
+        self.backlog = self.interruption.take().unwrap_or(Backlog::Nothing);
+    }
+
+    /// Commits the changes of one store. An interrupted step expires nothing, because those entries may still have to be emitted.
+    pub(super) fn keep(&mut self, store: &mut dyn Store) {
+        let limit = if self.was_interrupted { 0 } else { self.limit };
+        store.limit(limit);
+        store.keep();
+        let left = store.limit(UNLIMITED);
+        self.used += limit.saturating_sub(left);
+        if left == 0 && !self.was_interrupted {
+            self.backlog = Backlog::Expiry;
+        }
+    }
+}
+
+impl Tracker {
+    /// Limits the steps of a restored task, whose previous owner may have left work.
+    pub(crate) fn pace(&mut self, limit: usize) {
+        let mut stages = self.stages.iter().zip(&self.plan.stages);
+        let is_behind = stages
+            .any(|(stage, plan)| stage.due < UNBOUNDED && stage.due <= stage.watermark.saturating_add(plan.delay));
+        let backlog = if is_behind { Backlog::Results } else { Backlog::Expiry };
+        self.pacer = Pacer { limit, backlog, ..Pacer::UNLIMITED };
+    }
+
+    /// Whether the step in flight ends before its item.
+    #[inline]
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.pacer.interruption.is_some()
+    }
+
+    /// Whether the last step was committed without its item. Only the first call says so.
+    #[inline]
+    pub(crate) fn take_interruption(&mut self) -> bool {
+        std::mem::take(&mut self.pacer.was_interrupted)
+    }
+
+    /// Whether so much has been emitted or expired that it should be written before the next step.
+    #[inline]
+    pub(crate) fn needs_flush(&self) -> bool {
+        self.pacer.used >= self.pacer.limit
+    }
+
+    /// Whether expired entries remain.
+    pub(crate) fn owes_expiry(&self) -> bool {
+        self.pacer.backlog == Backlog::Expiry
+    }
+
+    /// Removes some of the expired entries that remain. Returns whether there were any, which interrupts the next item.
+    #[inline]
+    pub(crate) fn expire<S: State>(&mut self, state: &mut S) -> bool {
+        if !self.owes_expiry() {
+            return false;
+        }
+        let before = self.pacer.used;
+        self.pacer.end_step();
+        self.settle(state, Pacer::keep);
+        self.pacer.was_interrupted = self.pacer.used > before;
+        self.pacer.was_interrupted
+    }
+
+    /// Prepares a flush. It continues the expiry if no step has done so since the last one.
+    pub(crate) fn before_flush<S: State>(&mut self, state: &mut S) {
+        if self.pacer.used == 0 {
+            self.expire(state);
+        }
+        (self.pacer.used, self.pacer.was_interrupted) = (0, false);
+    }
+}
