@@ -42,7 +42,8 @@ mod syntax;
 use quote::ToTokens as _;
 use topology::Topology;
 use topology::ir::{
-    Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage, StoredRows,
+    Cluster, Environment, FlowRole, Operation, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage,
+    StoredRows, WindowShape,
 };
 use topology::name::TopicName;
 
@@ -140,12 +141,28 @@ pub struct Store<'t> {
     pub rows: Option<(StoredRows, u64)>,
     /// Whether the stage is an aggregate that retracts the results of another stage.
     retracts_results: bool,
+    /// The fingerprints of the Avro records in its accumulators.
+    accumulated_schemas: Vec<u64>,
 }
 
 impl Store<'_> {
     /// Whether the stage can read a value of its changelog.
     pub fn can_read(&self, value: &[u8]) -> bool {
         [self.form, self.form ^ flow::state::RETRACTING].iter().any(|form| value.starts_with(&form.to_be_bytes()))
+    }
+
+    /// Whether a value that it [can read](Self::can_read) by its fingerprint has records of another schema in its accumulator.
+    pub fn has_other_records(&self, value: &[u8]) -> bool {
+        /// Precedes the fingerprint of each record schema. The values of release 0.1.0 have none.
+        const MARKER: u8 = 4;
+        let mut body = value.get(size_of::<u32>()..).unwrap_or_default();
+        let Operation::Aggregate(aggregate) = &self.stage.operation else { return false };
+        if aggregate.window.as_ref().is_some_and(|window| !matches!(window.shape, WindowShape::Regular { .. })) {
+            // Sessions and sliding windows start with their age, as a variable-length number.
+            body = body.iter().position(|byte| *byte < 0x80).map_or(&[], |last| &body[last + 1..]);
+        }
+        let recorded = body.as_chunks::<9>().0.iter().take_while(|[marker, ..]| *marker == MARKER);
+        recorded.zip(&self.accumulated_schemas).any(|([_, stored @ ..], own)| *stored != own.to_be_bytes())
     }
 
     /// Whether a value of its changelog was accumulated without the retractions that the stage applies now.
@@ -171,7 +188,8 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let (form, retracts_results) = (flow.fingerprint(id)?, flow.retracts_results(id));
             let rows = topology.stored_rows(processor, id).zip(flow.schema_id(id));
-            Some(Store { service, stage: processor.stage(id), changelog: topic.name, form, rows, retracts_results })
+            let (stage, accumulated_schemas) = (processor.stage(id), flow.accumulated_schemas(id));
+            Some(Store { service, stage, changelog: topic.name, form, rows, retracts_results, accumulated_schemas })
         }));
     }
     stores

@@ -13,7 +13,7 @@ pub mod stream;
 pub mod format {
     pub use crate::schema::format::*;
     #[cfg(feature = "streams")]
-    pub use crate::streams::format::{Changes, Plain, Subtotals};
+    pub use crate::streams::format::{Changes, Plain, Responses, Subtotals, TableChanges};
 }
 
 /// Sending records: the handle that handlers and services use, and the service that only produces.

@@ -92,11 +92,15 @@ fn only_an_incompatible_change_of_a_stored_schema_is_an_error() {
     let regrouped = "      ages: { from: users, key_by: age.to_string() }\n      peers: { from: ages, aggregate: count(), into: long }\n";
     let referring =
         "      buyers: { from: carts, join: towns, on: items.to_string(), into: string, map: other.name.clone() }\n";
+    assert_eq!(evolution(regrouped, optional), [""; 0]);
+    assert_eq!(evolution(referring, ("cart.proto", "1;", "1; string coupon = 2;")), [""; 0]);
+    let latest =
+        "      signups: { source: users }\n      latest: { from: signups, aggregate: last(event), into: user }\n";
     insta::assert_debug_snapshot!([
         evolution("", ("user.avsc", r#""int""#, r#""long""#)),
         evolution("", ("user.avsc", r#""age""#, r#""years""#)),
-        evolution(regrouped, optional),
-        evolution(referring, ("cart.proto", "1;", "1; string coupon = 2;")),
+        evolution(&regrouped.replace("count()", "count_distinct(age)"), optional),
+        evolution(latest, optional),
     ]);
 }
 
@@ -121,8 +125,9 @@ fn another_schema_filter_or_offset_of_an_aggregation_is_reported() {
     committed(project.path());
     write(project.path(), "topology.yaml", &format!("{MANIFEST}{}", STAGES.replace('9', "99").replace("5h", "4h")));
     write(project.path(), "user.avsc", &USER.replace("}]", r#"}, {"name": "age", "type": "int", "default": 0}]"#));
-    let findings = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
-    for (stage, is_changed) in [("latest", true), ("large", true), ("days", true), ("totals", false)] {
+    let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
+    assert!(findings.contains("stage `latest` of `report` cannot read its existing state"), "{findings}");
+    for (stage, is_changed) in [("large", true), ("days", true), ("totals", false)] {
         assert_eq!(findings.contains(&format!("stage `{stage}` of `report` has")), is_changed, "{stage}: {findings}");
     }
 }
@@ -228,4 +233,15 @@ fn a_new_key_schema_is_reported_only_where_keys_leave_their_state() {
     ]);
     let harmless = [("user.avsc", ", ", ",\n"), ("town.json", r#""title""#, r#""description": "A town.", "title""#)];
     assert_eq!(findings_after(&harmless), [""; 0]);
+}
+
+#[test]
+fn a_first_schema_that_changes_the_format_of_an_internal_topic_is_an_error() {
+    let stages = "      by-name: { from: users, key_by: key.to_uppercase() }\n      namesakes: { from: by-name, aggregate: count(), into: long }\n";
+    let manifest = format!("{MANIFEST}{stages}");
+    let project = folder(&[("topology.yaml", &manifest.replace("value: user", "value: string")), ("user.avsc", USER)]);
+    committed(project.path());
+    write(project.path(), "topology.yaml", &manifest);
+    let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
+    assert!(findings.contains("changes the format of its topic `shop-report-by-name-repartition`"), "{findings}");
 }

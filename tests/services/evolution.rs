@@ -1,6 +1,7 @@
 //! Changes the schema of the state in `tests/fixtures/evolution` under running services, and the partition count of its source.
 
 pub(crate) mod partitions;
+pub(crate) mod retractions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -95,15 +96,23 @@ impl Visits {
 
     /// A few pages get thousands of visitors, and most are rarely visited, so that their state stays in an old schema.
     fn write(&mut self, cluster: &dyn Servers, count: usize) {
+        let mut visit = || {
+            let pages = if self.1.u8(..4) == 0 { 1000 } else { 4 };
+            (format!("page-{}", self.1.u32(..pages)), self.1.u32(..5000))
+        };
+        let visits = (0..count).map(|_| visit()).collect();
+        self.write_these(cluster, visits);
+    }
+
+    /// Writes pages, each with a visitor.
+    fn write_these(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
         let mut config = ClientConfig::new();
         config
             .set("bootstrap.servers", cluster.servers())
             .set("partitioner", "murmur2")
             .set("enable.idempotence", "true");
         let producer: BaseProducer = config.create().expect("a client can be created");
-        for _ in 0..count {
-            let pages = if self.1.u8(..4) == 0 { 1000 } else { 4 };
-            let (page, visitor) = (format!("page-{}", self.1.u32(..pages)), self.1.u32(..5000));
+        for (page, visitor) in visits {
             producer
                 .send(BaseRecord::to("visits").key(&page).payload(&visitor.to_string()))
                 .expect("the queue has room");

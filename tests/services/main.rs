@@ -332,6 +332,10 @@ const CLAIMS: &[Claim] = &[
         budget::a_full_disk_stops_the_service_and_loses_nothing,
     ),
     (
+        "evolution::a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kafka",
+        evolution::retractions::a_rolling_upgrade_converts_retracted_and_joined_rows,
+    ),
+    (
         "watermarks::an_unusable_state_directory_stops_the_service",
         watermarks::disk::an_unusable_state_directory_stops_the_service,
     ),

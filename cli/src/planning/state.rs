@@ -32,6 +32,12 @@ pub(super) async fn outdated(topology: &Topology, observed: &Observed, connectio
             }
         } else if tails.clone().filter_map(|tail| tail.value).any(|value| !store.can_read(value)) {
             notices.push(notice(store));
+        } else if tails.clone().filter_map(|tail| tail.value).any(|value| store.has_other_records(value)) {
+            notices.push(Notice::StateSchemaChanged {
+                service: store.service.name.to_string(),
+                stage: Some(store.stage.name.to_string()),
+                incompatibility: Some("the records inside an aggregation cannot be converted".to_owned()),
+            });
         } else if tails.filter_map(|tail| tail.value).any(|value| store.lacks_retractions(value)) {
             let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
             notices.push(Notice::RetractionsMissing { processor, stage });

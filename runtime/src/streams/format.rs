@@ -1,14 +1,16 @@
-//! The value formats of repartition topics.
+//! The value formats of internal topics.
+
+mod rows;
+
+pub use rows::{Changes, Responses, TableChanges};
 
 use std::borrow::Borrow as _;
 use std::marker::PhantomData;
 
 use topology_codec::Contract;
 
-use super::operator::change::Change;
 use super::operator::partial_aggregate::{self, Subtotal, Total};
-use super::operator::retraction;
-use crate::schema::format::{Format, Nullable, Presence, private};
+use crate::schema::format::{Format, Presence, private};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, Undecodable};
 
@@ -20,11 +22,6 @@ pub struct Plain<T>(PhantomData<fn() -> T>);
 /// the format `F` are read too.
 #[derive(Clone, Copy, Debug)]
 pub struct Subtotals<F, T>(PhantomData<fn() -> (F, T)>);
-
-/// The updates of an aggregate in a repartition topic, each with the row `V` that it retracts. A plain value in the format `F`,
-/// as earlier releases wrote it, is read as an insertion whose `time` is `i64::MIN`.
-#[derive(Clone, Copy, Debug)]
-pub struct Changes<F, V>(PhantomData<fn() -> (F, V)>);
 
 impl<T> private::Sealed for Plain<T> {}
 
@@ -66,32 +63,6 @@ impl<F: Format, T: Total> Format for Subtotals<F, T> {
         match payload.and_then(partial_aggregate::read) {
             Some(total) => Ok(Subtotal::Of(total)),
             None => F::decode(payload, schemas).map(Subtotal::One),
-        }
-    }
-}
-
-impl<F, V> private::Sealed for Changes<F, V> {}
-
-impl<F: Format, V> Format for Changes<F, V>
-where
-    V: From<F::Value> + topology_codec::Encode + topology_codec::Decode + Send + Sync + 'static,
-{
-    type Value = Change<V>;
-    type Borrowed = Change<V>;
-
-    const CONTRACTS: &'static [Contract] = F::CONTRACTS;
-
-    fn encode(change: &Change<V>, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
-        retraction::write(change, out);
-        Presence::Bytes
-    }
-
-    fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Change<V>, Undecodable> {
-        match payload.and_then(retraction::read) {
-            Some(change) => Ok(change),
-            None => {
-                Ok(Change { old: None, new: Nullable::<F>::decode(payload, schemas)?.map(V::from), time: i64::MIN })
-            }
         }
     }
 }

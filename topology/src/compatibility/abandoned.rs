@@ -26,6 +26,7 @@ pub(super) fn topics(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     for now in Flow::all(new) {
         let has_group = |flow: &Flow<'_>| flow.processor.reading.group == now.processor.reading.group;
         let Some(before) = Flow::all(old).find(has_group) else { continue };
+        findings.extend(now.reframed(before));
         let (mut added, removed) = (now.topics_not_in(before), before.topics_not_in(now));
         for topic in &removed {
             let candidates = added.iter().enumerate().filter(|(_, new)| now.can_read(new, before, topic));
@@ -68,6 +69,30 @@ impl<'t> Flow<'t> {
         let (mut ours, theirs) = (self.topology.flow_topics(self.service), other.topology.flow_topics(other.service));
         ours.retain(|topic| !topic.role.is_changelog() && theirs.iter().all(|theirs| theirs.name != topic.name));
         ours
+    }
+
+    /// A topic whose rows gain or lose their schema ids, so that one of the two flows cannot read the records of the other.
+    fn reframed(self, before: Flow<'_>) -> Option<Diagnostic> {
+        if self.topology.frames_rows(self.processor) == before.topology.frames_rows(before.processor) {
+            return None;
+        }
+        let (gives, earlier) = (self.processor.gives(), before.topology.flow_topics(before.service));
+        let has_rows = |topic: &FlowTopic| match topic.role {
+            FlowRole::Repartition(stage) => gives[stage.0] != Gives::Records,
+            role => matches!(role, FlowRole::Answers(_)),
+        };
+        let mut topics = self.topology.flow_topics(self.service).into_iter().filter(has_rows);
+        let (topic, name) =
+            (topics.find(|topic| earlier.iter().any(|old| old.name == topic.name))?, &self.service.name);
+        Some(
+            Diagnostic::error(TOPIC_ABANDONED, format!("processor `{name}` changes the format of its topic `{}`", topic.name))
+                .label(self.service.declared, "its declared topics gain their first schema, or lose their last")
+                .note("Rows in internal topics carry schema ids only if the processor uses the registry anyway.")
+                .help(format!(
+                    "add `allow: {{ {TOPIC_ABANDONED}: REASON }}`; pause the producers until `topology offsets show {name}` has no \
+                     lag, and stop all instances before you deploy"
+                )),
+        )
     }
 
     fn stage(self, topic: &FlowTopic) -> &'t Stage {

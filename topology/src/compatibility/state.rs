@@ -35,6 +35,8 @@ pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 /// The compatible changes of an Avro schema that alter stored values.
 const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
 
+const STOPS: &str = "The service refuses to start with incompatible state.";
+
 /// A stage that keeps something.
 struct Keeper<'t> {
     topology: &'t Topology,
@@ -58,7 +60,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
     let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
         Some(earlier) => {
-            let checks = [Keeper::moved, Keeper::incompatible, Keeper::changed, Keeper::evolved];
+            let checks = [Keeper::moved, Keeper::incompatible, Keeper::unconvertible, Keeper::changed, Keeper::evolved];
             checks.iter().find_map(|check| check(keeper, earlier))
         }
         None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
@@ -119,15 +121,42 @@ impl Keeper<'_> {
     /// A stored schema has a change that its readers cannot follow.
     fn incompatible(&self, earlier: &Self) -> Option<Diagnostic> {
         let reason @ Unreadable::Change { .. } = self.schemas()?.reads(&earlier.schemas()?).err()? else { return None };
+        Some(self.unreadable(format!("The schema {reason}."), "make the change compatible"))
+    }
+
+    /// A stored Avro schema has changed where no restore converts it.
+    fn unconvertible(&self, earlier: &Self) -> Option<Diagnostic> {
+        if self.functions() == earlier.functions() && self.windows() == earlier.windows() {
+            let (now, before) = (self.accumulated_records(), earlier.accumulated_records());
+            if now.iter().any(|(name, own)| before.get(name).is_some_and(|stored| stored != own)) {
+                let note = "The records inside an aggregation are not converted to another schema.";
+                return Some(self.unreadable(note, "aggregate a schema with only the fields that the stage needs"));
+            }
+        }
+        if !self.topology.frames_rows(self.processor) && self.referring_rows() != earlier.referring_rows() {
+            let note = "Without a schema on a declared topic of the processor, a foreign-key join identifies each row by a hash of its \
+                        encoding, so it would miss updates for existing rows.";
+            return Some(self.unreadable(note, "retain the schema"));
+        }
+        let is_fixed = !earlier.topology.stored_rows(earlier.processor, earlier.id)?.can_evolve;
+        (is_fixed && self.values() != earlier.values() && self.schemas()?.reads(&earlier.schemas()?).is_ok()).then(|| {
+            let note = if earlier.topology.frames_rows(earlier.processor) {
+                "The change is compatible, but a `collect`, `count_distinct`, `min_by` or `max_by` of the flow retracts rows of this \
+                 schema, and finds them by their bytes."
+            } else {
+                "The change is compatible, but the flow retracts or joins rows of this schema by their bytes, and none of its topics \
+                 has a schema."
+            };
+            self.unreadable(note, "`map` the rows to a schema with only the fields that those stages need")
+        })
+    }
+
+    fn unreadable(&self, note: impl Into<String>, remedy: &str) -> Diagnostic {
         let message = format!("stage `{}` of `{}` cannot read its existing state", self.stage.name, self.service.name);
-        let help =
-            format!("make the change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` and {}", self.rebuild());
-        Some(
-            Diagnostic::error(STATE_CHANGED, message)
-                .label(self.stage.declared, "this stage stores the schema")
-                .note(format!("The schema {reason}."))
-                .help(help),
-        )
+        Diagnostic::error(STATE_CHANGED, message)
+            .label(self.stage.declared, "this stage stores the schema")
+            .note(note)
+            .help(format!("{remedy}; or add `allow: {{ {STATE_CHANGED}: REASON }}` and {}", self.rebuild()))
     }
 
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
@@ -185,25 +214,15 @@ impl Keeper<'_> {
 
     /// What is different, and what follows from that.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
-        const STOPS: &str = "The service refuses to start with incompatible state.";
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
         {
             return Some(("a different operation or window", STOPS));
         }
-        if self.values() != earlier.values() {
-            if self.schemas().zip(earlier.schemas()).is_none_or(|(now, before)| now.reads(&before).is_err()) {
-                return Some(("a different schema", STOPS));
-            }
-            if earlier.topology.stored_rows(earlier.processor, earlier.id).is_some_and(|rows| !rows.can_evolve) {
-                let follows = "The change is compatible, but the flow also retracts rows of this schema or joins them by a \
-                               foreign key, which relies on their encoding. The service refuses to start.";
-                return Some(("a different schema", follows));
-            }
-        }
-        if self.referring_rows() != earlier.referring_rows() {
-            let follows = "A foreign-key join identifies each row by a hash of its encoding, so it can miss updates for existing rows.";
-            return Some(("rows of a different schema", follows));
+        if self.values() != earlier.values()
+            && self.schemas().zip(earlier.schemas()).is_none_or(|(now, before)| now.reads(&before).is_err())
+        {
+            return Some(("a different schema", STOPS));
         }
         if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
             || self.reorders_key(earlier)
@@ -281,6 +300,25 @@ impl Keeper<'_> {
         let left = self.processor.inputs(self.stage).take(usize::from(self.stage.operation.refers()));
         let schemas = left.flat_map(|left| self.topology.schemas_of(left.value)).map(|id| &self.topology[id]);
         schemas.filter(|schema| schema.avro_root().is_none()).map(|schema| schema.document.normalized()).collect()
+    }
+
+    /// The fingerprints of the Avro records that the functions of an aggregate store whole, by their names.
+    fn accumulated_records(&self) -> BTreeMap<String, u64> {
+        let Operation::Aggregate(aggregate) = &self.stage.operation else { return BTreeMap::new() };
+        let avro = &self.topology.avro;
+        let Some(root) =
+            self.topology.schemas_of(aggregate.into.value).first().and_then(|id| self.topology[*id].avro_root())
+        else {
+            return BTreeMap::new();
+        };
+        let NamedKind::Record(fields) = &avro.get(root).kind else { return BTreeMap::new() };
+        let functions = aggregate.results.iter().filter(|(_, outcome)| outcome.input().is_some());
+        let results = functions.filter_map(|(name, _)| match name {
+            Some(name) => Some(fields.iter().find(|field| *field.name == *name.value)?.schema.clone()),
+            None => Some(Type::Named(root)),
+        });
+        let named = self.topology.named_types(&results.collect::<Vec<_>>()).into_iter();
+        named.map(|id| (avro.get(id).name.to_string(), avro.fingerprint(&Type::Named(id)))).collect()
     }
 
     /// What determines the accumulator of each function of an aggregate, beside that function.

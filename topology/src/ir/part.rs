@@ -311,6 +311,8 @@ impl Topology {
         let replication_factor = declared.iter().map(|topic| topic.replication_factor.value).max();
         let replication_factor = replication_factor.unwrap_or(NonZeroU32::MIN);
         let (parts, gives) = (processor.parts(), processor.gives());
+        let right = |join| processor.inputs(processor.stage(join)).nth(1);
+        let rows = |stage: &Stage| if self.frames_rows(processor) { stage.value } else { Payload::Bytes };
         let widths = self.widths(&parts);
         let mut topics = Vec::new();
         for role in processor.roles(&processor.repartitions()) {
@@ -318,14 +320,12 @@ impl Topology {
             let Ok(name) = processor.reading.flow_topic_name(role, processor).parse() else { continue };
             let Some(part) = parts.iter().position(|part| part.has(role, processor)) else { continue };
             let (key, value) = match role {
-                // A row is on its way together with the one before it.
-                FlowRole::Repartition(id) if gives[id.0] != Gives::Records => (processor.stage(id).key, Payload::Bytes),
-                FlowRole::Repartition(id) => (processor.stage(id).key, processor.stage(id).value),
-                FlowRole::Answers(id) => (processor.stage(id).key, Payload::Bytes),
-                FlowRole::Questions(id) => {
-                    let asked = processor.inputs(processor.stage(id)).nth(1);
-                    (asked.map_or(Payload::Bytes, |asked| asked.key), Payload::Bytes)
+                FlowRole::Repartition(id) if gives[id.0] != Gives::Records => {
+                    (processor.stage(id).key, rows(processor.stage(id)))
                 }
+                FlowRole::Repartition(id) => (processor.stage(id).key, processor.stage(id).value),
+                FlowRole::Answers(id) => (processor.stage(id).key, right(id).map_or(Payload::Bytes, rows)),
+                FlowRole::Questions(id) => (right(id).map_or(Payload::Bytes, |right| right.key), Payload::Bytes),
                 FlowRole::Changelog(_) | FlowRole::References(_) => (Payload::Bytes, Payload::Bytes),
             };
             topics.push(FlowTopic {

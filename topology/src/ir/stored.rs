@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use codec::state_schema::Layout;
 use schema::avro::{NamedKind, Type, TypeId};
 
-use super::{Gives, Join, Operation, Payload, Processor, StageId, Topology};
+use super::{Function, Gives, Join, Operation, Payload, Processor, StageId, Topic, Topology};
 
 /// A state store that holds whole rows, some of which have a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,15 +47,29 @@ impl Topology {
         Some(StoredRows { layout, rows, can_evolve })
     }
 
-    /// The types whose bytes a flow relies on outside the store that holds them. Rows with retractions travel through internal topics
-    /// without a schema id, an aggregation may retract a row by its bytes, and a foreign-key join identifies a row by their hash.
+    /// Whether the changes of tables and the responses of foreign-key joins carry schema ids in the internal topics of a processor.
+    /// They do if its declared topics have a schema, because otherwise it may have no registry.
+    pub fn frames_rows(&self, processor: &Processor) -> bool {
+        let has_schema =
+            |topic: &Topic| [topic.key.value, topic.value.value].iter().any(|side| !self.schemas_of(*side).is_empty());
+        let mut topics =
+            processor.flow.iter().flat_map(|stage| stage.operation.source().into_iter().chain(stage.operation.sinks()));
+        topics.any(|topic| has_schema(&self[topic.value]))
+    }
+
+    /// The types whose bytes a flow relies on outside the store that holds them. An aggregation that stores the values of its rows, or
+    /// hashes of them, finds a retracted one by its bytes. Without schema ids, only the same schema can read a row in an internal
+    /// topic, and a foreign-key join identifies a row by a hash.
     fn fixed_encodings(&self, processor: &Processor) -> Vec<Payload> {
-        let (retractions, gives) = (self.retractions(processor), processor.gives());
-        let repartitioned = processor.repartitions().into_keys();
-        let raw = repartitioned.filter(|id| gives[id.0] != Gives::Records || retractions.are_emitted_by(*id));
-        let readers = processor.flow.iter().enumerate().filter(|(index, stage)| match stage.operation {
-            Operation::Aggregate(_) => retractions.are_consumed_by(StageId(*index)),
-            _ => stage.operation.refers(),
+        let (retractions, gives, is_raw) =
+            (self.retractions(processor), processor.gives(), !self.frames_rows(processor));
+        let raw = processor.repartitions().into_keys().filter(|id| is_raw && gives[id.0] != Gives::Records);
+        let compares_bytes = |(_, function): (&str, Function)| {
+            matches!(function, Function::Collect | Function::CountDistinct | Function::MinBy | Function::MaxBy)
+        };
+        let readers = processor.flow.iter().enumerate().filter(|(index, stage)| {
+            let is_retracting = stage.functions().any(compares_bytes) && retractions.are_consumed_by(StageId(*index));
+            is_retracting || (is_raw && stage.operation.refers())
         });
         let inputs = readers.flat_map(|(_, stage)| processor.inputs(stage));
         raw.map(|id| processor.stage(id)).chain(inputs).map(|stage| stage.value).collect()
@@ -65,7 +79,12 @@ impl Topology {
     fn avro_types(&self, payloads: &[Payload]) -> BTreeSet<TypeId> {
         let schemas = payloads.iter().flat_map(|payload| self.schemas_of(*payload));
         let roots: Vec<Type> = schemas.filter_map(|schema| self[schema].avro_root()).map(Type::Named).collect();
-        let (mut found, mut unvisited) = (BTreeSet::new(), Vec::from_iter(&roots));
+        self.named_types(&roots)
+    }
+
+    /// The named types among these Avro types and their parts.
+    pub(crate) fn named_types(&self, roots: &[Type]) -> BTreeSet<TypeId> {
+        let (mut found, mut unvisited) = (BTreeSet::new(), Vec::from_iter(roots));
         while let Some(next) = unvisited.pop() {
             match next {
                 Type::Array(item) | Type::Map(item) => unvisited.push(item),

@@ -23,12 +23,18 @@ impl Flow<'_> {
         quote!(#(#functions)*)
     }
 
-    fn asking(&self, index: usize, from: StageId) -> TokenStream {
-        let [referred, by] = self.reference_keys(StageId(index));
+    /// The closure that extracts the foreign key of a left row.
+    fn foreign_key(&self, index: usize, from: StageId) -> TokenStream {
+        let [referred, _] = self.reference_keys(StageId(index));
         let (on, arguments, lent) =
             (self.stages.on(index), self.arguments(index, from), self.lent(self.processor.stage(from).value));
         let key = self.nullable_key(referred, &quote!(expressions::#on(#arguments)));
-        let by = self.names.format(by);
+        quote!(|event| { #lent #key })
+    }
+
+    fn asking(&self, index: usize, from: StageId) -> TokenStream {
+        let [_, by] = self.reference_keys(StageId(index));
+        let (by, foreign_key) = (self.names.format(by), self.foreign_key(index, from));
         let both = self.stages.pair(index);
         let questions = self.stages.constant(FlowRole::Questions(StageId(index)));
         let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
@@ -37,7 +43,7 @@ impl Flow<'_> {
         // a response is in flight, and only a second response corrects the stale one.
         let body = quote! {
             let mut awaits_answer = false;
-            for (other, question) in stream::operator::foreign_key_join::ask::<#by, _, _>(key, change, stream::Join::Left, |event| { #lent #key }) {
+            for (other, question) in stream::operator::foreign_key_join::ask::<#by, _, _>(key, change, stream::Join::Left, #foreign_key) {
                 awaits_answer |= question.subscribes();
                 output.send(&state::#questions, &other, &question)?;
             }
@@ -88,10 +94,13 @@ impl Flow<'_> {
     fn answered(&self, index: usize, [from, _]: [StageId; 2]) -> TokenStream {
         let (row, both) = (self.look_up_row(from, &quote!(i64::MAX)), self.stages.pair(index));
         let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
+        let [referred, _] = self.reference_keys(StageId(index));
+        let (referred, foreign_key) = (self.names.format(referred), self.foreign_key(index, from));
         let body = quote! {
             let row = #row;
-            // An answer to a row that has changed since says nothing: that has asked again.
-            let Some((event, time)) = row.filter(|(event, _)| answer.is_for(event)) else { return Ok(()) };
+            // A row with another foreign key has subscribed again.
+            let row = row.filter(|(event, _)| answer.applies_to::<#referred, _>(event, #foreign_key));
+            let Some((event, time)) = row else { return Ok(()) };
             let row = #both(key, Some(&event), answer.row.as_ref());
             let change = state.#store.change(key, time.max(output.time()), row);
             if change.old.is_none() && change.new.is_none() {

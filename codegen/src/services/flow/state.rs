@@ -91,27 +91,23 @@ impl Flow<'_> {
         let (constant, name) = (self.stages.constant(topic.role), topic.name.as_str());
         let pins = self.names.topology.partitioning_subjects(service, topic).into_iter().map(|(_, subject)| subject);
         let pins = (pins.len() > 0).then(|| quote!(.with_partitioning_subjects(&[#(#pins),*])));
-        let FlowRole::Repartition(stage) = topic.role else {
-            let (doc, key) = (self.reference_doc(topic.role)?, self.names.format(topic.key));
-            let value = self.reference_type(topic.role);
-            return Some(quote! {
-                #[doc = #doc]
-                pub(crate) const #constant: topology_runtime::Topic<#key, format::Plain<#value>> =
-                    topology_runtime::Topic::new(#name) #pins;
-            });
+        let (key, value, row) =
+            (self.names.format(topic.key), self.names.format(topic.value), self.kept_type(topic.value));
+        let (stage, plain) = (topic.role.stage(), |value: TokenStream| quote!(format::Plain<#value>));
+        let (is_table, is_framed) =
+            (self.gives[stage.0] != Gives::Records, self.names.topology.frames_rows(self.processor));
+        let doc = match topic.role {
+            FlowRole::Repartition(_) => format!(" The repartition topic of stage `{}`.", self.name(stage.0)),
+            role => self.reference_doc(role)?,
         };
-        let doc = format!(" The repartition topic of stage `{}`.", self.processor.stage(stage).name);
-        let (key, value) = (self.names.format(topic.key), self.names.format(topic.value));
-        let value = if self.gives[stage.0] != Gives::Records {
-            let change = self.change_type(stage.0);
-            quote!(format::Plain<#change>)
-        } else if self.emits_changes(stage.0) {
-            let row = self.kept_type(topic.value);
-            quote!(format::Changes<#value, #row>)
-        } else if self.facts[stage.0].tombstones {
-            quote!(format::Nullable<#value>)
-        } else {
-            value
+        let value = match topic.role {
+            FlowRole::Answers(_) if is_framed => quote!(format::Responses<#value, #row>),
+            FlowRole::Questions(_) | FlowRole::Answers(_) => plain(self.reference_type(topic.role)),
+            _ if is_table && is_framed => quote!(format::TableChanges<#value, #row>),
+            _ if is_table => plain(self.change_type(stage.0)),
+            _ if self.emits_changes(stage.0) => quote!(format::Changes<#value, #row>),
+            _ if self.facts[stage.0].tombstones => quote!(format::Nullable<#value>),
+            _ => value,
         };
         let subjects = [(Side::Key, quote!(with_key_subjects)), (Side::Value, quote!(with_value_subjects))];
         let subjects = subjects.into_iter().filter_map(|(side, method)| {
@@ -124,6 +120,13 @@ impl Flow<'_> {
             pub(crate) const #constant: topology_runtime::Topic<#key, #value> =
                 topology_runtime::Topic::new(#name) #(#subjects)* #pins;
         })
+    }
+
+    /// The fingerprints of the Avro records in the accumulator of a stage, with which each of its values starts.
+    pub(in crate::services) fn accumulated_schemas(&self, stage: StageId) -> Vec<u64> {
+        let Operation::Aggregate(aggregate) = &self.processor.stage(stage).operation else { return Vec::new() };
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, stage.0);
+        results.iter().filter_map(|result| result.recorded_schema(self.names)).collect()
     }
 
     /// The definition of a stage's per-key accumulator.
@@ -154,8 +157,8 @@ impl Flow<'_> {
         // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
             ["out", "cursor"].map(|name| ident(&if names.is_empty() { format!("_{name}") } else { name.to_owned() }));
-        let schemas = results.iter().filter_map(|result| result.recorded_schema(self.names));
-        let schemas: Vec<Literal> = schemas.map(Literal::u64_unsuffixed).collect();
+        let schemas: Vec<Literal> =
+            self.accumulated_schemas(StageId(index)).into_iter().map(Literal::u64_unsuffixed).collect();
         Some(quote! {
             #[doc = #doc]
             #[derive(Clone, Debug, Default)]

@@ -2,8 +2,7 @@
 //!
 //! The two rows are in different partitions, so they communicate through two internal topics. A left row subscribes to
 //! the right row that it references. The right side stores the subscription, and responds immediately and whenever its
-//! row changes. A response carries the version of the left row that subscribed, and is dropped if that row has changed
-//! since.
+//! row changes. A response is dropped if the left row no longer references that right row.
 //!
 //! Stages that add the customer's name to each order. The first and the last share the state of the orders, the other
 //! two that of the customers:
@@ -59,6 +58,7 @@
 //! # let _ = (order, subscription, customer, response);
 //! ```
 
+use std::borrow::Borrow as _;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::Hasher as _;
@@ -90,10 +90,18 @@ pub struct Subscription {
 /// The response of the right side to a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SubscriptionResponse<V> {
-    /// The version of the left row that subscribed.
-    version: u64,
+    pub(crate) addressee: Addressee,
     /// The right row, if it exists.
     pub row: Option<V>,
+}
+
+/// The subscription that a response is for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Addressee {
+    /// The version of the left row that subscribed.
+    pub(crate) version: u64,
+    /// The key of the right row, in its state-store encoding. The format `Plain` omits it.
+    pub(crate) right_key: Option<Vec<u8>>,
 }
 
 /// The subscription messages for a change of a left row, each with the key of its right row. `to` extracts the foreign
@@ -136,7 +144,14 @@ impl Subscription {
 impl<V> SubscriptionResponse<V> {
     /// Whether it responds to this version of the left row.
     pub fn is_for(&self, row: &impl Encode) -> bool {
-        self.version == version(row)
+        self.addressee.version == version(row)
+    }
+
+    /// Whether it is from the right row that a left row references. `to` extracts the foreign key. Unlike [`is_for`](Self::is_for),
+    /// this holds across a change of the left row's schema. It requires that every subscription gets a response, as in a left join.
+    pub fn applies_to<F: Key, L: Encode>(&self, row: &L, to: impl FnOnce(&L) -> Option<F::Value>) -> bool {
+        let Some(right_key) = &self.addressee.right_key else { return self.is_for(row) };
+        to(row).is_some_and(|key| written::<F>(&mut Vec::new(), key.borrow()) == right_key)
     }
 }
 
@@ -183,11 +198,9 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         self.touched.push(self.key.as_slice().into());
         let version = subscription.version.filter(|_| subscription.needs_response || row.is_some())?;
         let time = row.map_or(time, |(_, at)| time.max(at));
-        Some((
-            K::read(&subscription.left_key)?,
-            SubscriptionResponse { version, row: row.map(|(row, _)| row.clone()) },
-            time,
-        ))
+        let addressee = Addressee { version, right_key: Some(self.value.clone()) };
+        let response = SubscriptionResponse { addressee, row: row.map(|(row, _)| row.clone()) };
+        Some((K::read(&subscription.left_key)?, response, time))
     }
 
     /// The responses to all subscribers of a changed right row, each with its left key.
@@ -203,12 +216,13 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
             self.order.range::<[u8], _>(from).map_while(|whole| Some((&**whole, whole.strip_prefix(&*self.key)?)));
         let answer = |(whole, left_key): (&[u8], &[u8])| {
             let (version, _) = self.slots.get(whole)?;
-            Some((K::read(left_key)?, SubscriptionResponse { version: *version, row: row.cloned() }))
+            let addressee = Addressee { version: *version, right_key: Some(self.value.clone()) };
+            Some((K::read(left_key)?, SubscriptionResponse { addressee, row: row.cloned() }))
         };
         all.filter_map(answer).collect()
     }
 
-    /// Starts a key with the length-prefixed right key, so that no other right row shares that prefix.
+    /// Starts a key with the length-prefixed right key, so that no other right row shares that prefix. `value` has the right key.
     fn begin(&mut self, key: &F::Borrowed) {
         let length = written::<F>(&mut self.value, key).len();
         self.key.clear();
@@ -310,14 +324,15 @@ impl Decode for Subscription {
 
 impl<V: Encode> Encode for SubscriptionResponse<V> {
     fn encode(&self, out: &mut Vec<u8>) {
-        self.version.encode(out);
+        self.addressee.version.encode(out);
         self.row.encode(out);
     }
 }
 
 impl<V: Decode> Decode for SubscriptionResponse<V> {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-        Ok(Self { version: Decode::decode(cursor)?, row: Decode::decode(cursor)? })
+        let addressee = Addressee { version: Decode::decode(cursor)?, right_key: None };
+        Ok(Self { addressee, row: Decode::decode(cursor)? })
     }
 }
 
@@ -351,6 +366,8 @@ mod tests {
         };
         let (first, second) = (answer(None, "x1"), answer(Some("x1"), "x2"));
         assert_eq!([first.is_for(&"x2".to_owned()), second.is_for(&"x2".to_owned())], [false, true]);
+        let applies = |row: &str| first.applies_to::<Utf8, _>(&row.to_owned(), |row| row.get(..1).map(str::to_owned));
+        assert_eq!(["x2", "y1", ""].map(applies), [true, false, false]);
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Stores events unchanged, in any format.
 
+use std::borrow::Borrow;
+
 use topology_codec::{Cursor, Decode, DecodeError, Encode, Event};
 
 use super::key::{read_event, write_event};
@@ -22,5 +24,17 @@ impl<T: Event> Decode for Whole<T> {
         let offset = cursor.offset();
         let bytes = cursor.byte_slice()?;
         read_event(bytes).map(Self).ok_or(DecodeError::EndOfInput { offset, needed: bytes.len() })
+    }
+}
+
+impl<T> From<T> for Whole<T> {
+    fn from(value: T) -> Self {
+        Self(value)
+    }
+}
+
+impl<T> Borrow<T> for Whole<T> {
+    fn borrow(&self) -> &T {
+        &self.0
     }
 }

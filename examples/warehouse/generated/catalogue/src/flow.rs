@@ -130,9 +130,22 @@ pub(crate) fn stage_offers_answers(
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let row = stage_listed_row(key, i64::MAX, state);
-    let Some((event, time)) = row.filter(|(event, _)| answer.is_for(event)) else {
-        return Ok(())
-    };
+    let row = row
+        .filter(|(event, _)| {
+            answer
+                .applies_to::<
+                    format::Long,
+                    _,
+                >(
+                    event,
+                    |event| {
+                        expressions::stage_offers_on(key, event)
+                            .into_option()
+                            .map(Into::<i64>::into)
+                    },
+                )
+        });
+    let Some((event, time)) = row else { return Ok(()) };
     let row = stage_offers_pair(key, Some(&event), answer.row.as_ref());
     let change = state.stage_offers.change(key, time.max(output.time()), row);
     if change.old.is_none() && change.new.is_none() {

@@ -21,9 +21,7 @@ pub(crate) const STAGE_OFFERS_QUESTIONS: topology_runtime::Topic<
 /// The response topic of the foreign-key join in stage `offers`.
 pub(crate) const STAGE_OFFERS_ANSWERS: topology_runtime::Topic<
     format::Utf8,
-    format::Plain<
-        stream::operator::foreign_key_join::SubscriptionResponse<events::Supplier>,
-    >,
+    format::Responses<format::Avro<events::Supplier>, events::Supplier>,
 > = topology_runtime::Topic::new("warehouse-catalogue-offers-answers");
 
 /// The per-partition state of the sub-topology that starts at `suppliers`.
@@ -48,12 +46,11 @@ impl stream::State for SuppliersState {
         Vec::from([
             stream::StoreSchema::new(
                     "warehouse-catalogue-suppliers-changelog",
-                    7513230336139877887,
+                    7618205728631359999,
                     647284292,
                     stream::Layout::Table,
                 )
-                .avro::<events::Supplier>()
-                .without_evolution(),
+                .avro::<events::Supplier>(),
         ])
     }
 
@@ -91,12 +88,11 @@ impl stream::State for ArticlesState {
         Vec::from([
             stream::StoreSchema::new(
                     "warehouse-catalogue-articles-changelog",
-                    1551810971392748280,
+                    15104956312165423338,
                     2686755698,
                     stream::Layout::Table,
                 )
-                .avro::<events::Article>()
-                .without_evolution(),
+                .avro::<events::Article>(),
             stream::StoreSchema::new(
                     "warehouse-catalogue-offers-changelog",
                     13255557469495351389,

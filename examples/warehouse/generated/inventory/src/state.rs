@@ -15,7 +15,7 @@ use topology_runtime::{format, stream};
 /// The repartition topic of stage `by-article`.
 pub(crate) const STAGE_BY_ARTICLE: topology_runtime::Topic<
     format::Utf8,
-    format::Plain<stream::Change<events::Shelf>>,
+    format::TableChanges<format::Avro<events::Shelf>, events::Shelf>,
 > = topology_runtime::Topic::new("warehouse-inventory-by-article-repartition");
 
 /// The per-key accumulator of stage `stock`.
@@ -62,12 +62,11 @@ impl stream::State for ShelvesState {
         Vec::from([
             stream::StoreSchema::new(
                     "warehouse-inventory-shelves-changelog",
-                    1933649919252482476,
+                    4637362457196738445,
                     2109421095,
                     stream::Layout::Table,
                 )
-                .avro::<events::Shelf>()
-                .without_evolution(),
+                .avro::<events::Shelf>(),
         ])
     }
 

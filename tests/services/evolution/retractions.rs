@@ -1,0 +1,97 @@
+//! Changes the schema of rows that an aggregation retracts and a foreign-key join reads.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use topology_tests::kafka::Kafka;
+use topology_tests::{binary, poll, ports, project};
+
+use super::{OPTIONAL_FIELD, Version, Visits};
+use crate::admin::{self, Servers};
+use crate::fleet::Fleet;
+use crate::process::Service;
+
+const REGISTRY: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
+
+/// Bootstrap servers, and the variable that names a registry.
+struct WithRegistry(String, &'static [(&'static str, &'static str)]);
+
+impl Servers for WithRegistry {
+    fn servers(&self) -> String {
+        self.0.clone()
+    }
+
+    fn variables(&self) -> &'static [(&'static str, &'static str)] {
+        self.1
+    }
+}
+
+/// Returns the URL of a new registry, and its process.
+fn start_registry(cluster: &dyn Servers) -> (&'static str, Service) {
+    let (address, mut serve) = (ports::free_address().to_string(), Command::new(binary::path()));
+    serve.args(["registry", "serve", "--bootstrap-servers", &cluster.servers(), "--listen", &address]);
+    let process = Service::start_command(&mut serve, cluster, &[]);
+    poll::until("the registry is ready", 60, || {
+        ureq::get(format!("http://{address}/subjects")).call().map_err(|error| format!("{error}: {}", process.said()))
+    });
+    (format!("http://{address}").leak(), process)
+}
+
+/// Instances of both versions exchange rows. Most rows do not change afterwards, and must still follow the rows that they refer to.
+pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows() {
+    let [old, new] = [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
+        let version = Version(project::fixture("retractions", &format!("services-retractions-{name}")));
+        project::edit(&version.0.join("tally.avsc"), "[", fields);
+        version.run(&["build"]).expect_code(0);
+        fs::copy(Path::new(&binary::target()).join("debug/ranker"), version.program("ranker")).expect("it was built");
+        version
+    });
+    let (kafka, mut visits) = (Kafka::single(&[("group.min.session.timeout.ms", "1000")]), Visits::new());
+    let (registry, _process) = start_registry(&kafka);
+    let provision = |version: &Version, words: &[&str]| {
+        let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", &*kafka.servers()), (REGISTRY, registry)];
+        binary::run_with(&version.0, words, &variables).expect_code(0).stdout
+    };
+    provision(&old, &["apply", "--yes"]);
+    let cluster = WithRegistry(kafka.servers(), vec![(REGISTRY, registry)].leak());
+    let mut fleet = Fleet::start_program(&old.program("ranker"), 2, &cluster);
+    let mut write_and_compare = |fleet: &Fleet, count| {
+        visits.write(&kafka, count);
+        visits.write_these(&kafka, ["link-0", "link-1", "link-1"].map(|page| (page.to_owned(), 0)).into());
+        expect_results(&visits, &kafka, fleet);
+    };
+    write_and_compare(&fleet, 3000);
+    let plan = provision(&new, &["plan"]);
+    assert!(plan.contains("Processor ranker will convert the state of stage pages to the new schema"), "{plan}");
+    provision(&new, &["apply", "--yes"]);
+    fleet.deploy(&new.program("ranker"));
+    for instance in 0..fleet.count() {
+        fleet.kill(instance);
+        fleet.instance(instance).wait_ready();
+        write_and_compare(&fleet, 1000);
+    }
+    let log = fleet.end();
+    assert!(log.contains("converting state that was written with another schema"), "{log}");
+}
+
+#[track_caller]
+fn expect_results(visits: &Visits, cluster: &dyn Servers, fleet: &Fleet) {
+    let (mut sums, mut links) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
+    for (page, visitors) in &visits.0 {
+        *sums.entry((visitors.len() % 10).to_string()).or_default() += visitors.len();
+        links.insert(page.clone(), visits.0[&format!("link-{}", visitors.len() % 2)].len());
+    }
+    for (topic, expected) in [("sums", sums), ("links", links)] {
+        poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+            let row = |(key, value): (Vec<u8>, Vec<u8>)| {
+                (String::from_utf8_lossy(&key).into_owned(), value.try_into().map_or(0, usize::from_be_bytes))
+            };
+            let mut found: BTreeMap<_, _> = admin::committed_pairs(cluster, topic).into_iter().map(row).collect();
+            found.retain(|_, value| *value > 0);
+            let wrong = expected.iter().filter(|(key, value)| found.get(*key) != Some(value)).count();
+            if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", fleet.last_words())) }
+        });
+    }
+}
