@@ -245,3 +245,14 @@ fn a_first_schema_that_changes_the_format_of_an_internal_topic_is_an_error() {
     let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
     assert!(findings.contains("changes the format of its topic `shop-report-by-name-repartition`"), "{findings}");
 }
+
+#[test]
+fn a_change_that_old_instances_cannot_read_names_the_internal_subject() {
+    let stages = "      by-name: { from: users, key_by: name }\n      namesakes: { from: by-name, aggregate: count(), into: long }\n";
+    let user = |kind| USER.replace("}]", &format!(r#"}}, {{"name": "age", "type": "{kind}"}}]"#));
+    let project = folder(&[("topology.yaml", &format!("{MANIFEST}{stages}")), ("user.avsc", &user("int"))]);
+    committed(project.path());
+    write(project.path(), "user.avsc", &user("long"));
+    let findings = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
+    assert!(findings.contains("report reads and writes subject `shop-report-by-name-repartition-value`"), "{findings}");
+}

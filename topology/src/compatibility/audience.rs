@@ -37,6 +37,14 @@ pub fn audiences(topology: &Topology) -> BTreeMap<String, Audience> {
             }
         }
     }
+    for service in &topology.services {
+        for topic in topology.flow_topics(service) {
+            for (_, name) in [Side::Key, Side::Value].into_iter().flat_map(|side| topic.subjects(topology, side)) {
+                let (subject, own) = (format!("subject `{name}`"), vec![service.name.to_string()]);
+                audiences.insert(name, Audience { subject, writers: own.clone(), readers: own });
+            }
+        }
+    }
     // A service that uses a schema also uses its references.
     for subject in topology.subjects().iter().rev() {
         let Some(users) = audiences.get(&subject.name).cloned() else { continue };
