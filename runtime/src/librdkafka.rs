@@ -38,7 +38,7 @@ pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
 pub(crate) use group_members::group_members;
 pub(crate) use headers::{Header, Headers};
 pub(crate) use host_name::host_name;
-pub(crate) use memory::{share_arenas, wait_for_clients};
+pub(crate) use memory::{return_large_blocks, share_arenas, wait_for_clients};
 pub(crate) use outgoing::CombineFn;
 pub(crate) use outgoing::{Compaction, Outgoing};
 pub(crate) use report::{Receipt, Report, Reports};

@@ -23,12 +23,11 @@ const RESULTS: Topic<Utf8, Long> = Topic::new("results");
 const GROUP: &str = "census";
 const CHANGELOGS: [&str; 2] = ["census-seen-changelog", "census-minutes-changelog"];
 const MINUTE: i64 = 60_000;
-/// How many records there are, and how many keys each stands for. A key has 400 bytes in each of two stores: 32 MB in all.
-const RECORDS: i64 = 200;
+/// How many records there are, and how many keys each stands for. A key has 400 bytes in each of two stores: 19 MB in all.
+const RECORDS: i64 = 120;
 const KEYS_PER_RECORD: i64 = 200;
-const KEYS: usize = (RECORDS * KEYS_PER_RECORD) as usize;
-/// By how much a process with a budget of 4 MiB may grow, with the queues of its Kafka clients.
-const MAX_GROWTH_MEGABYTES: u64 = 70;
+/// By how much a process with a budget of 2 MiB may grow, with the queues of its Kafka clients.
+const MAX_GROWTH_MEGABYTES: u64 = 35;
 
 struct Census {
     seen: Deduplicate<Utf8>,
@@ -62,7 +61,10 @@ pub(crate) fn census(info: ServiceInfo) -> Processor {
         fire,
     };
     let stages = SubTopology::new().input(BATCHES, batch).watermark(watermark("seen", CHANGELOGS[0], None));
-    Processor::new(info, GROUP).part(stages.watermark(watermark("minutes", CHANGELOGS[1], Some(close)))).sink(RESULTS)
+    Processor::new(info, GROUP)
+        .part(stages.watermark(watermark("minutes", CHANGELOGS[1], Some(close))))
+        .sink(RESULTS)
+        .replay_scope(&[], &[])
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, clippy::unnecessary_wraps, reason = "handlers have this signature")]
@@ -84,11 +86,12 @@ fn close(_: i64, census: &mut Census, output: &mut Output) -> Result<bool, Handl
     Ok(true)
 }
 
-/// Creates the topics, with a backlog in one window. Returns a state directory.
+/// Creates the topics. Returns a state directory.
 fn prepare(cluster: &dyn Servers) -> TempDir {
-    [BATCHES.name(), RESULTS.name()].into_iter().for_each(|topic| admin::create(cluster, topic, 1, &[]));
-    CHANGELOGS.into_iter().for_each(|topic| admin::create(cluster, topic, 1, &[("cleanup.policy", "compact")]));
-    write(cluster, 0..RECORDS, 0);
+    for (topic, changelog) in [BATCHES.name(), RESULTS.name()].into_iter().zip(CHANGELOGS) {
+        admin::create(cluster, topic, 1, &[]);
+        admin::create(cluster, changelog, 1, &[("cleanup.policy", "compact")]);
+    }
     tempfile::tempdir().expect("a temporary directory can be created")
 }
 
@@ -109,16 +112,25 @@ fn write(cluster: &dyn Servers, numbers: std::ops::Range<i64>, minute: i64) {
 
 fn environment(state: &TempDir) -> [(&str, &str); 4] {
     let state = state.path().to_str().expect("it is text");
-    [("TOPOLOGY_STATE_DIR", state), ("TOPOLOGY_STATE_MEMORY", "4MiB"), ("TOPOLOGY_INSTANCE", "0"), (ROLE, "census")]
+    [("TOPOLOGY_STATE_DIR", state), ("TOPOLOGY_STATE_MEMORY", "2MiB"), ("TOPOLOGY_INSTANCE", "0"), (ROLE, "census")]
+}
+
+#[track_caller]
+fn wait_done(cluster: &dyn Servers, service: &Service) {
+    poll::until("all records are committed", 240, || {
+        admin::is_done(cluster, GROUP, BATCHES.name())
+            .map_err(|lag| format!("{lag} {:?}\n{}", service.get("/ready"), service.said()))
+    });
 }
 
 /// Waits until every key has been emitted, and asserts that each has been emitted once, with a count of one.
 #[track_caller]
-fn expect_results(cluster: &dyn Servers) {
-    admin::wait_done(cluster, GROUP, BATCHES.name());
+fn expect_results(cluster: &dyn Servers, service: &Service) {
+    wait_done(cluster, service);
     let results = admin::committed_pairs(cluster, RESULTS.name());
     assert!(results.iter().all(|(_, count)| *count == 1_i64.to_be_bytes()));
-    assert_eq!((results.len(), BTreeSet::from_iter(&results).len()), (KEYS, KEYS));
+    let keys = usize::try_from(RECORDS * KEYS_PER_RECORD).expect("it fits");
+    assert_eq!((results.len(), BTreeSet::from_iter(&results).len()), (keys, keys));
 }
 
 #[track_caller]
@@ -134,7 +146,7 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes()
     let kafka = Kafka::single(&[("group.min.session.timeout.ms", "1000")]);
     let state = prepare(&kafka);
     // The session outlasts the pause of the broker.
-    let environment = [&environment(&state)[..], &[("TOPOLOGY_KAFKA_SESSION_TIMEOUT_MS", "45000")]].concat();
+    let environment = [&environment(&state)[..], &[("TOPOLOGY_KAFKA_SESSION_TIMEOUT_MS", "25000")]].concat();
     let service = Service::start("census", &kafka, &environment);
     let wait_for_more = |topic: &str, offset: i64| {
         poll::until(&format!("`{topic}` grows"), 120, || {
@@ -143,7 +155,8 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes()
     };
     service.wait_ready();
     let limit = service.most_megabytes() + MAX_GROWTH_MEGABYTES;
-    wait_for_more(CHANGELOGS[0], 0);
+    write(&kafka, 0..RECORDS, 0);
+    wait_for_more(CHANGELOGS[0], 1000);
     let signal = |signal| {
         let pid = i32::try_from(kafka.pids()[0]).ok().and_then(Pid::from_raw).expect("it is a process id");
         kill_process(pid, signal).expect("the broker runs");
@@ -153,7 +166,7 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes()
     let while_hanging = service.most_megabytes();
     signal(Signal::CONT);
     assert!(while_hanging < limit, "{while_hanging} MB while the broker hangs; the limit is {limit} MB");
-    admin::wait_done(&kafka, GROUP, BATCHES.name());
+    wait_done(&kafka, &service);
     service.end_well();
 
     // One record closes the window, and lets all keys of the deduplication expire.
@@ -165,9 +178,15 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes()
         assert!(service.most_megabytes() < limit, "{} MB; the limit is {limit} MB", service.most_megabytes());
         service.kill();
     }
+    let mut replay = Command::new(std::env::current_exe().expect("it has a path"));
+    let mut replay = Service::start_command(replay.args(["admin", "replay"]), &kafka, &environment);
+    let (code, log) = (replay.wait_end(), replay.last_words());
+    assert!(code == 3 && log.contains("a replay would drop the rest"), "{code}: {log}");
     let service = start();
-    expect_results(&kafka);
-    CHANGELOGS.into_iter().for_each(|changelog| expect_empty(&service, changelog));
+    expect_results(&kafka, &service);
+    for changelog in CHANGELOGS {
+        expect_empty(&service, changelog);
+    }
     assert!(service.most_megabytes() < limit, "{} MB; the limit is {limit} MB", service.most_megabytes());
 }
 
@@ -175,6 +194,7 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes()
 pub(crate) fn a_full_disk_stops_the_service_and_loses_nothing() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
     let state = prepare(&cluster);
+    write(&cluster, 0..RECORDS, 0);
     let environment = [&environment(&state)[..], &SESSION].concat();
     let mut limited = Command::new("sh");
     limited
@@ -185,6 +205,6 @@ pub(crate) fn a_full_disk_stops_the_service_and_loses_nothing() {
     assert!(code == 1 && log.contains("File too large") && log.contains("TOPOLOGY_STATE_DIR"), "{code}: {log}");
 
     write(&cluster, -1..0, 1);
-    let _service = Service::start("census", &cluster, &environment);
-    expect_results(&cluster);
+    let service = Service::start("census", &cluster, &environment);
+    expect_results(&cluster, &service);
 }

@@ -1,6 +1,7 @@
 //! Process-wide resources: the allocator's arenas, and threads that outlive their clients.
 
 use std::ffi::c_int;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rdkafka::bindings;
@@ -8,14 +9,31 @@ use rdkafka::bindings;
 /// The number of arenas that all threads share. A service has a dozen threads, and freed memory stays in its arena.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const ARENAS: i32 = 4;
+/// The size from which the allocator maps each block separately, if a service has a memory budget. It is glibc's initial value.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+const LARGE_BLOCK: i32 = 128 << 10;
+
+/// Whether the service has its process to itself, so that it may configure the allocator.
+static OWNS_ALLOCATOR: AtomicBool = AtomicBool::new(false);
 
 /// Limits the number of arenas, unless `MALLOC_ARENA_MAX` is set. Under load, a processor then uses a tenth less memory
 /// and no more time.
 pub(crate) fn share_arenas() {
+    OWNS_ALLOCATOR.store(true, Ordering::Relaxed);
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     if std::env::var_os("MALLOC_ARENA_MAX").is_none() {
         // SAFETY: the call sets an integer under the allocator's own lock.
         unsafe { libc::mallopt(libc::M_ARENA_MAX, ARENAS) };
+    }
+}
+
+/// Returns large blocks to the system when they are freed. Otherwise glibc raises its threshold to the largest one so far, and the
+/// buffers of batches fragment its arenas. It has no effect in an application that embeds the service.
+pub(crate) fn return_large_blocks() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    if OWNS_ALLOCATOR.load(Ordering::Relaxed) && std::env::var_os("MALLOC_MMAP_THRESHOLD_").is_none() {
+        // SAFETY: the call sets an integer under the allocator's own lock.
+        unsafe { libc::mallopt(libc::M_MMAP_THRESHOLD, LARGE_BLOCK) };
     }
 }
 

@@ -155,6 +155,13 @@ impl StateDiff {
         checkpoints.stored.as_ref().map_or(checkpoints.latest, |stored| stored.watermark)
     }
 
+    /// A partition whose task has emitted only some of the results that were due.
+    pub(super) fn interrupted(&self) -> Option<i32> {
+        let mut all = self.checkpoints.iter();
+        all.find(|(_, both)| both.stored.as_ref().is_some_and(|stored| stored.is_interrupted))
+            .map(|((_, partition), _)| *partition)
+    }
+
     /// The changelog, partition and value of each checkpoint that must be written with the rows.
     pub(super) fn checkpoints(&self) -> impl Iterator<Item = (&'static str, i32, Option<Vec<u8>>)> {
         let all = self.checkpoints.iter().filter(|(_, both)| both.rebuilt.is_some() || both.stored.is_some());

@@ -56,6 +56,7 @@ impl Replay<'_> {
         topics.dedup();
         let lock = block_in_place(|| GroupLock::join(&driver.config, &topics, partitions, driver.service.ending()))?;
         self.catch_up().await?;
+        self.check_due_results()?;
         self.check_in_flight().await?;
         self.flow.force();
         self.drain().await?;
@@ -77,6 +78,17 @@ impl Replay<'_> {
         let timeout = timeout.as_millis().to_string();
         config.set("transaction.timeout.ms", &timeout).set("message.timeout.ms", &timeout);
         StateWriter::connect(&config, &self.outputs, &self.driver.service)
+    }
+
+    /// Fails if the instances stopped in the middle of a large window. The rebuilt state would lack its remaining results.
+    fn check_due_results(&self) -> Result<(), ServiceError> {
+        let Some(partition) = self.rows.interrupted() else { return Ok(()) };
+        Err(error(
+            format!(
+                "the instances stopped while they emitted the due results of partition {partition}, and a replay would drop the rest"
+            ),
+            "run the previous version until it has no lag and has emitted them, then run the command again; nothing was changed",
+        ))
     }
 
     /// Fails if the instances stopped with unprocessed records in repartition topics and the flow writes a stream. The

@@ -1,14 +1,20 @@
 //! Accounts for the memory of all output of a service that waits for its commit.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// The memory above which tasks wait for their commits.
+/// The memory above which tasks wait for their commits, and the same for a service that has a memory budget.
 const MAX_BYTES: usize = 32 << 20;
+const MAX_BYTES_WITH_BUDGET: usize = 12 << 20;
+/// How many batches of the largest size fit into that.
+const BATCHES: usize = 8;
 
 /// The memory of all pending commits.
 #[derive(Debug, Default)]
-pub(crate) struct PendingMemory(Arc<AtomicUsize>);
+pub(crate) struct PendingMemory {
+    total: Arc<AtomicUsize>,
+    has_budget: AtomicBool,
+}
 
 /// The share of one pending commit, which is released on drop.
 #[derive(Debug)]
@@ -19,12 +25,27 @@ pub(super) struct Reservation {
 
 impl PendingMemory {
     pub(super) fn reserve(&self, bytes: usize) -> Reservation {
-        self.0.fetch_add(bytes, Ordering::Relaxed);
-        Reservation { total: Arc::clone(&self.0), bytes }
+        self.total.fetch_add(bytes, Ordering::Relaxed);
+        Reservation { total: Arc::clone(&self.total), bytes }
+    }
+
+    /// Lowers the limits, because the service has a memory budget.
+    pub(crate) fn restrict(&self) {
+        self.has_budget.store(true, Ordering::Relaxed);
+        crate::librdkafka::return_large_blocks();
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.0.load(Ordering::Relaxed) >= MAX_BYTES
+        self.total.load(Ordering::Relaxed) >= self.limit()
+    }
+
+    /// The memory of the buffered output at which a batch is closed.
+    pub(crate) fn batch_limit(&self) -> usize {
+        self.limit() / BATCHES
+    }
+
+    fn limit(&self) -> usize {
+        if self.has_budget.load(Ordering::Relaxed) { MAX_BYTES_WITH_BUDGET } else { MAX_BYTES }
     }
 }
 

@@ -15,8 +15,6 @@ const MAX_IN_FLIGHT: usize = 2000;
 const MAX_UNCOMMITTED: usize = 20_000;
 /// This many records count as one towards that limit if they only change state, because they buffer no output.
 const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
-/// The memory of the buffered output at which a batch is closed.
-const MAX_BATCH_BYTES: usize = 4 << 20;
 /// How long output may be unacknowledged before the service is unready. A leader election takes less.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
@@ -35,8 +33,9 @@ impl<H: EngineTask> Worker<H> {
 
     /// Whether a batch is too large for another record.
     pub(super) fn is_full(&self, batch: &PendingBatch) -> bool {
+        let transactions = self.task_context.transactions.as_ref();
         self.weight(batch) >= MAX_UNCOMMITTED
-            || batch.acks.buffered_bytes() >= MAX_BATCH_BYTES
+            || transactions.is_some_and(|transactions| batch.acks.buffered_bytes() >= transactions.memory.batch_limit())
             || self.task.needs_flush(&self.task_state)
     }
 

@@ -55,6 +55,9 @@ impl<S: State> Lifecycle for StreamTask<S> {
         )
         .await?;
         task_state.marks = restored.marks;
+        if let Some(transactions) = task_context.transactions.as_ref().filter(|_| task_state.stores.has_disks()) {
+            transactions.memory.restrict();
+        }
         if let Changelogs::Cluster(cluster) = &self.resources.changelogs {
             let repair = Repair { service: task_context.context.service().name, is_aggregate: self.events.is_some() };
             let (logs, guard) = ((partition, restored.logs), cluster.guard.clone());
@@ -101,7 +104,11 @@ impl<S: State> Lifecycle for StreamTask<S> {
         }
         self.resources.engine.metrics.watermarks.add(Arc::downgrade(&task_state.tracker.report) as _);
         if self.needs_ends() {
-            return RecordQueue::Sequenced(Box::new(Sequencer::new(inputs, &task_state.tracker)));
+            return RecordQueue::Sequenced(Box::new(Sequencer::new(
+                inputs,
+                &task_state.tracker,
+                task_state.stores.has_disks(),
+            )));
         }
         inputs.pop().unwrap_or_else(RecordQueue::closed)
     }

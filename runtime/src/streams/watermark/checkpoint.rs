@@ -20,12 +20,16 @@ use crate::streams::sub_topology::State;
 /// The key of the checkpoint in a changelog. No string key begins with these bytes.
 pub(crate) const KEY: &[u8] = b"\xff\xfftopology-checkpoint";
 const VERSION: u8 = 1;
+/// The version of an interrupted checkpoint, which has the same fields.
+const INTERRUPTED: u8 = 2;
 
 /// The copy in one changelog.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Checkpoint {
     /// The watermark of this changelog's store, if it has one.
     pub(crate) watermark: Option<i64>,
+    /// Whether results were due and not yet emitted, because there were too many for one commit.
+    pub(crate) is_interrupted: bool,
     pub(super) sequence: i64,
     /// By topic.
     pub(super) inputs: Vec<(String, InputProgress)>,
@@ -51,7 +55,7 @@ impl Default for InputProgress {
 
 impl Checkpoint {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let mut out = vec![VERSION];
+        let mut out = vec![if self.is_interrupted { INTERRUPTED } else { VERSION }];
         self.watermark.encode(&mut out);
         self.sequence.encode(&mut out);
         self.inputs.encode(&mut out);
@@ -60,10 +64,17 @@ impl Checkpoint {
     }
 
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
-        let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION]).ok_or(IncompatibleState)?);
+        let [version @ (VERSION | INTERRUPTED), fields @ ..] = bytes else { return Err(IncompatibleState) };
+        let (mut cursor, is_interrupted) = (Cursor::new(fields), *version == INTERRUPTED);
         let read = |cursor: &mut Cursor<'_>| -> Result<Self, DecodeError> {
             let (watermark, sequence) = Decode::decode(cursor)?;
-            Ok(Self { watermark, sequence, inputs: Decode::decode(cursor)?, markers: Decode::decode(cursor)? })
+            Ok(Self {
+                watermark,
+                is_interrupted,
+                sequence,
+                inputs: Decode::decode(cursor)?,
+                markers: Decode::decode(cursor)?,
+            })
         };
         let checkpoint = read(&mut cursor).map_err(|_| IncompatibleState)?;
         cursor.finish().map(|()| checkpoint).map_err(|_| IncompatibleState)
@@ -265,12 +276,15 @@ mod tests {
         let channels = vec![Progress { task, next: 5, time: 9, watermark: 8, hold: 11, position: 12 }];
         let checkpoint = Checkpoint {
             watermark: Some(10),
+            is_interrupted: false,
             sequence: 2,
             inputs: vec![("t".to_owned(), InputProgress { time: 9, position: 3, channels })],
             markers: vec![("o".to_owned(), (vec![9], 6))],
         };
         assert_eq!(checkpoint.to_bytes(), bytes);
-        assert_eq!(Checkpoint::read(&bytes), Ok(checkpoint));
-        assert_eq!(Checkpoint::read(&[&[2], &bytes[1..]].concat()), Err(IncompatibleState));
+        assert_eq!(Checkpoint::read(&bytes).as_ref(), Ok(&checkpoint));
+        let with_version = |version| Checkpoint::read(&[&[version], &bytes[1..]].concat());
+        assert_eq!(with_version(2), Ok(Checkpoint { is_interrupted: true, ..checkpoint }));
+        assert_eq!(with_version(3), Err(IncompatibleState));
     }
 }

@@ -105,7 +105,7 @@ impl<P: RecordFn> Lifecycle for Forwarding<P> {
         let resources = &self.resources;
         let tracker =
             task_state.tracker.insert(Tracker::new(&self.plan, &resources.ends, partition, resources.horizon));
-        RecordQueue::Sequenced(Box::new(Sequencer::new(inputs, tracker)))
+        RecordQueue::Sequenced(Box::new(Sequencer::new(inputs, tracker, false)))
     }
 
     fn consume(&self, raw: &RawRecord<'_>, task_state: &mut ForwardingState) {

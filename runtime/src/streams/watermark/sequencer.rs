@@ -25,6 +25,8 @@ use crate::engine::queue::{Closed, RecordQueue};
 
 /// How old end offsets may be for the idle timeout to run.
 const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
+/// How many bytes of each shuffle a task with a memory budget buffers at most.
+const MAX_BUFFER_WITH_BUDGET: usize = 2 << 20;
 
 pub(crate) struct Sequencer {
     plan: Arc<Plan>,
@@ -66,13 +68,14 @@ struct Candidate {
 }
 
 impl Sequencer {
-    /// Continues where `tracker` was restored to.
-    pub(crate) fn new(record_queues: Vec<RecordQueue>, tracker: &Tracker) -> Self {
+    /// Continues where `tracker` was restored to. A task with a memory budget buffers less, and reads more records twice.
+    pub(crate) fn new(record_queues: Vec<RecordQueue>, tracker: &Tracker, has_budget: bool) -> Self {
         let (plan, ends) = (Arc::clone(&tracker.plan), Arc::clone(&tracker.ends));
+        let buffer = if has_budget { ends.buffer.min(MAX_BUFFER_WITH_BUDGET) } else { ends.buffer };
         let input = |((record_queue, input), restored): ((RecordQueue, &InputPlan), _)| {
             let reader = match input.writers {
                 Some(_) => {
-                    Reader::Shuffled(Box::new(Shuffled::new(record_queue, input.schemas.topic, restored, ends.buffer)))
+                    Reader::Shuffled(Box::new(Shuffled::new(record_queue, input.schemas.topic, restored, buffer)))
                 }
                 None => Reader::Direct(Box::new(Direct::new(record_queue, tracker.horizon))),
             };

@@ -2,6 +2,7 @@
 
 use super::Tracker;
 use super::markers::Sent;
+use super::pacer::Backlog;
 use crate::engine::RawRecord;
 use crate::engine::watermark::{self, Framing, Marker, TaskId};
 use crate::record::time;
@@ -69,6 +70,7 @@ impl Tracker {
         });
         let shared = Checkpoint {
             watermark: None,
+            is_interrupted: self.pacer.backlog == Backlog::Results,
             sequence: self.sequence,
             inputs: inputs.collect(),
             markers: markers.collect(),
