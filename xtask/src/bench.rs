@@ -8,6 +8,7 @@
 //! * `send`: awaited sends with many calls in flight, beside rdkafka's `FutureProducer`; a part of `services`.
 //! * `streams`: generated stream processors beside Kafka Streams.
 //! * `aggregates`: accounts that decide about commands, beside Axon and the same by hand; a part of `streams`.
+//! * `nexmark-disk`: five Nexmark queries with their state on disk, beside Flink with `RocksDB`.
 //! * `disk`: state stores on disk with ten million keys; a part of `streams`.
 //! * `nexmark`: the queries of `examples/nexmark` beside Flink SQL.
 //! * `registry`: the registry's start, memory, lookups and registrations.
@@ -29,12 +30,16 @@ pub(crate) use measure::child as measured_child;
 const ALL: [&str; 11] =
     ["lint", "codec", "broker", "services", "streams", "nexmark", "schema", "registry", "console", "provision", "up"];
 /// What can be run alone of them.
-const PARTS: [(&str, &str); 3] = [("send", "services"), ("aggregates", "streams"), ("disk", "streams")];
+const PARTS: [(&str, &str); 4] =
+    [("send", "services"), ("aggregates", "streams"), ("disk", "streams"), ("nexmark-disk", "nexmark")];
 
 pub(crate) fn run(names: &[&str]) -> Result<(), String> {
     let is_known = |name: &str| ALL.contains(&name) || PARTS.iter().any(|(part, _)| *part == name);
     if let Some(other) = names.iter().find(|name| !is_known(name)) {
-        return Err(format!("no benchmark `{other}`; there are {}, send, aggregates and disk", ALL.join(", ")));
+        return Err(format!(
+            "no benchmark `{other}`; there are {}, send, aggregates, disk and nexmark-disk",
+            ALL.join(", ")
+        ));
     }
     let names = if names.is_empty() { &ALL[..] } else { names };
     let cli = ["build", "--release", "--package", "topology-cli"];
@@ -49,6 +54,7 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
                 program(name, &[])?;
             }
             "send" => program("services", &["--", "send"])?,
+            "nexmark-disk" => program("nexmark", &["--", "--disk"])?,
             "aggregates" | "disk" => program("streams", &["--", name])?,
             "schema" => {
                 program(name, &[])?;

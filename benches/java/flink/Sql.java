@@ -8,18 +8,21 @@ import org.apache.flink.table.api.EnvironmentSettings;
 import org.apache.flink.table.api.TableEnvironment;
 import org.apache.flink.table.api.TableResult;
 
-/** Runs each line of stdin as a statement of Flink SQL, and prints `running` and `done` for its job. The argument is for checkpoints. */
+/** Runs each line of stdin as a statement of Flink SQL, and prints `running` and `done` for its job. The arguments are a directory for
+ * checkpoints, and the state backend. */
 public class Sql {
     public static void main(String[] arguments) throws Exception {
         Configuration config = new Configuration();
         config.setString("parallelism.default", Integer.toString(Runtime.getRuntime().availableProcessors()));
         config.setString("rest.bind-address", "127.0.0.1");
-        config.setString("state.backend.type", "hashmap");
+        config.setString("state.backend.type", arguments[1]);
         config.setString("execution.checkpointing.mode", "EXACTLY_ONCE");
         config.setString("execution.checkpointing.interval", "180 s");
         config.setString("execution.checkpointing.dir", "file://" + arguments[0]);
         config.setString("restart-strategy.type", "none");
         config.setString("table.local-time-zone", "UTC");
+        // With the default of 128 MB, a join on RocksDB runs for over a quarter of an hour.
+        config.setString("taskmanager.memory.managed.size", "1 gb");
         // The usual tuning for throughput.
         config.setString("pipeline.object-reuse", "true");
         config.setString("table.exec.mini-batch.enabled", "true");

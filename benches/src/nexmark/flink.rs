@@ -10,9 +10,9 @@ use topology_bench::node::Node;
 use topology_tests::binary::repository;
 use topology_tests::jars;
 
-use crate::Query;
 use crate::events::{PARTITIONS, START};
 use crate::results::{self, Digest, Outcome};
+use crate::{Medium, Query};
 
 const SQL: &str = include_str!("../../java/flink/nexmark.sql");
 /// Reads the five bytes of a record's framing.
@@ -36,10 +36,12 @@ struct Section {
 }
 
 impl Flink {
-    pub(crate) fn start(node: &Node, query: Query, events: u32) -> Self {
+    pub(crate) fn start(node: &Node, query: Query, (events, medium): (u32, Medium)) -> Self {
         let mut java = Command::new("java");
+        java.arg(format!("-Djava.io.tmpdir={}", node.folder().display()));
         java.args(["-Xmx2g", "-cp"]).arg(jars::fetch("benches/java/flink/pom.xml", "flink-libraries").join("*"));
         java.arg(repository().join("benches/java/flink/Sql.java")).arg(node.folder().join("checkpoints"));
+        java.arg(if medium == Medium::Disk { "rocksdb" } else { "hashmap" });
         let mut process = java.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a JDK is needed");
         let replies = BufReader::new(process.stdout.take().expect("it is piped")).lines();
         let (server, end) = (node.server.clone(), START + i64::from(events));

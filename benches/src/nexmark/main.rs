@@ -1,7 +1,7 @@
 //! The Nexmark queries of `examples/nexmark` beside Flink SQL, exactly once, on the same topics of one Apache Kafka broker.
 //!
 //! Arguments name the queries to run; without any, all run. `NEXMARK_EVENTS` sets the number of events. A query counts only if both
-//! sides have the same final results.
+//! sides have the same final results. `--disk` runs the queries with the most state with `store: disk`, and Flink with `RocksDB`.
 //!
 //! * `events`: the input. `results`: what is compared.
 //! * `service`, `flink`: the two sides.
@@ -21,6 +21,17 @@ use service::Project;
 
 const DEFAULT_EVENTS: u32 = 1_000_000;
 const ROUNDS: usize = 3;
+
+const DISK: &str = "--disk";
+/// The queries with the most state of each kind: sessions, distinct counts, a table, top N and a join.
+const ON_DISK: [&str; 5] = ["q11", "q16", "q18", "q19", "q20"];
+
+/// Where both sides have their state.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Medium {
+    Memory,
+    Disk,
+}
 
 /// A query, the topics that it reads, and how its output becomes its results.
 #[derive(Clone, Copy)]
@@ -63,19 +74,28 @@ const WITH_WINDOWS: [Query; 5] = [
 ];
 
 fn main() {
-    let words: Vec<String> = std::env::args().skip(1).collect();
+    let (flags, mut words): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|word| word == DISK);
+    let medium = if flags.is_empty() { Medium::Memory } else { Medium::Disk };
+    if medium == Medium::Disk && words.is_empty() {
+        words = ON_DISK.map(str::to_owned).into();
+    }
     let is_wanted = |query: &&Query| words.is_empty() || words.iter().any(|word| word == query.name);
     let count = std::env::var("NEXMARK_EVENTS").map_or(DEFAULT_EVENTS, |count| count.parse().expect("it is a number"));
-    Project::build();
+    Project::build(medium);
     let node = Node::start();
     let project = Project::apply(&node);
     events::write(&node, &project, count);
     println!("{count} events; thousands per CPU second, median (range) of {ROUNDS} runs");
     println!("      {:>22} {:>6} {:>22} {:>6} | CPU x  memory x  results", "topology", "MB", "Flink", "MB");
-    let mut ratios: Vec<f64> =
-        WITHOUT_WINDOWS.iter().filter(is_wanted).filter_map(|query| run(&node, &project, *query, count)).collect();
+    let mut ratios: Vec<f64> = WITHOUT_WINDOWS
+        .iter()
+        .filter(is_wanted)
+        .filter_map(|query| run(&node, &project, *query, (count, medium)))
+        .collect();
     events::close_windows(&node, &project);
-    ratios.extend(WITH_WINDOWS.iter().filter(is_wanted).filter_map(|query| run(&node, &project, *query, count)));
+    ratios.extend(
+        WITH_WINDOWS.iter().filter(is_wanted).filter_map(|query| run(&node, &project, *query, (count, medium))),
+    );
     let queries = f64::from(u32::try_from(ratios.len()).expect("there are few"));
     let mean = (ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / queries).exp();
     println!(
@@ -85,11 +105,11 @@ fn main() {
 }
 
 /// Prints the row of a query. Returns how many times more CPU Flink needs, if the results are the same.
-fn run(node: &Node, project: &Project, query: Query, events: u32) -> Option<f64> {
-    let mut flink = Flink::start(node, query, events);
+fn run(node: &Node, project: &Project, query: Query, (events, medium): (u32, Medium)) -> Option<f64> {
+    let mut flink = Flink::start(node, query, (events, medium));
     let (mut ours, mut theirs, mut results) = (Vec::new(), Vec::new(), 0);
     for round in 0..ROUNDS {
-        ours.push(project.run(node, query));
+        ours.push(project.run(node, query, medium));
         theirs.push(flink.run(round));
         if round == 0 {
             let [own, peer] = [results::of_service(node, query), flink.results(node)];

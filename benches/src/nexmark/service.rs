@@ -13,10 +13,12 @@ use topology_bench::node::Node;
 use topology_tests::binary::{repository, target};
 use topology_tests::{poll, ports, project};
 
-use crate::Query;
 use crate::events::PARTITIONS;
+use crate::{Medium, ON_DISK, Query};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The memory budget of stores on disk.
+const STATE_MEMORY: &str = "16MiB";
 
 /// The example on a broker, with a schema registry.
 pub(crate) struct Project {
@@ -28,8 +30,15 @@ pub(crate) struct Project {
 struct Process(Child);
 
 impl Project {
-    pub(crate) fn build() {
+    pub(crate) fn build(medium: Medium) {
         project::copy(&repository().join("examples/nexmark"), &folder());
+        for name in ON_DISK.iter().filter(|_| medium == Medium::Disk) {
+            project::edit(
+                &folder().join("topology.yaml"),
+                &format!("  {name}:\n"),
+                &format!("  {name}:\n    store: disk\n"),
+            );
+        }
         if !folder().join("Cargo.lock").exists() {
             project::lock(&folder());
         }
@@ -56,7 +65,7 @@ impl Project {
     }
 
     /// Processes all events from empty state, until everything is committed.
-    pub(crate) fn run(&self, node: &Node, query: Query) -> Cost {
+    pub(crate) fn run(&self, node: &Node, query: Query, medium: Medium) -> Cost {
         succeed(self.connect(topology().args(["processors", "reset", query.name, "--yes"]), node));
         let group = format!("nexmark-{}", query.name);
         let client: BaseConsumer = node
@@ -72,6 +81,10 @@ impl Project {
 
         let (log, mut command) = (node.folder().join(query.name), Command::new(release(query.name)));
         command.env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0").stderr(File::create(&log).expect("the folder is writable"));
+        let state = tempfile::tempdir_in(node.folder()).expect("the folder is writable");
+        if medium == Medium::Disk {
+            command.env("TOPOLOGY_STATE_DIR", state.path()).env("TOPOLOGY_STATE_MEMORY", STATE_MEMORY);
+        }
         let service = Process::start(self.connect(&mut command, node));
         let meter = Meter::begin(service.0.id());
         poll::until("all events are processed", 600, || {
