@@ -14,7 +14,7 @@ use super::sessions::Sessions;
 use super::table::{Table, written};
 use super::window::Window;
 use super::windowed::{Final, Windows};
-use crate::streams::state::disk::{Disk, sortable};
+use crate::streams::state::disk::{Disk, from_sortable, sortable};
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
@@ -181,7 +181,7 @@ impl<K: Key, V: Stored> Aggregation for Windows<K, V> {
         if names.len() < limit {
             *swept = (end, Vec::new());
         } else if let Some((start, rest)) = names.last().and_then(|name| name.split_first_chunk()) {
-            *swept = (i64::from_be_bytes(*start) ^ i64::MIN, rest.to_vec());
+            *swept = (from_sortable(*start), rest.to_vec());
         }
         self.limit(limit - names.len());
         names.into_iter().for_each(|name| elements.set(name, None, true));

@@ -172,6 +172,11 @@ pub(crate) fn sortable(time: i64) -> [u8; 8] {
     (time ^ i64::MIN).to_be_bytes()
 }
 
+/// The inverse of [`sortable`].
+pub(crate) fn from_sortable(bytes: [u8; 8]) -> i64 {
+    i64::from_be_bytes(bytes) ^ i64::MIN
+}
+
 /// Encodes the timestamp and the value of a changelog record as the value of a local record.
 pub(crate) fn timestamped(time: i64, value: &[u8]) -> Vec<u8> {
     [&time.to_le_bytes(), value].concat()

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{Disk, TIME_INDEX, sortable};
+use super::{Disk, TIME_INDEX, from_sortable, sortable};
 
 /// How many items are read from the disk at once. Twice as many are held in memory.
 const PAGE: usize = if cfg!(test) { 2 } else { 256 };
@@ -163,7 +163,7 @@ fn encode((time, name): &Item) -> Vec<u8> {
 fn read_from(disk: &Disk, start: &Item) -> impl Iterator<Item = Item> + use<> {
     disk.tail(&encode(start)).filter_map(|(key, _)| {
         let (time, name) = key.split_first_chunk()?;
-        Some((i64::from_be_bytes(*time) ^ i64::MIN, name.into()))
+        Some((from_sortable(*time), name.into()))
     })
 }
 
