@@ -35,8 +35,6 @@ pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 /// The compatible changes of an Avro schema that alter stored values.
 const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
 
-const STOPS: &str = "The service refuses to start with incompatible state.";
-
 /// A stage that keeps something.
 struct Keeper<'t> {
     topology: &'t Topology,
@@ -214,6 +212,7 @@ impl Keeper<'_> {
 
     /// What is different, and what follows from that.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
+        const STOPS: &str = "The service refuses to start with incompatible state.";
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
         {

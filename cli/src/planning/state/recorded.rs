@@ -52,7 +52,7 @@ pub(super) async fn check(
     let incompatibility = writers.values().find_map(|writer| match reader.reads(&RowSchemas::recorded(writer)) {
         Err(reason) => Some(reason.to_string()),
         Ok(_) if writer.can_evolve || writer.fingerprint == store.form => None,
-        Ok(_) => Some("rows that an aggregation retracts by their bytes cannot be converted".to_owned()),
+        Ok(_) => Some("the flow retracts or joins these rows in their serialized form".to_owned()),
     });
     let is_converted = contents.values().any(|content| !content.outdated.is_empty());
     let stage = (!store.service.is_aggregate()).then(|| store.stage.name.to_string());

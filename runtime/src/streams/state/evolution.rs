@@ -103,7 +103,7 @@ impl SchemaCatalog {
         let reader = self.own.describe();
         let conversions = self.with_fingerprint(fingerprint).map(|(_, writer)| match writer.can_evolve {
             true => Conversion::new(writer, &reader),
-            false => Err("an aggregation of the flow that wrote them retracts these rows by their bytes".to_owned()),
+            false => Err("the flow that wrote them retracts or joins these rows in their serialized form".to_owned()),
         });
         let conversions: Result<Vec<Conversion>, String> = conversions.collect();
         let conversion = conversions.map_err(|reason| self.refuse(&reason)).ok()?.pop()?;

@@ -1,8 +1,9 @@
 //! Divides large amounts of due work into steps, for tasks whose state may not fit in memory.
 //!
-//! A step is held in memory until it is committed, and one record can close a window with millions of keys. So a step that reaches its
-//! limit is interrupted: it is committed without its item, which is then tried again. Each result is committed together with the
-//! removal of its entry, so a restart continues where the last commit has stopped.
+//! A step processes one item (an input record, a watermark marker or an idle tick), after the results that the item makes due. It is
+//! held in memory until it is committed, and one record can close a window with millions of keys. So a step that reaches its limit is
+//! interrupted: it is committed without its item, which is then retried. Each result is committed together with the removal of its
+//! entry, so a restart continues from the last commit.
 //!
 //! Entries that expire without a result are removed after their step, in further steps if there are many. No item is processed while
 //! work of either kind remains, so the limit does not change what an operator sees.
