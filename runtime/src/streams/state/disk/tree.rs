@@ -24,8 +24,12 @@ use crate::service::panics;
 
 /// The sequence number of all reads. There are no snapshots, so compaction may drop every value that a later one replaces.
 const LATEST: SeqNo = SeqNo::MAX;
-/// The size of the files that compaction writes.
-const FILE_SIZE: u64 = 16 << 20;
+/// The limits for the size of the files that compaction writes, and the number of files that a tree between them aims for.
+const MIN_FILE_SIZE: u64 = 512 << 10;
+const MAX_FILE_SIZE: u64 = 16 << 20;
+const FILES: u64 = 128;
+/// How many flushed write buffers are merged into the first level at once. Each costs a lookup one more filter.
+const FLUSHES_PER_COMPACTION: u8 = 8;
 /// The memory of an entry in a write buffer, beside its key and value.
 const ENTRY_OVERHEAD: usize = 128;
 /// How long no flush or compaction may finish before a tree that waits for one counts as stalled.
@@ -76,7 +80,7 @@ impl Tree {
             }
             Ok(Some(lsm))
         };
-        let existing = match if lease.path.exists() { reopen() } else { Ok(None) } {
+        let existing = match if verify::is_created(&lease.path) { reopen() } else { Ok(None) } {
             Err(error) if is_repaired_by_rebuild(&error) => {
                 tracing::warn!("discarding a corrupt state store: {}", at(&lease.path, &error));
                 None
@@ -213,7 +217,7 @@ impl Tree {
     fn write_and_compact(&self) {
         self.attempt(|| self.lsm.flush(&self.lsm.get_flush_lock(), LATEST));
         self.budget.progress.fetch_add(1, Ordering::Relaxed);
-        let strategy = Arc::new(Leveled::default().with_table_target_size(FILE_SIZE));
+        let strategy = Arc::new(self.strategy());
         let is_wanted = || !self.is_closing.load(Ordering::Relaxed);
         while is_wanted() {
             let _turn = self.budget.compaction.lock().unwrap_or_else(PoisonError::into_inner);
@@ -229,6 +233,15 @@ impl Tree {
             }
             self.budget.progress.fetch_add(1, Ordering::Relaxed);
         }
+    }
+
+    /// The first level holds as many files as it takes flushes to trigger a compaction, which rewrites that whole level. So files that
+    /// are much larger than a write buffer multiply the work.
+    fn strategy(&self) -> Leveled {
+        let file_size = (self.budget.write_buffer() as u64).max(self.lsm.disk_space() / FILES);
+        Leveled::default()
+            .with_l0_threshold(FLUSHES_PER_COMPACTION)
+            .with_table_target_size(file_size.clamp(MIN_FILE_SIZE, MAX_FILE_SIZE))
     }
 
     /// Waits for the running flush, if there is one.

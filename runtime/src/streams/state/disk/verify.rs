@@ -15,6 +15,11 @@ use super::tree::corrupt;
 const TRAILER_MAGIC: &[u8] = b"SFA!";
 const TRAILER_SIZE: u8 = 38;
 
+/// Whether a directory has a tree. A process can die while it creates or deletes one.
+pub(super) fn is_created(directory: &Path) -> bool {
+    directory.join("current").exists()
+}
+
 /// Verifies the tree in a directory.
 pub(super) fn tree(directory: &Path) -> io::Result<()> {
     let mut current = File::open(directory.join("current"))?;
