@@ -26,6 +26,9 @@ pub(super) struct Pacer {
     pub(super) interruption: Option<Backlog>,
     /// Whether the last step was committed without its item.
     was_interrupted: bool,
+    /// Whether the last committed step, also that of a previous owner, has emitted only some of the due results. After a restore the
+    /// backlog is only an estimate.
+    pub(super) is_partial: bool,
 }
 
 /// Work that remains for later steps.
@@ -39,8 +42,14 @@ pub(super) enum Backlog {
 }
 
 impl Pacer {
-    pub(super) const UNLIMITED: Self =
-        Self { limit: UNLIMITED, used: 0, backlog: Backlog::Nothing, interruption: None, was_interrupted: false };
+    pub(super) const UNLIMITED: Self = Self {
+        limit: UNLIMITED,
+        used: 0,
+        backlog: Backlog::Nothing,
+        interruption: None,
+        was_interrupted: false,
+        is_partial: false,
+    };
 
     pub(super) fn is_limited(self) -> bool {
         self.limit < UNLIMITED
@@ -50,6 +59,7 @@ impl Pacer {
     pub(super) fn end_step(&mut self) {
         self.was_interrupted = self.interruption.is_some();
         self.backlog = self.interruption.take().unwrap_or(Backlog::Nothing);
+        self.is_partial = self.backlog == Backlog::Results;
     }
 
     /// Commits the changes of one store. An interrupted step expires nothing, because those entries may still have to be emitted.
@@ -72,7 +82,7 @@ impl Tracker {
         let is_behind = stages
             .any(|(stage, plan)| stage.due < UNBOUNDED && stage.due <= stage.watermark.saturating_add(plan.delay));
         let backlog = if is_behind { Backlog::Results } else { Backlog::Expiry };
-        self.pacer = Pacer { limit, backlog, ..Pacer::UNLIMITED };
+        self.pacer = Pacer { limit, backlog, is_partial: self.pacer.is_partial && is_behind, ..Pacer::UNLIMITED };
     }
 
     /// Whether the step in flight ends before its item.

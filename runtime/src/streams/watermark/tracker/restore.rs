@@ -2,7 +2,6 @@
 
 use super::Tracker;
 use super::markers::Sent;
-use super::pacer::Backlog;
 use crate::engine::RawRecord;
 use crate::engine::watermark::{self, Framing, Marker, TaskId};
 use crate::record::time;
@@ -27,7 +26,7 @@ impl Tracker {
     }
 
     fn adopt(&mut self, checkpoint: &Checkpoint) {
-        self.sequence = checkpoint.sequence;
+        (self.sequence, self.pacer.is_partial) = (checkpoint.sequence, checkpoint.is_interrupted);
         for (input, plan) in self.inputs.iter_mut().zip(&self.plan.inputs) {
             let Some((_, restored)) = checkpoint.inputs.iter().find(|(topic, _)| topic == plan.schemas.topic) else {
                 continue;
@@ -70,7 +69,7 @@ impl Tracker {
         });
         let shared = Checkpoint {
             watermark: None,
-            is_interrupted: self.pacer.backlog == Backlog::Results,
+            is_interrupted: self.pacer.is_partial && self.pacer.is_limited(),
             sequence: self.sequence,
             inputs: inputs.collect(),
             markers: markers.collect(),
