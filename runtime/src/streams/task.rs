@@ -340,7 +340,7 @@ impl<S: State> StreamTask<S> {
             if self.resources.engine.metrics.late(stage) {
                 tracing::warn!(
                     stage,
-                    time = task_state.output.time(),
+                    time = task_state.output.time_of_record(),
                     "dropped a late record: its event time is behind the watermark by more than the stage waits. \
                      `topology_records_late_total` counts all of them; raise `grace` if the source is out of order"
                 );
