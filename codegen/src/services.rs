@@ -39,11 +39,11 @@ pub(crate) mod aggregate;
 pub(crate) mod expressions;
 mod syntax;
 
+use codec::state_schema::{RETRACTING, are_equivalent};
 use quote::ToTokens as _;
 use topology::Topology;
 use topology::ir::{
-    Cluster, Environment, FlowRole, Operation, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage,
-    StoredRows, WindowShape,
+    Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage, StoredRows,
 };
 use topology::name::TopicName;
 
@@ -137,37 +137,29 @@ pub struct Store<'t> {
     /// The fingerprint that prefixes each changelog value. A processor does not start with values that it [cannot
     /// read](Self::can_read).
     pub form: u32,
-    /// What it holds if that is rows with a schema, and the id under which its changelog records their schemas.
+    /// What it holds if that depends on a schema, and the id under which its changelog records their schemas.
     pub rows: Option<(StoredRows, u64)>,
     /// Whether the stage is an aggregate that retracts the results of another stage.
     retracts_results: bool,
-    /// The fingerprints of the Avro records in its accumulators.
-    accumulated_schemas: Vec<u64>,
+    /// The fingerprint of release 0.1.0, if that did not cover the schema of its values.
+    unversioned: Option<u32>,
 }
 
 impl Store<'_> {
     /// Whether the stage can read a value of its changelog.
     pub fn can_read(&self, value: &[u8]) -> bool {
-        [self.form, self.form ^ flow::state::RETRACTING].iter().any(|form| value.starts_with(&form.to_be_bytes()))
+        value.first_chunk().is_some_and(|fingerprint| are_equivalent(u32::from_be_bytes(*fingerprint), self.form))
     }
 
-    /// Whether a value that it [can read](Self::can_read) by its fingerprint has records of another schema in its accumulator.
-    pub fn has_other_records(&self, value: &[u8]) -> bool {
-        /// Precedes the fingerprint of each record schema. The values of release 0.1.0 have none.
-        const MARKER: u8 = 4;
-        let mut body = value.get(size_of::<u32>()..).unwrap_or_default();
-        let Operation::Aggregate(aggregate) = &self.stage.operation else { return false };
-        if aggregate.window.as_ref().is_some_and(|window| !matches!(window.shape, WindowShape::Regular { .. })) {
-            // Sessions and sliding windows start with their age, as a variable-length number.
-            body = body.iter().position(|byte| *byte < 0x80).map_or(&[], |last| &body[last + 1..]);
-        }
-        let recorded = body.as_chunks::<9>().0.iter().take_while(|[marker, ..]| *marker == MARKER);
-        recorded.zip(&self.accumulated_schemas).any(|([_, stored @ ..], own)| *stored != own.to_be_bytes())
+    /// Whether values with a fingerprint have the initial schemas of their changelog, or else the current ones.
+    pub fn is_unversioned(&self, fingerprint: u32) -> bool {
+        self.unversioned.is_some_and(|unversioned| are_equivalent(fingerprint, unversioned))
     }
 
     /// Whether a value of its changelog was accumulated without the retractions that the stage applies now.
     pub fn lacks_retractions(&self, value: &[u8]) -> bool {
-        self.retracts_results && value.starts_with(&(self.form ^ flow::state::RETRACTING).to_be_bytes())
+        let mut earlier = self.unversioned.into_iter().chain([self.form ^ RETRACTING]);
+        self.retracts_results && earlier.any(|fingerprint| value.starts_with(&fingerprint.to_be_bytes()))
     }
 }
 
@@ -188,8 +180,8 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let (form, retracts_results) = (flow.fingerprint(id)?, flow.retracts_results(id));
             let rows = topology.stored_rows(processor, id).zip(flow.schema_id(id));
-            let (stage, accumulated_schemas) = (processor.stage(id), flow.accumulated_schemas(id));
-            Some(Store { service, stage, changelog: topic.name, form, rows, retracts_results, accumulated_schemas })
+            let (stage, unversioned) = (processor.stage(id), flow.unversioned_form(id));
+            Some(Store { service, stage, changelog: topic.name, form, rows, retracts_results, unversioned })
         }));
     }
     stores

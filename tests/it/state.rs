@@ -43,7 +43,8 @@ fn a_stage_is_told_what_becomes_of_its_state() {
 fn evolution(stages: &str, (file, old, new): (&str, &str, &str)) -> Vec<String> {
     const RECORD: &str = r#"{"type": "record", "name": "User", "fields": [{"name": "age", "type": "int", "default": 0},
         {"name": "since", "type": {"type": "long", "logicalType": "timestamp-millis"}},
-        {"name": "debt", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}}]}"#;
+        {"name": "debt", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+        {"name": "tier", "type": {"type": "enum", "name": "Tier", "symbols": ["FREE", "PAID"], "default": "FREE"}}]}"#;
     const MESSAGE: &str = "syntax = \"proto3\";\nmessage Cart { int32 items = 1; }\n";
     let manifest = MANIFEST
         .replace("user.avsc }", "user.avsc, cart: cart.proto, town: town.json }")
@@ -53,6 +54,7 @@ fn evolution(stages: &str, (file, old, new): (&str, &str, &str)) -> Vec<String> 
     let project =
         folder(&[("topology.yaml", &manifest), ("user.avsc", RECORD), ("cart.proto", MESSAGE), ("town.json", TOWN)]);
     committed(project.path());
+    binary::run(project.path(), &["lint"]).expect_code(0);
     topology_tests::project::edit(&project.path().join(file), old, new);
     let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).stdout;
     let report: serde_json::Value = serde_json::from_str(&report).expect("it is JSON");
@@ -94,14 +96,78 @@ fn only_an_incompatible_change_of_a_stored_schema_is_an_error() {
         "      buyers: { from: carts, join: towns, on: items.to_string(), into: string, map: other.name.clone() }\n";
     assert_eq!(evolution(regrouped, optional), [""; 0]);
     assert_eq!(evolution(referring, ("cart.proto", "1;", "1; string coupon = 2;")), [""; 0]);
-    let latest =
-        "      signups: { source: users }\n      latest: { from: signups, aggregate: last(event), into: user }\n";
     insta::assert_debug_snapshot!([
         evolution("", ("user.avsc", r#""int""#, r#""long""#)),
         evolution("", ("user.avsc", r#""age""#, r#""years""#)),
-        evolution(&regrouped.replace("count()", "count_distinct(age)"), optional),
-        evolution(latest, optional),
     ]);
+}
+
+#[test]
+fn an_aggregation_follows_a_schema_unless_it_has_hashed_ranked_or_must_retract_what_changes() {
+    let optional = ("user.avsc", "[", r#"[{"name": "town", "type": "string", "default": ""}, "#);
+    let (long, double) = (("user.avsc", r#""int""#, r#""long""#), ("user.avsc", r#""int""#, r#""double""#));
+    let (scale, inserted) =
+        (("user.avsc", r#""scale": 2"#, r#""scale": 3"#), ("user.avsc", r#""PAID""#, r#""TEAM", "PAID""#));
+    let cases = [
+        ("source", "last(event), into: user", optional, false),
+        ("source", "last(event), into: user", ("user.avsc", "millis", "micros"), true),
+        ("source", "\"max_by(event, age)\", into: user", long, false),
+        ("source", "\"max_by(key.len() as i64, age)\", into: long", double, true),
+        ("source", "count_distinct(event.age), into: long", optional, false),
+        ("source", "count_distinct(event.age), into: long", long, true),
+        ("source", "count_distinct(age % 10), into: long", long, true),
+        ("source", "count_distinct(age as i64), into: long", long, false),
+        ("source", "count_distinct(tier), into: long", ("user.avsc", r#""PAID""#, r#""PAID", "TEAM""#), false),
+        ("source", "count_distinct(tier), into: long", inserted, true),
+        ("source", "count_distinct(debt), into: long", scale, true),
+        ("source", "\"max_by(key.len() as i64, since)\", into: long", ("user.avsc", "millis", "micros"), true),
+        ("source", "\"max_by(key.len() as i64, tier as i32)\", into: long", inserted, true),
+        ("source", "{ age: count(), since: max(since), debt: sum(debt), tier: last(tier) }, into: user", scale, true),
+        (
+            "source",
+            "{ age: count(), since: max(since), debt: sum(debt), tier: last(tier) }, into: user",
+            inserted,
+            false,
+        ),
+        ("carts", "count_distinct(items), into: long", ("cart.proto", "1;", "1; string coupon = 2;"), false),
+        ("carts", "count_distinct(items), into: long", ("cart.proto", "int32", "int64"), true),
+        ("source", "count_distinct(event), into: long", optional, true),
+        ("source", "count_distinct(std::mem::size_of_val(event)), into: long", optional, false),
+        ("table", "count_distinct(age), into: long", optional, false),
+        ("table", "count_distinct(std::mem::size_of_val(event)), into: long", optional, true),
+        ("table", "\"max_by(key.len() as i64, age)\", into: long", optional, false),
+        ("table", "\"max_by(event, age)\", into: user", optional, true),
+    ];
+    for (kind, aggregate, change, is_refused) in cases {
+        let input = match kind {
+            "table" => "from: users, key_by: key.to_uppercase()",
+            "carts" => "source: carts",
+            _ => "source: users",
+        };
+        let stages = format!("      rows: {{ {input} }}\n      result: {{ from: rows, aggregate: {aggregate} }}\n");
+        let mut findings = evolution(&stages, change);
+        findings.retain(|finding| finding.contains("`result`") && !finding.starts_with("advice"));
+        let expected = is_refused.then_some("error: stage `result` of `report` cannot read its existing state");
+        assert_eq!(findings, Vec::from_iter(expected), "{stages} {change:?}");
+    }
+}
+
+#[test]
+fn rows_that_are_retracted_must_keep_their_values() {
+    let regrouped = "      tiers: { from: users, key_by: tier.as_str().to_owned() }\n      peers: { from: tiers, aggregate: count(), into: long }\n";
+    for change in [("user.avsc", r#", "PAID""#, ""), ("user.avsc", r#""age""#, r#""years""#)] {
+        assert!(evolution("", change).iter().all(|finding| !finding.starts_with("error")), "{change:?}");
+        assert_eq!(evolution(regrouped, change), ["error: stage `users` of `report` cannot read its existing state"]);
+    }
+}
+
+#[test]
+fn a_renamed_record_needs_an_alias() {
+    let refused = |stage| [format!("error: stage `{stage}` of `report` cannot read its existing state")];
+    assert_eq!(evolution("", ("user.avsc", r#""User""#, r#""Member""#)), refused("users"));
+    assert_eq!(evolution("", ("cart.proto", "Cart", "Basket")), refused("carts"));
+    let findings = evolution("", ("user.avsc", r#""User""#, r#""Member", "aliases": ["User"]"#));
+    assert_eq!(findings, ["advice: stage `users` of `report` will write state that the previous version cannot read"]);
 }
 
 #[test]
@@ -124,7 +190,7 @@ fn another_schema_filter_or_offset_of_an_aggregation_is_reported() {
     let project = folder(&[("topology.yaml", &format!("{MANIFEST}{STAGES}")), ("user.avsc", USER)]);
     committed(project.path());
     write(project.path(), "topology.yaml", &format!("{MANIFEST}{}", STAGES.replace('9', "99").replace("5h", "4h")));
-    write(project.path(), "user.avsc", &USER.replace("}]", r#"}, {"name": "age", "type": "int", "default": 0}]"#));
+    write(project.path(), "user.avsc", &USER.replace("}]", r#"}, {"name": "age", "type": "int"}]"#));
     let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
     assert!(findings.contains("stage `latest` of `report` cannot read its existing state"), "{findings}");
     for (stage, is_changed) in [("large", true), ("days", true), ("totals", false)] {

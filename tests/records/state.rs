@@ -1,9 +1,5 @@
 //! What `plan` learns from records: of what processors keep, and of where keys are.
 
-use std::time::Duration;
-
-use rdkafka::config::ClientConfig;
-use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
 use topology_tests::project::edit;
 
@@ -126,35 +122,4 @@ fn a_plan_warns_when_keys_of_a_declared_topic_leave_their_state() {
     edit(&site.path().join("schemas/order.avsc"), r#""namespace""#, r#""doc": "One.", "namespace""#);
     let plan = site.run(&["plan"]).expect_code(0).stdout;
     assert!(plan.contains("Processor match will not find its state") && !plan.contains("-partitioning"), "{plan}");
-}
-
-#[test]
-fn a_plan_refuses_another_schema_of_the_records_inside_an_aggregation() {
-    let site = Site::start();
-    let stages = "orders: { source: orders }\n      latest: { from: orders, aggregate: last(event), into: order }";
-    site.redeclare(&[("consumers:\n", &format!("processors:\n  recent:\n    flow:\n      {stages}\nconsumers:\n"))]);
-    site.run(&["generate"]).expect_code(0);
-    let state = std::fs::read_to_string(site.path().join("generated/recent/src/state.rs")).expect("it is generated");
-    let number = |before: &str| {
-        let digits = state
-            .split(before)
-            .nth(1)
-            .expect("the code has it")
-            .trim_start()
-            .split(|c: char| !c.is_ascii_digit())
-            .next();
-        digits.and_then(|digits| digits.parse::<u64>().ok()).expect("it is a number")
-    };
-    let (fingerprint, schema) = (number("Table::new(").to_be_bytes(), number("write_schema("));
-    let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", site.variables()[0].1).create().expect("it is valid");
-    for (stored, code) in [(schema, 0), (schema ^ 1, 1)] {
-        let value = [&fingerprint[4..], &[4], &stored.to_be_bytes(), &[0]].concat();
-        producer
-            .send(BaseRecord::to("shop-recent-latest-changelog").partition(0).key("tea").payload(&value))
-            .expect("it has room");
-        producer.flush(Duration::from_mins(1)).expect("the record is written");
-        let plan = site.run(&["plan"]).expect_code(code).stdout;
-        assert_eq!(plan.contains("Processor recent cannot read the state of stage latest"), code == 1, "{plan}");
-    }
 }

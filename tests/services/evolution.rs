@@ -25,6 +25,7 @@ use crate::process::Service;
 
 const GROUP: &str = "site-tracker";
 const CHANGELOG: &str = "site-tracker-counts-changelog";
+const HISTORIES: &str = "site-tracker-histories-changelog";
 /// Inserted before the only field, so the old bytes cannot be read as they are.
 const OPTIONAL_FIELD: &str = r#"[{"name": "label", "type": "string", "default": "none"}, "#;
 
@@ -151,20 +152,32 @@ impl Visits {
     /// Waits for the results of `tracker`.
     #[track_caller]
     fn expect_results(&self, cluster: &dyn Servers, log: impl Fn() -> String) {
-        self.expect(cluster, ("counts", Vec::len), &log);
-        self.expect(cluster, ("visitors", |all| BTreeSet::from_iter(all).len()), &log);
+        self.expect(cluster, ("counts", |all| Some(all.len())), &log);
+        self.expect(cluster, ("visitors", |all| Some(BTreeSet::from_iter(all).len())), &log);
+        self.expect(cluster, ("checks", checksum), &log);
     }
 
     #[track_caller]
-    fn expect(&self, cluster: &dyn Servers, (topic, result): (&str, fn(&Vec<u32>) -> usize), log: impl Fn() -> String) {
-        let row = |(page, all): (&String, _)| (page.clone().into_bytes(), (result(all) as u64).to_be_bytes().to_vec());
-        let expected: BTreeMap<_, _> = self.0.iter().map(row).collect();
+    fn expect(&self, cluster: &dyn Servers, (topic, result): (&str, PageResult), log: impl Fn() -> String) {
+        let row = |(page, all): (&String, &Vec<u32>)| {
+            Some((page.clone().into_bytes(), (result(all)? as u64).to_be_bytes().to_vec()))
+        };
+        let expected: BTreeMap<_, _> = self.0.iter().filter_map(row).collect();
         poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
             let found = BTreeMap::from_iter(admin::committed_pairs(cluster, topic));
             let wrong = expected.iter().filter(|(page, value)| found.get(*page) != Some(value)).count();
             if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", log())) }
         });
     }
+}
+
+/// Computes the result of a page from its visitors.
+type PageResult = fn(&[u32]) -> Option<usize>;
+
+/// The result of the stage `checks`, whose aggregation stores whole records.
+fn checksum(visitors: &[u32]) -> Option<usize> {
+    let sampled: Vec<usize> = visitors.iter().filter(|visitor| *visitor % 10 == 0).map(|one| *one as usize).collect();
+    Some(sampled.iter().sum::<usize>() + sampled.iter().max()? + BTreeSet::from_iter(&sampled).len())
 }
 
 /// Instances of both versions take partitions from each other. `TOPOLOGY_TEST_KILLS` makes the run longer.
@@ -176,13 +189,22 @@ pub(crate) fn a_rolling_upgrade_converts_state() {
     visits.write(&kafka, 4000);
     visits.expect_results(&kafka, || fleet.last_words());
     let plan = new.plan(&kafka);
-    assert!(plan.contains("Processor tracker will convert the state of stage counts to the new schema"), "{plan}");
+    for stage in ["counts", "histories"] {
+        assert!(
+            plan.contains(&format!("Processor tracker will convert the state of stage {stage} to the new")),
+            "{plan}"
+        );
+    }
     let required = Version::of("required", r#"[{"name": "label", "type": "string"}, "#);
     let plan = required.run(&["plan", "--bootstrap-servers", &kafka.servers()]).expect_code(1).stdout;
     assert!(
         plan.contains("Processor tracker cannot read the state of stage counts: `Tally` has changed incompatibly"),
         "{plan}"
     );
+    let narrower = Version::of("narrower", "[");
+    project::edit(&narrower.0.join("tally.avsc"), "long", "int");
+    let plan = narrower.run(&["plan", "--bootstrap-servers", &kafka.servers()]).expect_code(1).stdout;
+    assert!(plan.contains("cannot read the state of stage histories: `event.total` has another type"), "{plan}");
 
     // Every third start is a rollback, until the last instances are replaced.
     let version = |kill| if kill % 3 == 2 && kill + 3 < kills { old } else { new }.program("tracker");
@@ -192,11 +214,11 @@ pub(crate) fn a_rolling_upgrade_converts_state() {
     assert!(log.contains("converting state that was written with another schema"), "{log}");
     assert!(log.contains("the state has fields that this version does not know"), "{log}");
     assert!(!log.contains("stopped standby replicas"), "{log}");
-    assert!(!new.plan(&kafka).contains("the state of stage counts"));
+    assert!(!new.plan(&kafka).contains("the state of stage"));
 
     new.admin(&kafka, "tracker", &["replay"]);
     let compared = new.admin(&kafka, "tracker", &["replay", "--dry-run", "--format", "json"]);
-    assert_eq!(compared.matches(r#""changed":0,"added":0,"removed":0"#).count(), 4, "{compared}");
+    assert_eq!(compared.matches(r#""changed":0,"added":0,"removed":0"#).count(), 6, "{compared}");
 }
 
 /// That is the order in the changelog of a release that recorded no schemas, once a later one has started.
@@ -214,7 +236,7 @@ pub(crate) fn values_before_their_schema_are_converted() {
         admin::copy(&second, &records, topic);
     };
     let is_state = |key: &[u8]| !key.starts_with(b"\xff\xfftopology-") || key.starts_with(b"\xff\xfftopology-item");
-    for topic in [CHANGELOG, "site-tracker-visitors-changelog", "counts", "visitors"] {
+    for topic in [CHANGELOG, HISTORIES, "site-tracker-visitors-changelog", "counts", "visitors", "checks"] {
         copy(topic, &is_state);
     }
 
@@ -225,7 +247,9 @@ pub(crate) fn values_before_their_schema_are_converted() {
     let (code, log) = (refused.wait_end(), refused.last_words());
     assert!(code == 1 && log.contains("holds the state of another version of this flow"), "{code}: {log}");
 
-    copy(CHANGELOG, &|key| key.starts_with(b"\xff\xfftopology-schema"));
+    for topic in [CHANGELOG, HISTORIES] {
+        copy(topic, &|key| key.starts_with(b"\xff\xfftopology-schema"));
+    }
     let mut fleet = Fleet::start_program(&new.program("tracker"), 2, &second);
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
     for instance in 0..fleet.count() {
@@ -236,6 +260,40 @@ pub(crate) fn values_before_their_schema_are_converted() {
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
     let log = fleet.end();
     assert!(log.contains("from a standby replica") && !log.contains("stopped standby replicas"), "{log}");
+}
+
+/// The first version that finds chunks of format 1 takes them for its own, and records that for the next.
+pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
+    let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
+    old.apply(&first);
+    old.apply(&second);
+    let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
+    visits.write(&first, 4000);
+    visits.expect_results(&first, || fleet.last_words());
+    fleet.end();
+    let mut chunks = 0;
+    for topic in [CHANGELOG, HISTORIES, "site-tracker-visitors-changelog", "counts", "visitors", "checks"] {
+        let records = admin::committed_messages(&first, topic).into_iter().filter_map(|record| {
+            let is_element = record.key()?.starts_with(b"\xff\xfftopology-item");
+            match record.payload() {
+                Some([0, _, _, _, _, values @ ..]) if is_element => {
+                    chunks += 1;
+                    Some(record.clone().set_payload(Some(values.to_vec())))
+                }
+                _ => (is_element || !record.key()?.starts_with(b"\xff\xfftopology-")).then_some(record),
+            }
+        });
+        admin::copy(&second, &records.collect::<Vec<_>>(), topic);
+    }
+    assert!(chunks > 0);
+    for version in [old, new] {
+        let fleet = Fleet::start_program(&version.program("tracker"), 2, &second);
+        (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
+        visits.write(&second, 1000);
+        visits.expect_results(&second, || fleet.last_words());
+        let log = fleet.end();
+        assert!(!log.contains("stopped standby replicas"), "{log}");
+    }
 }
 
 pub(crate) fn an_aggregate_continues_with_a_new_schema() {

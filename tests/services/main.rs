@@ -404,10 +404,18 @@ const CLAIMS: &[Claim] = &[
     }),
     ("evolution::a_rolling_upgrade_converts_state_on_apache_kafka", evolution::a_rolling_upgrade_converts_state),
     ("evolution::values_before_their_schema_are_converted", evolution::values_before_their_schema_are_converted),
+    (
+        "evolution::chunks_without_a_fingerprint_have_the_initial_schema",
+        evolution::chunks_without_a_fingerprint_have_the_initial_schema,
+    ),
     ("evolution::an_aggregate_continues_with_a_new_schema", evolution::an_aggregate_continues_with_a_new_schema),
     (
         "evolution::state_follows_its_keys_into_added_partitions_on_apache_kafka",
         evolution::partitions::state_follows_its_keys_into_added_partitions,
+    ),
+    (
+        "evolution::the_derived_acls_suffice_to_move_state",
+        evolution::partitions::the_derived_acls_suffice_to_move_state,
     ),
     (
         "evolution::nothing_is_processed_without_its_state",

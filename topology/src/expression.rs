@@ -4,6 +4,7 @@
 //! crate, whose compiler errors come back to the same place through [`Expression::locate`].
 
 mod depth;
+pub(crate) mod paths;
 mod used;
 mod variable;
 

@@ -18,6 +18,7 @@ mod setting;
 mod workload;
 mod traffic;
 mod flow;
+mod accumulator;
 mod aggregate;
 mod time_zone;
 mod extremes;
@@ -46,6 +47,7 @@ use crate::name::{TopicName, TopologyName};
 use crate::source::{FileId, Location, Spanned};
 
 pub use access::{Access, Grant, Granted};
+pub use accumulator::StoredAccumulator;
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Results, Window, WindowShape};
 pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,

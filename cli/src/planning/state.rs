@@ -21,27 +21,27 @@ pub(super) async fn outdated(topology: &Topology, observed: &Observed, connectio
     let mut notices = Vec::new();
     for store in &stores {
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
-        let mut tails = partitions.map(|records| Tail::of(records));
-        if let Some((rows, id)) = &store.rows {
+        let tails = partitions.map(|records| Tail::of(records));
+        let mut values = tails.clone().filter_map(|tail| tail.value);
+        let outdated = if let Some((rows, id)) = &store.rows {
             let is_current = |tail: Tail<'_>| match tail.writer {
                 Some(writer) => writer == id.to_be_bytes(),
                 None => tail.value.is_none_or(|value| store.can_read(value)),
             };
-            if !tails.all(is_current) {
-                notices.extend(Box::pin(recorded::check((topology, store, rows), observed, connection)).await);
+            if tails.clone().all(is_current) {
+                None
+            } else {
+                Box::pin(recorded::check((topology, store, rows), observed, connection)).await
             }
-        } else if tails.clone().filter_map(|tail| tail.value).any(|value| !store.can_read(value)) {
-            notices.push(notice(store));
-        } else if tails.clone().filter_map(|tail| tail.value).any(|value| store.has_other_records(value)) {
-            notices.push(Notice::StateSchemaChanged {
-                service: store.service.name.to_string(),
-                stage: Some(store.stage.name.to_string()),
-                incompatibility: Some("the records inside an aggregation cannot be converted".to_owned()),
-            });
-        } else if tails.filter_map(|tail| tail.value).any(|value| store.lacks_retractions(value)) {
+        } else {
+            values.clone().any(|value| !store.can_read(value)).then(|| notice(store))
+        };
+        notices.extend(outdated.or_else(|| {
             let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
-            notices.push(Notice::RetractionsMissing { processor, stage });
-        }
+            values
+                .any(|value| store.lacks_retractions(value))
+                .then_some(Notice::RetractionsMissing { processor, stage })
+        }));
     }
     notices.extend(denied);
     notices

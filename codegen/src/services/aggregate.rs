@@ -255,8 +255,8 @@ impl<'a> Result<'a> {
         Some(format!("{} {meaning}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
     }
 
-    /// The fingerprint of an Avro schema that the accumulator itself must record, because [`form`](Self::form) has only its name.
-    pub(crate) fn recorded_schema(&self, names: &Names<'_>) -> Option<u64> {
+    /// The fingerprint of the Avro record that is its result, where [`form`](Self::form) has only the name of that.
+    pub(crate) fn whole_record(&self, names: &Names<'_>) -> Option<u64> {
         self.whole_schema(names).filter(|_| !self.is_ranked() && self.outcome.input().is_some())
     }
 

@@ -40,7 +40,7 @@ pub use crate::streams::operator::window::{TimeWindows, Window};
 pub use crate::streams::operator::windowed::{Final, Windows};
 pub use crate::streams::query;
 pub use crate::streams::query::Query;
-pub use crate::streams::state::evolution::StoreSchema;
+pub use crate::streams::state::evolution::{StoreSchema, StoredFunction};
 pub use crate::streams::state::key;
 pub use crate::streams::state::key::Key;
 pub use crate::streams::state::store::{Readable, Span, Store};

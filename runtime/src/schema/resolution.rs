@@ -60,6 +60,16 @@ pub(crate) enum Resolution {
     Transcode(Plan),
 }
 
+/// What becomes of a symbol that the reader's enum does not have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UnknownSymbols {
+    /// It is read as the default of that enum, if it has one.
+    Default,
+    /// The record cannot be read.
+    #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
+    Refuse,
+}
+
 /// How to rewrite one writer's bytes.
 #[derive(Debug)]
 pub(crate) struct Plan {
@@ -73,7 +83,7 @@ pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Resu
     if same::are_same(&arena, writer, reader) {
         return Ok(Resolution::Same);
     }
-    Plan::compile(&arena, writer, reader).map(Resolution::Transcode)
+    Plan::compile(&arena, [writer, reader], UnknownSymbols::Default).map(Resolution::Transcode)
 }
 
 fn parse(writer: &str, references: &[String], reader: &str) -> Result<(Arena, [NodeId; 2]), ResolutionError> {
@@ -84,8 +94,8 @@ fn parse(writer: &str, references: &[String], reader: &str) -> Result<(Arena, [N
 }
 
 impl Plan {
-    fn compile(arena: &Arena, writer: NodeId, reader: NodeId) -> Result<Self, ResolutionError> {
-        let mut compiler = Compiler::new(arena);
+    fn compile(arena: &Arena, [writer, reader]: [NodeId; 2], symbols: UnknownSymbols) -> Result<Self, ResolutionError> {
+        let mut compiler = Compiler::new(arena, symbols);
         let start = compiler.step(writer, reader)?;
         Ok(Self { steps: compiler.into_steps(), start })
     }
@@ -99,9 +109,9 @@ impl Plan {
 #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
 impl Plan {
     /// A plan even for identical encodings, because only a plan finds the end of a record inside other data.
-    pub(crate) fn between(writer: &str, reader: &str) -> Result<Self, ResolutionError> {
+    pub(crate) fn between(writer: &str, reader: &str, symbols: UnknownSymbols) -> Result<Self, ResolutionError> {
         let (arena, [writer, reader]) = parse(writer, &[], reader)?;
-        Self::compile(&arena, writer, reader)
+        Self::compile(&arena, [writer, reader], symbols)
     }
 
     /// Re-encodes the record at the start of `bytes`. Returns it with the number of bytes that it had.

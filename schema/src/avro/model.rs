@@ -244,6 +244,28 @@ impl Logical {
             _ => "long",
         }
     }
+
+    /// Its schema, as JSON.
+    pub(super) fn definition(self) -> String {
+        let name = match self {
+            Self::Date => "date",
+            Self::TimeMillis => "time-millis",
+            Self::TimeMicros => "time-micros",
+            Self::TimestampMillis => "timestamp-millis",
+            Self::TimestampMicros => "timestamp-micros",
+            Self::TimestampNanos => "timestamp-nanos",
+            Self::LocalTimestampMillis => "local-timestamp-millis",
+            Self::LocalTimestampMicros => "local-timestamp-micros",
+            Self::LocalTimestampNanos => "local-timestamp-nanos",
+            Self::Uuid => "uuid",
+            Self::Decimal { .. } => "decimal",
+        };
+        let parameters = match self {
+            Self::Decimal { precision, scale } => format!(r#","precision":{precision},"scale":{scale}"#),
+            _ => String::new(),
+        };
+        format!(r#"{{"type":"{}","logicalType":"{name}"{parameters}}}"#, self.base_name())
+    }
 }
 
 impl std::fmt::Display for FullName {

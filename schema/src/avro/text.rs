@@ -149,7 +149,11 @@ impl<'a> Writer<'a> {
     fn primitive(&mut self, schema: &Type, json: &Json) {
         let name = schema.primitive_name();
         if !attribute::has_properties(json) {
-            return write_quoted(&mut self.out, name);
+            return match schema {
+                // A part of a schema is written without its JSON.
+                Type::Logical(logical) => self.out.push_str(&logical.definition()),
+                _ => write_quoted(&mut self.out, name),
+            };
         }
         self.out.push_str("{\"type\":");
         write_quoted(&mut self.out, name);

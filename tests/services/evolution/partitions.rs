@@ -18,6 +18,9 @@ fn with_partitions(name: &str, count: u32) -> Version {
         r#""Visitors, by page.","#,
         &format!(r#""Visitors.", partitions: {count},"#),
     );
+    // `plan` refuses to leave records of the old count to the processor that a test does not run.
+    let idle = if name == "live" { "  tracker:\n" } else { "  counter:\n" };
+    project::edit(&version.0.join("topology.yaml"), idle, &format!("{idle}    start: latest\n"));
     fs::copy(versions()[1].program("tracker"), version.program("tracker")).expect("the folder is writable");
     version
 }
@@ -64,6 +67,31 @@ pub(crate) fn state_follows_its_keys_into_added_partitions() {
     fleet.stop();
     let (code, output) = new.try_admin(&kafka, "tracker", &["replay", "--dry-run"]);
     assert!(code == 3 && output.contains("has records from before it got more partitions"), "{output}");
+}
+
+/// Clients are anonymous, and may do anything with a resource until it has an ACL.
+pub(crate) fn the_derived_acls_suffice_to_move_state() {
+    let cluster = admin::cluster_with(&[
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("allow.everyone.if.no.acl.found", "true"),
+        ("group.min.session.timeout.ms", "1000"),
+    ]);
+    let (mut visits, grown) = (Visits::new(), with_partitions("acls", 8));
+    versions()[1].apply(&cluster);
+    let fleet = Fleet::start_program(&grown.program("tracker"), 1, &cluster);
+    visits.write(&cluster, 1000);
+    visits.expect_results(&cluster, || fleet.last_words());
+    admin::wait_done(&cluster, GROUP, "visits");
+    fleet.end();
+    grown.apply(&cluster);
+    let manifest = grown.0.join("topology.yaml");
+    project::edit(&manifest, "standby: true", "standby: true\n    principal: User:ANONYMOUS");
+    project::edit(&manifest, "\naggregates:", "\naccess: {}\naggregates:");
+    grown.apply(&cluster);
+    let (code, output) = wait_until_stopped(&cluster, &grown, &["repartition"]);
+    assert!(code == 0 && output.contains("to 8 partitions"), "{output}");
+    let (code, output) = grown.try_admin(&cluster, "tracker", &["replay", "--dry-run"]);
+    assert!(code == 3 && output.contains("not authorized to read topic"), "the ACLs are not enforced: {output}");
 }
 
 pub(crate) fn nothing_is_processed_without_its_state() {
@@ -158,5 +186,5 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     run(&grown, &["processors", "reset", "counter", "--to", "latest", "--dry-run"]).expect_code(0);
     fleet.resume(2);
     visits.write(&cluster, 2000);
-    visits.expect(&cluster, ("totals", Vec::len), || fleet.last_words());
+    visits.expect(&cluster, ("totals", |all| Some(all.len())), || fleet.last_words());
 }

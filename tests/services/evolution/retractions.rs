@@ -1,6 +1,6 @@
 //! Changes the schema of rows that an aggregation retracts and a foreign-key join reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -83,7 +83,11 @@ fn expect_results(visits: &Visits, cluster: &dyn Servers, fleet: &Fleet) {
         *sums.entry((visitors.len() % 10).to_string()).or_default() += visitors.len();
         links.insert(page.clone(), visits.0[&format!("link-{}", visitors.len() % 2)].len());
     }
-    for (topic, expected) in [("sums", sums), ("links", links)] {
+    let mut kinds = BTreeMap::<String, usize>::new();
+    for total in visits.0.values().map(Vec::len).collect::<BTreeSet<_>>() {
+        *kinds.entry((total % 10).to_string()).or_default() += 1;
+    }
+    for (topic, expected) in [("sums", sums), ("kinds", kinds), ("links", links)] {
         poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
             let row = |(key, value): (Vec<u8>, Vec<u8>)| {
                 (String::from_utf8_lossy(&key).into_owned(), value.try_into().map_or(0, usize::from_be_bytes))

@@ -9,11 +9,12 @@ use std::mem::discriminant;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use codec::state_schema::Mismatch;
 use schema::avro::{NamedKind, Type};
 use schema::compatibility::Direction;
 use serde_json::Value;
 
-use super::stored::{RowSchemas, Unreadable};
+use super::stored::{LOSSY, RowSchemas, Unreadable};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::ir::{
@@ -31,9 +32,6 @@ pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 
 /// The code for an aggregate whose command topic has a new partition count.
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
-
-/// The compatible changes of an Avro schema that alter stored values.
-const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
 
 /// A stage that keeps something.
 struct Keeper<'t> {
@@ -116,21 +114,34 @@ impl Keeper<'_> {
         )
     }
 
-    /// A stored schema has a change that its readers cannot follow.
+    /// A stored schema has a change that the stage cannot follow. A stage that has switched to another schema is only
+    /// [`changed`](Self::changed).
     fn incompatible(&self, earlier: &Self) -> Option<Diagnostic> {
-        let reason @ Unreadable::Change { .. } = self.schemas()?.reads(&earlier.schemas()?).err()? else { return None };
-        Some(self.unreadable(format!("The schema {reason}."), "make the change compatible"))
+        let has_same_schemas = self.schema_names() == earlier.schema_names();
+        let (reason, remedy) = match self.schemas()?.reads(&earlier.schemas()?).err()? {
+            reason @ Unreadable::Change { .. } => (format!("The schema {reason}."), "make the change compatible"),
+            reason @ Unreadable::Altered(_) => (
+                format!("The change is compatible, but {reason}."),
+                "keep the symbols and types, and give a renamed field an alias",
+            ),
+            Unreadable::Type(name) if has_same_schemas => (
+                format!("The state has values of the type `{name}`."),
+                "keep that name, or declare it as an Avro alias",
+            ),
+            Unreadable::Accumulator(reason @ Mismatch::Input { .. }) => {
+                (format!("The state has hashes or ranks, and {reason}."), "`map` the field to its earlier type")
+            }
+            Unreadable::Accumulator(Mismatch::Type(function)) if has_same_schemas => (
+                format!("The values of this `{function}` are not converted to another type."),
+                "give its result a type that does not change",
+            ),
+            _ => return None,
+        };
+        Some(self.unreadable(reason, remedy))
     }
 
-    /// A stored Avro schema has changed where no restore converts it.
+    /// A schema has changed whose rows travel through internal topics without a schema id.
     fn unconvertible(&self, earlier: &Self) -> Option<Diagnostic> {
-        if self.functions() == earlier.functions() && self.windows() == earlier.windows() {
-            let (now, before) = (self.accumulated_records(), earlier.accumulated_records());
-            if now.iter().any(|(name, own)| before.get(name).is_some_and(|stored| stored != own)) {
-                let note = "The records inside an aggregation are not converted to another schema.";
-                return Some(self.unreadable(note, "aggregate a schema with only the fields that the stage needs"));
-            }
-        }
         if !self.topology.frames_rows(self.processor) && self.referring_rows() != earlier.referring_rows() {
             let note = "Without a schema on a declared topic of the processor, a foreign-key join identifies each row by a hash of its \
                         encoding, so it would miss updates for existing rows.";
@@ -138,13 +149,8 @@ impl Keeper<'_> {
         }
         let is_fixed = !earlier.topology.stored_rows(earlier.processor, earlier.id)?.can_evolve;
         (is_fixed && self.values() != earlier.values() && self.schemas()?.reads(&earlier.schemas()?).is_ok()).then(|| {
-            let note = if earlier.topology.frames_rows(earlier.processor) {
-                "The change is compatible, but a `collect`, `count_distinct`, `min_by` or `max_by` of the flow retracts rows of this \
-                 schema, and finds them by their bytes."
-            } else {
-                "The change is compatible, but the flow retracts or joins rows of this schema by their bytes, and none of its topics \
-                 has a schema."
-            };
+            let note = "The change is compatible, but the flow retracts or joins rows of this schema by their bytes, and none of its \
+                        topics has a schema.";
             self.unreadable(note, "`map` the rows to a schema with only the fields that those stages need")
         })
     }
@@ -231,7 +237,9 @@ impl Keeper<'_> {
                 "Existing keys are no longer found, so every key restarts with empty state.",
             ));
         }
-        if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() {
+        let is_converted =
+            self.schemas().zip(earlier.schemas()).is_some_and(|(now, before)| now.reads(&before).is_ok());
+        if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() && !is_converted {
             return Some(("a different result type, filter, rank, limit or kind of input", STOPS));
         }
         let follows = "If a function has changed, the service refuses to start. If only an argument has changed, new \
@@ -301,23 +309,18 @@ impl Keeper<'_> {
         schemas.filter(|schema| schema.avro_root().is_none()).map(|schema| schema.document.normalized()).collect()
     }
 
-    /// The fingerprints of the Avro records that the functions of an aggregate store whole, by their names.
-    fn accumulated_records(&self) -> BTreeMap<String, u64> {
-        let Operation::Aggregate(aggregate) = &self.stage.operation else { return BTreeMap::new() };
-        let avro = &self.topology.avro;
-        let Some(root) =
-            self.topology.schemas_of(aggregate.into.value).first().and_then(|id| self.topology[*id].avro_root())
-        else {
-            return BTreeMap::new();
+    /// The names in the manifest of the schemas that it stores.
+    fn schema_names(&self) -> Vec<String> {
+        let stored = self.topology.stored_rows(self.processor, self.id).into_iter();
+        let payloads =
+            stored.flat_map(|stored| if stored.accumulator.is_some() { vec![self.stage.value] } else { stored.rows });
+        let name = |payload: Payload| match payload.primitive_name() {
+            Some(name) => vec![name.to_owned()],
+            None => {
+                self.topology.schemas_of(payload).into_iter().map(|id| self.topology[id].name.to_string()).collect()
+            }
         };
-        let NamedKind::Record(fields) = &avro.get(root).kind else { return BTreeMap::new() };
-        let functions = aggregate.results.iter().filter(|(_, outcome)| outcome.input().is_some());
-        let results = functions.filter_map(|(name, _)| match name {
-            Some(name) => Some(fields.iter().find(|field| *field.name == *name.value)?.schema.clone()),
-            None => Some(Type::Named(root)),
-        });
-        let named = self.topology.named_types(&results.collect::<Vec<_>>()).into_iter();
-        named.map(|id| (avro.get(id).name.to_string(), avro.fingerprint(&Type::Named(id)))).collect()
+        payloads.flat_map(name).collect()
     }
 
     /// What determines the accumulator of each function of an aggregate, beside that function.

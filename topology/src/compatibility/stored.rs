@@ -2,25 +2,32 @@
 
 use std::sync::Arc;
 
-use codec::state_schema::{Definition, Layout, StateSchema, reader_of};
+use codec::state_schema::{Accumulator, Definition, Layout, Mismatch, RowType, StateSchema};
+use schema::avro::{NamedKind, NamedType, Type};
 use schema::compatibility::{Difference, Effect, Policy, compare};
 use schema::{Document, Format, Referenced, Source, Strictness};
 
 use crate::ir::{Payload, StoredRows, Topology};
 
+/// The compatible changes of an Avro schema that alter stored values.
+pub(super) const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
+
 /// The schemas of the rows in one version of a state store.
 #[derive(Debug)]
 pub struct RowSchemas {
     layout: Layout,
-    /// For each row type, the schemas that a row can have.
-    rows: Vec<Vec<Named>>,
+    rows: Vec<Row>,
+    accumulator: Option<Accumulator>,
+    /// Whether a later stage retracts the rows. Only the manifest says so.
+    is_retracted: bool,
 }
 
+/// The schemas that a row can have.
 #[derive(Debug)]
-struct Named {
-    name: String,
-    /// `None` for a primitive type, and for a schema that cannot be parsed.
-    document: Option<Arc<Document>>,
+struct Row {
+    definitions: RowType,
+    /// For each of them; `None` for a primitive type, and for a schema that cannot be parsed.
+    documents: Vec<Option<Arc<Document>>>,
 }
 
 /// Why stored rows cannot be read.
@@ -40,49 +47,76 @@ pub enum Unreadable {
         /// The first incompatible difference.
         what: String,
     },
+    /// A compatible change alters rows that a later stage has seen, so their retractions would not undo them.
+    #[error("a later stage retracts these rows, and their conversion would change them: {0}")]
+    Altered(String),
+    /// An aggregation cannot continue with its accumulators.
+    #[error(transparent)]
+    Accumulator(#[from] Mismatch),
 }
 
 impl RowSchemas {
     /// Those of a stage.
     pub fn declared(topology: &Topology, stored: &StoredRows) -> Self {
-        let schema = |id| Named {
-            name: topology.record_name(id).unwrap_or_default(),
-            document: Some(Arc::clone(&topology[id].document)),
-        };
-        let row = |payload: &Payload| match payload.primitive_name() {
-            Some(name) => vec![Named { name: name.to_owned(), document: None }],
-            None => topology.schemas_of(*payload).into_iter().map(schema).collect(),
-        };
-        Self { layout: stored.layout, rows: stored.rows.iter().map(row).collect() }
+        let values = stored.accumulator.iter().flat_map(|stored| &stored.values);
+        let values =
+            values.map(|value| Row::parse(RowType { is_wrapped: false, schemas: Vec::from_iter(value.clone()) }));
+        let rows = stored.rows.iter().map(|payload| Row::declared(topology, *payload)).chain(values).collect();
+        let accumulator = stored.accumulator.as_ref().map(|stored| stored.accumulator.clone());
+        Self { layout: stored.layout, rows, accumulator, is_retracted: stored.is_retracted }
     }
 
     /// Those that a changelog has recorded.
     pub fn recorded(recorded: &StateSchema) -> Self {
-        let schema = |definition: &Definition| Named { name: definition.name.clone(), document: parse(definition) };
-        let rows = recorded.rows.iter().map(|row| row.schemas.iter().map(schema).collect());
-        Self { layout: recorded.layout, rows: rows.collect() }
+        let rows = recorded.rows.iter().cloned().map(Row::parse).collect();
+        Self { layout: recorded.layout, rows, accumulator: recorded.accumulator.clone(), is_retracted: false }
     }
 
-    /// Checks that a store with these schemas can read every row that `writer` can have written. Returns the hazards.
+    /// Checks that a store with these schemas can convert every row that `writer` can have written. Returns the hazards.
     ///
     /// # Errors
     ///
     /// The first reason why it cannot.
     pub fn reads(&self, writer: &Self) -> Result<Vec<Difference>, Unreadable> {
+        self.check(writer, Accumulator::converts)
+    }
+
+    /// As [`reads`](Self::reads), for a writer with the same fingerprint, whose values need no conversion.
+    ///
+    /// # Errors
+    ///
+    /// The first reason why they would be misread.
+    pub fn reads_unconverted(&self, writer: &Self) -> Result<Vec<Difference>, Unreadable> {
+        self.check(writer, Accumulator::compares_like)
+    }
+
+    fn check(
+        &self,
+        writer: &Self,
+        accepts: fn(&Accumulator, &Accumulator) -> Result<(), Mismatch>,
+    ) -> Result<Vec<Difference>, Unreadable> {
         if self.layout != writer.layout {
             return Err(Unreadable::Layout);
         }
+        self.accumulator.iter().zip(&writer.accumulator).try_for_each(|(own, other)| accepts(own, other))?;
         let mut hazards = Vec::new();
         for (readers, writers) in self.rows.iter().zip(&writer.rows) {
-            for Named { name, document } in writers {
-                let removed = || Unreadable::Type(name.clone());
-                let position = reader_of(name, writers.len(), readers.iter().map(|reader| reader.name.as_str()));
-                let reader = &readers[position.ok_or_else(removed)?];
-                let Some((reader, writer)) = reader.document.as_ref().zip(document.as_ref()) else { continue };
+            for (written, document) in writers.definitions.schemas.iter().zip(&writers.documents) {
+                let (name, removed) = (&written.name, || Unreadable::Type(written.name.clone()));
+                let position = readers.definitions.reader_of(written, &writers.definitions).ok_or_else(removed)?;
+                let Some((reader, writer)) = readers.documents[position].as_ref().zip(document.as_ref()) else {
+                    continue;
+                };
+                if let Some(symbol) = removed_symbol(reader, writer).filter(|_| self.is_retracted) {
+                    return Err(Unreadable::Altered(format!("the symbol `{symbol}` is removed")));
+                }
                 // Generated types write only the properties that they declare, so an optional one can always be added.
                 for difference in compare(reader, writer, Policy::Lenient).ok_or_else(removed)? {
                     if difference.effect == Effect::Breaking || difference.changes_unit() {
                         return Err(Unreadable::Change { name: name.clone(), what: difference.what });
+                    }
+                    if self.is_retracted && LOSSY.contains(&difference.rule.name) {
+                        return Err(Unreadable::Altered(difference.what));
                     }
                     hazards.extend((difference.effect == Effect::Risky).then_some(difference));
                 }
@@ -90,6 +124,41 @@ impl RowSchemas {
         }
         Ok(hazards)
     }
+}
+
+impl Row {
+    fn declared(topology: &Topology, payload: Payload) -> Self {
+        let schema = |id| {
+            let (name, document) = (topology.record_name(id).unwrap_or_default(), Arc::clone(&topology[id].document));
+            // Only the aliases of an Avro record are read from the definition.
+            let text = topology[id].avro_root().map(|root| topology.avro.self_contained(&Type::Named(root)));
+            (Definition::avro(&name, &text.unwrap_or_default()), Some(document))
+        };
+        let (schemas, documents) = match payload.primitive_name() {
+            Some(name) => (vec![Definition::avro(name, "")], vec![None]),
+            None => topology.schemas_of(payload).into_iter().map(schema).unzip(),
+        };
+        Self { definitions: RowType { is_wrapped: false, schemas }, documents }
+    }
+
+    fn parse(definitions: RowType) -> Self {
+        Self { documents: definitions.schemas.iter().map(parse).collect(), definitions }
+    }
+}
+
+/// A symbol of the writer that the reader would replace with the default of its enum.
+fn removed_symbol<'w>(reader: &Document, writer: &'w Document) -> Option<&'w str> {
+    let (Document::Avro(reader), Document::Avro(writer)) = (reader, writer) else { return None };
+    writer.schemas().iter().find_map(|(_, written)| {
+        let is_it = |own: &&NamedType| own.aliases.iter().chain([&own.name]).any(|name| name.name == written.name.name);
+        let own = reader.schemas().iter().map(|(_, own)| own).find(is_it)?;
+        let (NamedKind::Enum { symbols, .. }, NamedKind::Enum { symbols: known, default: Some(_) }) =
+            (&written.kind, &own.kind)
+        else {
+            return None;
+        };
+        symbols.iter().map(|symbol| &*symbol.name).find(|symbol| known.iter().all(|own| *own.name != **symbol))
+    })
 }
 
 fn parse(Definition { format, text, references, .. }: &Definition) -> Option<Arc<Document>> {

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use codec::state_schema::Layout;
 use schema::avro::{NamedKind, Type, TypeId};
 
-use super::{Function, Gives, Join, Operation, Payload, Processor, StageId, Topic, Topology};
+use super::{Gives, Join, Operation, Payload, Processor, StageId, StoredAccumulator, Topic, Topology, WindowShape};
 
-/// A state store that holds whole rows, some of which have a schema.
+/// A state store that holds whole rows, some of which have a schema, or accumulators that depend on a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredRows {
     /// The kind of store.
@@ -16,12 +16,19 @@ pub struct StoredRows {
     pub rows: Vec<Payload>,
     /// Whether a later version may convert them to another schema.
     pub can_evolve: bool,
+    /// Whether a later stage retracts its values. A conversion must not change them then, because that stage has seen the old ones.
+    pub is_retracted: bool,
+    /// What an aggregation stores in place of rows.
+    pub accumulator: Option<StoredAccumulator>,
 }
 
 impl Topology {
-    /// What the store of a stage holds; `None` if that has no schema, or is not a row.
+    /// What the store of a stage holds; `None` if that depends on no schema.
     pub fn stored_rows(&self, processor: &Processor, id: StageId) -> Option<StoredRows> {
-        let stage = processor.stage(id);
+        let (stage, retractions) = (processor.stage(id), self.retractions(processor));
+        let is_retracted = processor.flow.iter().enumerate().any(|(index, reader)| {
+            reader.inputs.iter().any(|input| input.value == id) && retractions.are_consumed_by(StageId(index))
+        });
         let (layout, rows) = match &stage.operation {
             Operation::Table { history: Some(_), .. } => (Layout::VersionedTable, vec![stage.value]),
             Operation::Table { .. } => (Layout::Table, vec![stage.value]),
@@ -38,13 +45,21 @@ impl Topology {
             Operation::Join(Join { grace: Some(_), .. }) => {
                 (Layout::StreamJoin, vec![processor.inputs(stage).next()?.value])
             }
+            Operation::Aggregate(aggregate) => {
+                let layout = match aggregate.window.as_ref().map(|window| window.shape) {
+                    None | Some(WindowShape::Regular { .. }) => Layout::Aggregation,
+                    Some(WindowShape::Sliding(_) | WindowShape::Session(_)) => Layout::DatedAggregation,
+                };
+                let accumulator = Some(self.stored_accumulator(processor, id, aggregate)?);
+                return Some(StoredRows { layout, rows: Vec::new(), can_evolve: true, is_retracted, accumulator });
+            }
             _ => return None,
         };
         rows.iter().find(|row| !self.schemas_of(**row).is_empty())?;
         let fixed = self.fixed_encodings(processor);
         let can_evolve =
             !rows.iter().any(|row| fixed.contains(row)) && self.avro_types(&rows).is_disjoint(&self.avro_types(&fixed));
-        Some(StoredRows { layout, rows, can_evolve })
+        Some(StoredRows { layout, rows, can_evolve, is_retracted, accumulator: None })
     }
 
     /// Whether the changes of tables and the responses of foreign-key joins carry schema ids in the internal topics of a processor.
@@ -57,21 +72,16 @@ impl Topology {
         topics.any(|topic| has_schema(&self[topic.value]))
     }
 
-    /// The types whose bytes a flow relies on outside the store that holds them. An aggregation that stores the values of its rows, or
-    /// hashes of them, finds a retracted one by its bytes. Without schema ids, only the same schema can read a row in an internal
-    /// topic, and a foreign-key join identifies a row by a hash.
+    /// The types whose bytes a flow relies on outside the store that holds them. Without schema ids, only the same schema can read a
+    /// row in an internal topic, and a foreign-key join identifies a row by a hash.
     fn fixed_encodings(&self, processor: &Processor) -> Vec<Payload> {
-        let (retractions, gives, is_raw) =
-            (self.retractions(processor), processor.gives(), !self.frames_rows(processor));
-        let raw = processor.repartitions().into_keys().filter(|id| is_raw && gives[id.0] != Gives::Records);
-        let compares_bytes = |(_, function): (&str, Function)| {
-            matches!(function, Function::Collect | Function::CountDistinct | Function::MinBy | Function::MaxBy)
-        };
-        let readers = processor.flow.iter().enumerate().filter(|(index, stage)| {
-            let is_retracting = stage.functions().any(compares_bytes) && retractions.are_consumed_by(StageId(*index));
-            is_retracting || (is_raw && stage.operation.refers())
-        });
-        let inputs = readers.flat_map(|(_, stage)| processor.inputs(stage));
+        if self.frames_rows(processor) {
+            return Vec::new();
+        }
+        let gives = processor.gives();
+        let raw = processor.repartitions().into_keys().filter(|id| gives[id.0] != Gives::Records);
+        let joins = processor.flow.iter().filter(|stage| stage.operation.refers());
+        let inputs = joins.flat_map(|stage| processor.inputs(stage));
         raw.map(|id| processor.stage(id)).chain(inputs).map(|stage| stage.value).collect()
     }
 

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
-use codec::state_schema::{SCHEMA_KEY, StateSchema};
+use codec::state_schema::{Chunk, ELEMENT_KEY, Mismatch, SCHEMA_KEY, StateSchema, are_equivalent};
 use codegen::services::Store;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::Record;
 use records::partitions::PartitionId;
 use topology::Topology;
-use topology::compatibility::RowSchemas;
+use topology::compatibility::{RowSchemas, Unreadable};
 use topology::ir::StoredRows;
 
 use crate::planning::latest::CHECKPOINT;
@@ -44,17 +44,26 @@ pub(super) async fn check(
     let Ok(Ok(contents)) = tokio::time::timeout(READ_TIMEOUT, contents(store, &partitions, connection)).await else {
         return Some(Notice::StateSchemaNotChecked { topic });
     };
-    if contents.values().any(Content::has_unknown_schema) {
+    if contents.values().any(|content| content.has_unknown_schema(store)) {
         return Some(super::notice(store));
     }
     let reader = RowSchemas::declared(topology, rows);
-    let writers: BTreeMap<_, _> = contents.values().flat_map(|content| content.writers(store.form)).collect();
-    let incompatibility = writers.values().find_map(|writer| match reader.reads(&RowSchemas::recorded(writer)) {
-        Err(reason) => Some(reason.to_string()),
-        Ok(_) if writer.can_evolve || writer.fingerprint == store.form => None,
-        Ok(_) => Some("the flow retracts or joins these rows in their serialized form".to_owned()),
-    });
-    let is_converted = contents.values().any(|content| !content.outdated.is_empty());
+    let writers = contents.values().flat_map(|content| content.writers(store.form));
+    let mut incompatibility = None;
+    for writer in writers {
+        let (is_unconverted, schemas) = (are_equivalent(writer.fingerprint, store.form), RowSchemas::recorded(writer));
+        let reason = match if is_unconverted { reader.reads_unconverted(&schemas) } else { reader.reads(&schemas) } {
+            // The flow has changed, not a schema.
+            Err(Unreadable::Accumulator(Mismatch::Definition)) => return Some(super::notice(store)),
+            Err(Unreadable::Layout) if rows.accumulator.is_some() => return Some(super::notice(store)),
+            Err(reason) => Some(reason.to_string()),
+            Ok(_) if writer.can_evolve || is_unconverted => None,
+            Ok(_) => Some("the flow retracts or joins these rows in their serialized form".to_owned()),
+        };
+        incompatibility = incompatibility.or(reason);
+    }
+    let is_converted =
+        contents.values().any(|content| content.outdated.values().any(|fingerprint| content.is_recorded(*fingerprint)));
     let stage = (!store.service.is_aggregate()).then(|| store.stage.name.to_string());
     (is_converted || incompatibility.is_some()).then(|| Notice::StateSchemaChanged {
         service: store.service.name.to_string(),
@@ -84,6 +93,12 @@ impl Content {
                 Some(schema) => self.schemas.insert(key, schema),
                 None => self.schemas.remove(&key),
             };
+        } else if key.starts_with(ELEMENT_KEY) {
+            let fingerprint = value.and_then(|value| Chunk::split(&value).fingerprint);
+            match fingerprint.filter(|fingerprint| !are_equivalent(*fingerprint, store.form)) {
+                Some(fingerprint) => self.outdated.insert(self.hasher.hash_one(&key), Some(fingerprint)),
+                None => self.outdated.remove(&self.hasher.hash_one(&key)),
+            };
         } else if !key.starts_with(CHECKPOINT) {
             let hash = self.hasher.hash_one(&key);
             match value.filter(|value| !store.can_read(value)) {
@@ -97,16 +112,21 @@ impl Content {
         self.outdated.values().copied().collect()
     }
 
-    fn has_unknown_schema(&self) -> bool {
-        let is_recorded = |fingerprint| self.schemas.values().any(|schema| Some(schema.fingerprint) == fingerprint);
-        !self.fingerprints().into_iter().all(is_recorded)
+    fn is_recorded(&self, fingerprint: Option<u32>) -> bool {
+        let has_it = |schema: &StateSchema| fingerprint.is_some_and(|own| are_equivalent(own, schema.fingerprint));
+        self.schemas.values().any(has_it)
     }
 
-    /// The schemas that its values may have, by their keys.
-    fn writers(&self, own: u32) -> impl Iterator<Item = (&Vec<u8>, &StateSchema)> {
-        let used = self.fingerprints();
-        self.schemas
-            .iter()
-            .filter(move |(_, schema)| schema.fingerprint == own || used.contains(&Some(schema.fingerprint)))
+    fn has_unknown_schema(&self, store: &Store<'_>) -> bool {
+        let is_known = |fingerprint: Option<u32>| {
+            self.is_recorded(fingerprint) || fingerprint.is_some_and(|fingerprint| store.is_unversioned(fingerprint))
+        };
+        !self.fingerprints().into_iter().all(is_known)
+    }
+
+    /// The schemas that its values may have.
+    fn writers(&self, own: u32) -> impl Iterator<Item = &StateSchema> {
+        let used: Vec<u32> = self.fingerprints().into_iter().flatten().chain([own]).collect();
+        self.schemas.values().filter(move |schema| used.iter().any(|used| are_equivalent(*used, schema.fingerprint)))
     }
 }

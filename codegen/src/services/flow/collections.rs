@@ -2,7 +2,7 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{Aggregate, Emit, WindowShape};
+use topology::ir::{Aggregate, Emit};
 
 use super::Flow;
 use crate::services::aggregate::Result;
@@ -10,9 +10,6 @@ use crate::services::aggregate::Result;
 impl Flow<'_> {
     /// The fields of an accumulator that can spill. Their positions are part of the changelog keys of their elements.
     fn collections(&self, index: usize, aggregate: &Aggregate) -> Vec<Ident> {
-        if aggregate.window.as_ref().is_some_and(|window| matches!(window.shape, WindowShape::Sliding(_))) {
-            return Vec::new();
-        }
         let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
         results.iter().filter(|result| result.is_collection()).map(Result::name).collect()
     }

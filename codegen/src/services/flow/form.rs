@@ -3,7 +3,7 @@
 //! Fingerprints are persisted, so the strings that they are hashed from must never change.
 
 use schema::avro::Type;
-use topology::ir::{Join, Operation, Payload, StageId};
+use topology::ir::{Aggregate, Join, Operation, Payload, StageId};
 
 use super::Flow;
 use crate::services::aggregate::Result;
@@ -32,23 +32,35 @@ impl Flow<'_> {
             }
             Operation::Aggregate(aggregate) => {
                 let results = Result::all((self.names, self.stages), self.processor, aggregate, id.0);
-                let shape = aggregate.window.as_ref().map(|window| match window.offset.as_millis() {
-                    0 => format!("{:?}", window.shape),
-                    offset => format!("{:?} + {offset}", window.shape),
-                });
-                let zone =
-                    aggregate.window.as_ref().and_then(|window| Some(window.time_zone.as_ref()?.name().to_owned()));
-                results
-                    .iter()
-                    .filter_map(|result| result.form(self.names))
-                    .chain(shape)
-                    .chain(zone)
-                    .collect::<Vec<_>>()
-                    .join("\n")
+                let records = results.iter().filter_map(|result| result.whole_record(self.names));
+                records
+                    .fold(self.accumulator_meaning(id, aggregate), |meaning, record| format!("{meaning}\n{record:x}"))
             }
             _ => return None,
         };
         Some(number(&meaning))
+    }
+
+    /// The fingerprint of an aggregation in release 0.1.0, if that did not cover the schema of its result.
+    pub(in crate::services) fn unversioned_form(&self, id: StageId) -> Option<u32> {
+        let Operation::Aggregate(aggregate) = &self.processor.stage(id).operation else { return None };
+        Some(number(&self.accumulator_meaning(id, aggregate))).filter(|form| Some(*form) != self.form(id))
+    }
+
+    fn accumulator_meaning(&self, id: StageId, aggregate: &Aggregate) -> String {
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, id.0);
+        let shape = aggregate.window.as_ref().map(|window| match window.offset.as_millis() {
+            0 => format!("{:?}", window.shape),
+            offset => format!("{:?} + {offset}", window.shape),
+        });
+        let zone = aggregate.window.as_ref().and_then(|window| Some(window.time_zone.as_ref()?.name().to_owned()));
+        results
+            .iter()
+            .filter_map(|result| result.form(self.names))
+            .chain(shape)
+            .chain(zone)
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     /// The fingerprint input that determines whether a stored value is still compatible.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use codec::state_schema::RETRACTING;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::Document;
@@ -19,9 +20,6 @@ use super::operation::argument;
 use super::rows::own;
 use crate::services::aggregate::Result;
 use crate::services::names::{Names, StageNames, ident};
-
-/// The bit in which the fingerprint of an aggregate differs when it retracts results. The runtime reads both fingerprints.
-pub(in crate::services) const RETRACTING: u32 = 1 << 31;
 
 /// The names of the generated state types.
 #[derive(Default)]
@@ -122,13 +120,6 @@ impl Flow<'_> {
         })
     }
 
-    /// The fingerprints of the Avro records in the accumulator of a stage, with which each of its values starts.
-    pub(in crate::services) fn accumulated_schemas(&self, stage: StageId) -> Vec<u64> {
-        let Operation::Aggregate(aggregate) = &self.processor.stage(stage).operation else { return Vec::new() };
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, stage.0);
-        results.iter().filter_map(|result| result.recorded_schema(self.names)).collect()
-    }
-
     /// The definition of a stage's per-key accumulator.
     fn kept(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
         let name = self.state.kept[index].as_ref()?;
@@ -157,8 +148,6 @@ impl Flow<'_> {
         // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
             ["out", "cursor"].map(|name| ident(&if names.is_empty() { format!("_{name}") } else { name.to_owned() }));
-        let schemas: Vec<Literal> =
-            self.accumulated_schemas(StageId(index)).into_iter().map(Literal::u64_unsuffixed).collect();
         Some(quote! {
             #[doc = #doc]
             #[derive(Clone, Debug, Default)]
@@ -172,14 +161,12 @@ impl Flow<'_> {
 
             impl Encode for #name {
                 fn encode(&self, #out: &mut Vec<u8>) {
-                    #(aggregate::write_schema(#schemas, #out);)*
                     #(self.#names.encode(#out);)*
                 }
             }
 
             impl Decode for #name {
                 fn decode(#cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-                    #(aggregate::check_schema(#schemas, #cursor)?;)*
                     Ok(Self { #(#names: Decode::decode(#cursor)?),* })
                 }
             }

@@ -6,7 +6,7 @@ use topology_codec::dynamic::{Arena, Field, Logical, Name, Node, NodeId, Primiti
 
 use super::run::{Record, Slot, Step, StepId};
 use super::same::fit;
-use super::{MAX_DEPTH, ResolutionError};
+use super::{MAX_DEPTH, ResolutionError, UnknownSymbols};
 
 /// The maximum number of type pairs, which bounds the memory that an untrusted schema can use.
 const MAX_STEPS: usize = 100_000;
@@ -20,11 +20,20 @@ pub(super) struct Compiler<'a> {
     order: Vec<(NodeId, NodeId)>,
     path: Vec<String>,
     depth: usize,
+    unknown_symbols: UnknownSymbols,
 }
 
 impl<'a> Compiler<'a> {
-    pub(super) fn new(arena: &'a Arena) -> Self {
-        Self { arena, steps: Vec::new(), known: HashMap::new(), order: Vec::new(), path: Vec::new(), depth: 0 }
+    pub(super) fn new(arena: &'a Arena, unknown_symbols: UnknownSymbols) -> Self {
+        Self {
+            arena,
+            steps: Vec::new(),
+            known: HashMap::new(),
+            order: Vec::new(),
+            path: Vec::new(),
+            depth: 0,
+            unknown_symbols,
+        }
     }
 
     pub(super) fn into_steps(self) -> Vec<Step> {
@@ -87,7 +96,11 @@ impl<'a> Compiler<'a> {
             (Node::Enum { name: from, symbols, .. }, Node::Enum { name: to, symbols: known, default })
                 if names_match(from, to) =>
             {
-                Ok(enumeration(symbols, known, default.as_deref()))
+                Ok(enumeration(
+                    symbols,
+                    known,
+                    default.as_deref().filter(|_| self.unknown_symbols == UnknownSymbols::Default),
+                ))
             }
             (Node::Array(from), Node::Array(to)) => self.step(*from, *to).map(Step::Array),
             (Node::Map(from), Node::Map(to)) => self.step(*from, *to).map(Step::Map),

@@ -10,7 +10,6 @@
 //! * `upgraded`: how those read the state of a release in which they could not.
 //! * `top`: `max_by` and `min_by`. `rank`: what they compare.
 //! * `collection`: how those spill when they are large. `multiset`: the spilled form of `rows` and `top`.
-//! * `schema`: the schema of an accumulator that holds a whole record.
 
 mod collect;
 mod collection;
@@ -20,7 +19,6 @@ mod multiset;
 mod number;
 mod rank;
 mod rows;
-mod schema;
 mod sum;
 mod top;
 mod upgraded;
@@ -30,13 +28,13 @@ use std::hash::{Hash, Hasher};
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 pub use collect::Collect;
+pub(crate) use collect::spilled_list_length;
 pub(crate) use collection::Owner;
 pub use collection::{Accumulator, Collection};
 pub use distinct::CountDistinct;
 pub use number::{Number, OutOfRange};
 pub use rank::Rank;
 pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};
-pub use schema::{check_schema, write_schema};
 pub use sum::Sum;
 pub use top::Top;
 pub use upgraded::{Upgrade, Upgraded};

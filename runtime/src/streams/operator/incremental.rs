@@ -1,26 +1,28 @@
 //! The store of an aggregation whose accumulators hold collections, such as the values of `count_distinct`.
 //!
-//! It adds an element store to a table, to windows or to sessions, so that a record costs the same however many values its key has.
-//! Sliding windows are not supported, because each starts as a copy of another.
+//! It adds an element store to a table, to windows or to sessions, so that an update costs the same however many values its key has.
+//! A sliding window starts as a copy of another, so a record that opens one also copies the elements.
+
+mod spiller;
 
 use std::borrow::Borrow as _;
 use std::ops::{Deref, DerefMut};
+use std::vec::IntoIter;
 
 use topology_codec::{Decode, Encode};
 
-use super::aggregate::{Accumulator, Collection, Owner};
+use super::aggregate::Accumulator;
 use super::change::Change;
 use super::sessions::Sessions;
+use super::sliding::Sliding;
 use super::table::{Table, written};
 use super::window::Window;
 use super::windowed::{Final, Windows};
-use crate::streams::state::disk::{Disk, from_sortable, sortable};
+use crate::streams::state::disk::Disk;
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
-
-/// The origin of the collections of an aggregation without windows.
-const NO_WINDOW: i64 = 0;
+use spiller::{Spiller, each, loaded, remove_elements};
 
 /// A store of accumulators that spills their large collections. It has the methods of that store.
 #[derive(Debug)]
@@ -29,27 +31,12 @@ pub struct Incremental<S: Readable> {
     spiller: Spiller<S::Kept>,
 }
 
-/// The elements of the collections of one store.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct Spiller<V> {
-    elements: ElementStore,
-    /// Whether an update returns an accumulator whose lists can be read.
-    is_eager: bool,
-    /// Copies with their lists loaded, if they have spilled lists: of the accumulator that was last returned, and of the one that it
-    /// replaced.
-    current: Option<V>,
-    previous: Option<V>,
-    /// The latest event time of an update, which is the timestamp of elements in the changelog.
-    time: i64,
-    /// A window start, and the rest of a name. No closed window has elements before that position.
-    swept: (i64, Vec<u8>),
-    /// A reusable buffer for the current key.
-    key: Vec<u8>,
-}
-
 /// A store that an [`Incremental`] can wrap. Only the stores of this crate implement it.
 pub trait Aggregation: Readable {
+    /// The fingerprint of its values.
+    #[doc(hidden)]
+    fn fingerprint(&self) -> u32;
+
     /// Removes the elements of the accumulators that are about to be deleted, while a record is in flight.
     #[doc(hidden)]
     fn before_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
@@ -64,13 +51,10 @@ pub trait Stored: Accumulator + Encode + Decode + Default + Send + Sync + std::f
 
 impl<V: Accumulator + Encode + Decode + Default + Send + Sync + std::fmt::Debug> Stored for V {}
 
-impl<S: Aggregation> Incremental<S> {
+impl<S: Aggregation<Kept: Accumulator>> Incremental<S> {
     /// Wraps an empty store.
     pub fn new(store: S) -> Self {
-        let (elements, key) = (ElementStore::default(), Vec::new());
-        let (time, swept) = (i64::MIN, (i64::MIN, Vec::new()));
-        let spiller = Spiller { elements, is_eager: true, current: None, previous: None, time, swept, key };
-        Self { store, spiller }
+        Self { spiller: Spiller::new(store.fingerprint()), store }
     }
 
     /// Declares that only the final results of windows are read, so an update need not load the lists of `collect`.
@@ -129,9 +113,7 @@ impl<K: Key, V: Stored> Incremental<Table<K, V>> {
 impl<K: Key, V: Stored> Incremental<Windows<K, V>> {
     /// See [`Windows::update`].
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
-        if window.start.0 < self.spiller.swept.0 {
-            self.spiller.swept = (window.start.0, Vec::new());
-        }
+        self.spiller.reopen(window);
         let (value, time) = self.store.update(key, window, time, |value| {
             change(value);
             self.spiller.settle::<K>((key, time), window.start.0, value);
@@ -140,6 +122,37 @@ impl<K: Key, V: Stored> Incremental<Windows<K, V>> {
     }
 
     /// See [`Windows::next_final`].
+    pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
+        let closed = self.store.next_final()?;
+        let key = written::<K>(&mut self.spiller.key, closed.key.borrow());
+        Some(Final { value: loaded(closed.value, key, &self.spiller.elements), ..closed })
+    }
+}
+
+impl<K: Key, V: Stored> Incremental<Sliding<K, V>> {
+    /// See [`Sliding::of`].
+    pub fn of(&mut self, key: &K::Borrowed, time: i64) -> IntoIter<Window> {
+        let Spiller { elements, .. } = &mut self.spiller;
+        self.store.of_with(key, time, |key, start, copy| {
+            each(copy, key, |collection, owner| {
+                if let Some(origin) = collection.origin() {
+                    elements.copy_all(&owner.prefix(origin), &owner.prefix(start));
+                    collection.set_origin(start);
+                }
+            });
+        })
+    }
+
+    /// See [`Sliding::update`].
+    pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
+        self.spiller.reopen(window);
+        let (value, time) = self.store.update_then(key, (window, time), change, |value| {
+            self.spiller.settle::<K>((key, time), window.start.0, value);
+        });
+        (self.spiller.current.as_ref().unwrap_or(value), time)
+    }
+
+    /// See [`Sliding::next_final`].
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         let closed = self.store.next_final()?;
         let key = written::<K>(&mut self.spiller.key, closed.key.borrow());
@@ -167,76 +180,43 @@ impl<K: Key, V: Stored> Incremental<Sessions<K, V>> {
     }
 }
 
-impl<K: Key, V: Stored> Aggregation for Table<K, V> {}
+impl<K: Key, V: Stored> Aggregation for Table<K, V> {
+    fn fingerprint(&self) -> u32 {
+        self.fingerprint().0
+    }
+}
 
 impl<K: Key, V: Stored> Aggregation for Windows<K, V> {
-    fn after_keep(&mut self, Spiller { elements, swept, .. }: &mut Spiller<V>) {
-        let end = self.first_start().unwrap_or(i64::MAX);
-        if swept.0 >= end {
-            return;
-        }
-        let (limit, first) = (self.limit(0), [&sortable(swept.0), &swept.1[..]].concat());
-        let closed = elements.scan(&[], &first).map(|(name, _)| name).take_while(|name| name[..] < sortable(end)[..]);
-        let names: Vec<Vec<u8>> = closed.take(limit).collect();
-        if names.len() < limit {
-            *swept = (end, Vec::new());
-        } else if let Some((start, rest)) = names.last().and_then(|name| name.split_first_chunk()) {
-            *swept = (from_sortable(*start), rest.to_vec());
-        }
-        self.limit(limit - names.len());
-        names.into_iter().for_each(|name| elements.set(name, None, true));
+    fn fingerprint(&self) -> u32 {
+        self.fingerprint().0
+    }
+
+    fn after_keep(&mut self, spiller: &mut Spiller<V>) {
+        spiller.sweep(self.first_start(), self);
+    }
+}
+
+impl<K: Key, V: Stored> Aggregation for Sliding<K, V> {
+    fn fingerprint(&self) -> u32 {
+        self.fingerprint().0
+    }
+
+    fn after_keep(&mut self, spiller: &mut Spiller<V>) {
+        spiller.sweep(self.first_start(), self);
     }
 }
 
 impl<K: Key, V: Stored> Aggregation for Sessions<K, V> {
+    fn fingerprint(&self) -> u32 {
+        self.fingerprint().0
+    }
+
     fn before_keep(&mut self, spiller: &mut Spiller<V>) {
         while let Some(mut closed) = self.next_final() {
             let key = written::<K>(&mut spiller.key, closed.key.borrow());
             remove_elements(&mut closed.value, key, &mut spiller.elements);
         }
     }
-}
-
-impl<V: Accumulator> Spiller<V> {
-    /// Changes an accumulator of a table, whose previous result may have to be retracted.
-    fn update_row<K: Key>(&mut self, (key, time): (&K::Borrowed, i64), value: &mut V, change: impl FnOnce(&mut V)) {
-        let bytes = written::<K>(&mut self.key, key);
-        self.previous = is_partial(value).then(|| loaded(value.clone(), bytes, &self.elements));
-        change(value);
-        self.settle::<K>((key, time), NO_WINDOW, value);
-    }
-
-    fn settle<K: Key>(&mut self, (key, time): (&K::Borrowed, i64), origin: i64, value: &mut V) {
-        let key = written::<K>(&mut self.key, key);
-        each(value, key, |collection, owner| collection.settle(owner, origin, &mut self.elements));
-        self.current = (self.is_eager && is_partial(value)).then(|| loaded(value.clone(), key, &self.elements));
-        self.time = self.time.max(time);
-    }
-}
-
-fn each(value: &mut impl Accumulator, key: &[u8], mut visit: impl FnMut(&mut dyn Collection, Owner<'_>)) {
-    let mut owner = Owner { key, position: 0 };
-    value.collections(&mut |collection| {
-        visit(collection, owner);
-        owner.position += 1;
-    });
-}
-
-fn is_partial(value: &mut impl Accumulator) -> bool {
-    let mut is_partial = false;
-    value.collections(&mut |collection| is_partial |= collection.is_partial());
-    is_partial
-}
-
-fn loaded<V: Accumulator>(mut value: V, key: &[u8], elements: &ElementStore) -> V {
-    each(&mut value, key, |collection, owner| collection.load(owner, elements));
-    value
-}
-
-fn remove_elements(value: &mut impl Accumulator, key: &[u8], elements: &mut ElementStore) {
-    each(value, key, |collection, owner| {
-        collection.origin().into_iter().for_each(|origin| elements.remove_all(&owner.prefix(origin)));
-    });
 }
 
 impl<S: Readable> Deref for Incremental<S> {

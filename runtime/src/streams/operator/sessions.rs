@@ -44,7 +44,7 @@ use super::window::Window;
 use super::windowed::Final;
 use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The definition of session windows.
@@ -72,6 +72,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
     pub fn new(fingerprint: u32, gap: SessionWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |_, last| last);
         Self { gap, store, merged: Vec::new(), key: Vec::new(), keys: PhantomData }
+    }
+
+    pub(super) fn fingerprint(&self) -> StateFingerprint {
+        self.store.fingerprint()
     }
 
     /// The session of a record with this event time; none if the record is late. If it bridges several sessions,

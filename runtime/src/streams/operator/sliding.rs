@@ -41,7 +41,7 @@ use super::window::Window;
 use super::windowed::Final;
 use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The definition of sliding windows.
@@ -88,6 +88,16 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
 
     /// The windows that a record with this event time updates or creates; none if the record is late.
     pub fn of(&mut self, key: &K::Borrowed, time: i64) -> IntoIter<Window> {
+        self.of_with(key, time, |_, _, _| {})
+    }
+
+    /// As [`of`](Self::of). `adopt` receives the key, the start and the value of each window that starts as a copy of another.
+    pub(super) fn of_with(
+        &mut self,
+        key: &K::Borrowed,
+        time: i64,
+        mut adopt: impl FnMut(&[u8], i64, &mut V),
+    ) -> IntoIter<Window> {
         self.store.pass(time);
         let (reach, open) = (self.reach.reach, self.open(self.store.now()));
         if time < open.max(0) {
@@ -105,15 +115,17 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         if !around.has_left && left >= open && !around.starts.contains(&left) {
             let is_near = around.previous.is_some_and(|previous| left <= previous);
             let first = around.earlier.filter(|_| is_near).and_then(|start| self.store.get(key, start));
-            if let Some(value) = first.map(|(value, _)| value.clone()) {
+            if let Some(mut value) = first.map(|(value, _)| value.clone()) {
+                adopt(key, left, &mut value);
                 self.store.replace(key, left, time, Some(value));
             }
             around.starts.push(left);
         }
         if !around.has_right
             && let Some((start, last)) = around.later.filter(|(_, last)| *last > time)
-            && let Some(value) = self.store.get(key, start).map(|(value, _)| value.clone())
+            && let Some(mut value) = self.store.get(key, start).map(|(value, _)| value.clone())
         {
+            adopt(key, time + 1, &mut value);
             self.store.replace(key, time + 1, last, Some(value));
             around.starts.push(time + 1);
         }
@@ -125,12 +137,24 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
     /// Updates the value of a key in a window, starting from the default. The window that starts after the record is
     /// left unchanged. Returns the value with the time of its latest record.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
+        self.update_then(key, (window, time), change, |_| {})
+    }
+
+    /// As [`update`](Self::update). `then` receives the value even if it is left unchanged.
+    pub(super) fn update_then(
+        &mut self,
+        key: &K::Borrowed,
+        (window, time): (Window, i64),
+        change: impl FnOnce(&mut V),
+        then: impl FnOnce(&mut V),
+    ) -> (&V, i64) {
         let (key, start) = (written::<K>(&mut self.key, key), window.start.0);
         let is_in = start <= time;
         let change = |value: &mut V| {
             if is_in {
-                change(value)
+                change(value);
             }
+            then(value);
         };
         self.store.update(key, start, if is_in { time } else { i64::MIN }, V::default, change)
     }
@@ -150,6 +174,15 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
             }
         }
         None
+    }
+
+    /// A time before which none of its windows starts.
+    pub(super) fn first_start(&self) -> Option<i64> {
+        self.store.first_due(i64::MIN)
+    }
+
+    pub(super) fn fingerprint(&self) -> StateFingerprint {
+        self.store.fingerprint()
     }
 
     /// The earliest start of an open window.

@@ -31,6 +31,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         }
     }
 
+    pub(super) fn fingerprint(&self) -> StateFingerprint {
+        self.store.fingerprint()
+    }
+
     /// Stores this table on disk, even if [its sub-topology](crate::stream::State::is_on_disk) is in memory.
     #[must_use]
     pub fn on_disk(self) -> Self {

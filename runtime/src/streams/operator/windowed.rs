@@ -88,6 +88,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         }
     }
 
+    pub(super) fn fingerprint(&self) -> StateFingerprint {
+        self.fingerprint
+    }
+
     /// Shifts the starts of the windows by so many milliseconds.
     #[must_use]
     pub fn with_offset(mut self, offset: i64) -> Self {

@@ -10,14 +10,13 @@ use std::iter::from_fn;
 use std::ops::Bound;
 
 use topology_codec::Cursor;
+use topology_codec::state_schema::ELEMENT_KEY;
 
 use super::disk::{Disk, ELEMENTS, ENTRIES, MAX_NAME};
 use super::small_key::SmallKey;
 use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
 
-/// The start of the changelog key of an element, with the format version. Its name follows.
-const PREFIX: &[u8] = b"\xff\xfftopology-item\x01";
-/// The fingerprint of the summary on disk. That of the accumulators covers their elements.
+/// The fingerprint of the summary on disk. Elements are discarded together with their accumulators.
 const SUMMARY: StateFingerprint = StateFingerprint(1);
 
 /// Values by name. No value is empty, because a snapshot would read that as a tombstone.
@@ -51,12 +50,17 @@ pub(crate) type Element = (Vec<u8>, Vec<u8>);
 impl ElementStore {
     /// Whether a changelog key is that of an element.
     pub(crate) fn owns(key: &[u8]) -> bool {
-        key.starts_with(PREFIX)
+        key.starts_with(ELEMENT_KEY)
+    }
+
+    /// The name of the element that has a changelog key.
+    pub(crate) fn name_of(key: &[u8]) -> Option<&[u8]> {
+        key.strip_prefix(ELEMENT_KEY)
     }
 
     /// The key of the accumulator that a changelog key is an element of. It follows the origin in the name.
     pub(crate) fn record_key(key: &[u8]) -> Option<&[u8]> {
-        Cursor::new(key.strip_prefix(PREFIX)?.get(size_of::<i64>()..)?).byte_slice().ok()
+        Cursor::new(Self::name_of(key)?.get(size_of::<i64>()..)?).byte_slice().ok()
     }
 
     pub(crate) fn get(&self, name: &[u8]) -> Option<Cow<'_, [u8]>> {
@@ -95,6 +99,12 @@ impl ElementStore {
         all
     }
 
+    /// Copies the elements whose names start with `from` to unused names that start with `to`.
+    pub(crate) fn copy_all(&mut self, from: &[u8], to: &[u8]) {
+        let all: Vec<Element> = self.scan(from, from).collect();
+        all.into_iter().for_each(|(name, value)| self.set([to, &name[from.len()..]].concat(), Some(value), false));
+    }
+
     /// Removes the elements whose names start with `prefix`, without holding their values in memory.
     pub(crate) fn remove_all(&mut self, prefix: &[u8]) {
         let names: Vec<Vec<u8>> = self.scan(prefix, prefix).map(|(name, _)| name).collect();
@@ -128,7 +138,7 @@ impl ElementStore {
     pub(crate) fn uncommitted(&self, time: i64, sink: ChangeSink<'_>) {
         for (name, _) in &self.undo_log {
             if let Some(value) = self.changed.get(name).and_then(|change| change.value.as_deref()) {
-                sink(&[PREFIX, name].concat(), Some(value), time);
+                sink(&[ELEMENT_KEY, name].concat(), Some(value), time);
             }
         }
     }
@@ -139,7 +149,7 @@ impl ElementStore {
         for (name, Change { value, is_logged }) in std::mem::take(&mut self.changed) {
             if value.is_some() || is_logged {
                 self.log(&name, value.as_deref(), is_logged);
-                sink(&[PREFIX, &name].concat(), value.as_deref(), time);
+                sink(&[ELEMENT_KEY, &name].concat(), value.as_deref(), time);
             }
         }
     }
@@ -147,13 +157,13 @@ impl ElementStore {
     /// Emits every element that the changelog has, unless the store is on disk.
     pub(crate) fn emit_all(&self, sink: ChangeSink<'_>) {
         if let Backend::Memory(all) = &self.logged {
-            all.iter().for_each(|(name, value)| sink(&[PREFIX, name].concat(), Some(value), 0));
+            all.iter().for_each(|(name, value)| sink(&[ELEMENT_KEY, name].concat(), Some(value), 0));
         }
     }
 
     /// Applies a changelog record whose key it [owns](Self::owns).
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>) {
-        let name = &key[PREFIX.len()..];
+        let name = &key[ELEMENT_KEY.len()..];
         let existed = self.logged.get(name).is_some();
         if existed || value.is_some() {
             self.log(name, value, existed);

@@ -4,20 +4,28 @@
 //! another fingerprint by Avro's schema resolution. The changelog retains that value until its key changes, so a deployment rewrites
 //! nothing. Local files of another fingerprint are discarded instead, because they may lack fields that the changelog has.
 //!
-//! * [`declaration`]: the schemas that generated code declares for a store.
+//! Two kinds of values do not say which schema they have: a whole record that release 0.1.0 has accumulated, and format 1 of the chunks
+//! of `collect`. They have the [initial](INITIAL_ID) schemas of their changelog partition, or the store's own if it has none yet.
+//!
+//! * [`declaration`], [`function`]: the schemas that generated code declares for a store.
 //! * [`conversion`]: rewrites the rows inside one value.
 
 mod conversion;
 mod declaration;
+mod function;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use topology_codec::state_schema::{SCHEMA_KEY, StateSchema, WRITER_KEY};
+use topology_codec::state_schema::{Chunk, INITIAL_ID, Layout, SCHEMA_KEY, StateSchema, WRITER_KEY, are_equivalent};
 
+use super::elements::ElementStore;
 use super::store::{ChangeSink, IncompatibleState, RESERVED_PREFIX};
+use crate::streams::operator::aggregate::Owner;
 use conversion::Conversion;
 pub use declaration::StoreSchema;
+pub use function::StoredFunction;
+use function::measure;
 
 /// The schemas of a store, and those that one partition of its changelog has recorded.
 #[derive(Debug)]
@@ -25,9 +33,14 @@ pub(crate) struct SchemaCatalog {
     own: StoreSchema,
     /// The records by their keys, each with its schemas if this release can parse them.
     recorded: BTreeMap<Vec<u8>, (Vec<u8>, Option<StateSchema>)>,
-    /// How the values of each fingerprint are read, if they can be. Compiled on first use.
-    conversions: BTreeMap<u32, Option<Conversion>>,
+    /// How the values of each version are read, if they can be. Compiled on first use.
+    conversions: BTreeMap<Version, Option<Conversion>>,
+    /// Whether the rest of the changelog has no other schemas.
+    is_complete: bool,
 }
+
+/// The fingerprint of a value; `None` if it has the initial schemas.
+type Version = Option<u32>;
 
 /// Whether a changelog key is that of a schema, or of the id of one.
 pub(crate) fn is_schema_key(key: &[u8]) -> bool {
@@ -36,7 +49,17 @@ pub(crate) fn is_schema_key(key: &[u8]) -> bool {
 
 impl SchemaCatalog {
     pub(crate) fn new(own: StoreSchema) -> Self {
-        Self { own, recorded: BTreeMap::new(), conversions: BTreeMap::new() }
+        Self { own, recorded: BTreeMap::new(), conversions: BTreeMap::new(), is_complete: false }
+    }
+
+    pub(crate) fn changelog(&self) -> &'static str {
+        self.own.changelog
+    }
+
+    /// Notes that the changelog has been searched for schemas up to its end.
+    pub(crate) fn mark_complete(&mut self) {
+        self.is_complete = true;
+        self.conversions.clear();
     }
 
     /// Applies a changelog record with a [schema key](is_schema_key). Fails if values have the store's own fingerprint and another
@@ -51,8 +74,9 @@ impl SchemaCatalog {
             return Ok(());
         };
         let schema = StateSchema::read(value);
-        let is_sibling = |other: &&StateSchema| other.fingerprint == self.own.fingerprint && key != self.own.key();
-        let sibling = schema.as_ref().filter(is_sibling).map(|other| Conversion::new(other, &self.own.describe()));
+        let is_sibling =
+            |other: &&StateSchema| are_equivalent(other.fingerprint, self.own.fingerprint) && key != self.own.key();
+        let sibling = schema.as_ref().filter(is_sibling).map(|other| Conversion::new(other, &self.own));
         self.recorded.insert(key.to_vec(), (value.to_vec(), schema));
         sibling.transpose().map(drop).map_err(|reason| self.refuse(&reason))
     }
@@ -60,26 +84,65 @@ impl SchemaCatalog {
     /// A value of the changelog in the store's own schema.
     #[inline]
     pub(crate) fn convert<'v>(&mut self, key: &[u8], value: &'v [u8]) -> Result<Cow<'v, [u8]>, IncompatibleState> {
-        if value.starts_with(&self.own.fingerprint.to_be_bytes()) || key.starts_with(RESERVED_PREFIX) {
-            return Ok(Cow::Borrowed(value));
+        if key.starts_with(RESERVED_PREFIX) {
+            return self.convert_element(key, value);
         }
         let (fingerprint, body) = value.split_first_chunk().ok_or(IncompatibleState)?;
         let fingerprint = u32::from_be_bytes(*fingerprint);
-        if !self.conversions.contains_key(&fingerprint) {
-            let conversion = self.compile(fingerprint);
-            self.conversions.insert(fingerprint, conversion);
+        if are_equivalent(fingerprint, self.own.fingerprint) {
+            return Ok(Cow::Borrowed(value));
         }
-        let conversion = self.conversions[&fingerprint].as_ref().ok_or(IncompatibleState)?;
-        conversion.apply(key, body).map(Cow::Owned).ok_or(IncompatibleState)
+        let converted = match self.own.unversioned.filter(|old| are_equivalent(fingerprint, old.fingerprint)) {
+            Some(unversioned) => {
+                let (record, body) = without_record_schema(body, self.own.layout).ok_or(IncompatibleState)?;
+                match self.conversion(None)? {
+                    Some((conversion, own)) => conversion.apply(key, &body, &own.functions),
+                    None if record.is_some_and(|record| record != unversioned.record) => None,
+                    None => Some([&self.own.fingerprint.to_be_bytes(), &body[..]].concat()),
+                }
+            }
+            None => self
+                .conversion(Some(fingerprint))?
+                .and_then(|(conversion, own)| conversion.apply(key, body, &own.functions)),
+        };
+        converted.map(Cow::Owned).ok_or(IncompatibleState)
+    }
+
+    /// Of the values with reserved keys, only the chunks of `collect` can have another schema than their accumulator.
+    fn convert_element<'v>(&mut self, key: &[u8], value: &'v [u8]) -> Result<Cow<'v, [u8]>, IncompatibleState> {
+        let position = ElementStore::name_of(key).and_then(Owner::position_in);
+        let index = self.own.functions.iter().position(|function| position.is_some() && function.list == position);
+        let Chunk { fingerprint, values } = Chunk::split(value);
+        let is_own = fingerprint.is_some_and(|fingerprint| are_equivalent(fingerprint, self.own.fingerprint));
+        let Some(index) = index.filter(|_| !is_own) else { return Ok(Cow::Borrowed(value)) };
+        let Some((conversion, own)) = self.conversion(fingerprint)? else { return Ok(Cow::Borrowed(value)) };
+        conversion.apply_to_chunk(values, index, &own.functions[index]).map(Cow::Owned).ok_or(IncompatibleState)
+    }
+
+    /// `None` if the values are assumed to have the store's own schemas.
+    fn conversion(&mut self, version: Version) -> Result<Option<(&Conversion, &StoreSchema)>, IncompatibleState> {
+        if version.is_none() && !self.recorded.contains_key(&StateSchema::key(INITIAL_ID)) {
+            return if self.is_complete { Ok(None) } else { Err(IncompatibleState) };
+        }
+        if !self.conversions.contains_key(&version) {
+            let conversion = self.compile(version);
+            self.conversions.insert(version, conversion);
+        }
+        Ok(Some((self.conversions[&version].as_ref().ok_or(IncompatibleState)?, &self.own)))
     }
 
     /// Emits what precedes the changes of a commit: the store's schemas unless the changelog has them, and their id.
     pub(crate) fn announce(&mut self, sink: &mut dyn FnMut(&[u8], &[u8])) {
-        self.recorded.entry(self.own.key()).or_insert_with_key(|key| {
-            let value = self.own.to_record();
-            sink(key, &value);
-            (value, Some(self.own.describe()))
-        });
+        if !self.recorded.contains_key(&self.own.key()) {
+            let initial = self.own.initial().map(|schema| (StateSchema::key(INITIAL_ID), schema));
+            for (key, schema) in initial.into_iter().chain([(self.own.key(), self.own.describe())]) {
+                self.recorded.entry(key).or_insert_with_key(|key| {
+                    let value = declaration::record(schema.clone());
+                    sink(key, &value);
+                    (value, Some(schema))
+                });
+            }
+        }
         sink(WRITER_KEY, &self.own.id.to_be_bytes());
     }
 
@@ -90,19 +153,24 @@ impl SchemaCatalog {
 
     /// The keys of the other schemas that have the store's fingerprint. They are obsolete once all values have been rewritten.
     pub(crate) fn siblings(&self) -> impl Iterator<Item = &[u8]> {
-        self.with_fingerprint(self.own.fingerprint).map(|(key, _)| key).filter(|key| *key != self.own.key())
+        let is_other = |(key, schema): &(&[u8], &StateSchema)| {
+            *key != self.own.key() && (*key != StateSchema::key(INITIAL_ID) || **schema != self.own.describe())
+        };
+        self.with_version(Some(self.own.fingerprint)).filter(is_other).map(|(key, _)| key)
     }
 
-    fn with_fingerprint(&self, fingerprint: u32) -> impl Iterator<Item = (&[u8], &StateSchema)> {
+    fn with_version(&self, version: Version) -> impl Iterator<Item = (&[u8], &StateSchema)> {
         let schemas = self.recorded.iter().filter_map(|(key, (_, schema))| Some((key.as_slice(), schema.as_ref()?)));
-        schemas.filter(move |(_, schema)| schema.fingerprint == fingerprint)
+        schemas.filter(move |(key, schema)| match version {
+            Some(fingerprint) => are_equivalent(schema.fingerprint, fingerprint),
+            None => *key == StateSchema::key(INITIAL_ID),
+        })
     }
 
     /// A value does not say which of the versions with its fingerprint has written it, so all of them must be readable.
-    fn compile(&self, fingerprint: u32) -> Option<Conversion> {
-        let reader = self.own.describe();
-        let conversions = self.with_fingerprint(fingerprint).map(|(_, writer)| match writer.can_evolve {
-            true => Conversion::new(writer, &reader),
+    fn compile(&self, version: Version) -> Option<Conversion> {
+        let conversions = self.with_version(version).map(|(_, writer)| match writer.can_evolve {
+            true => Conversion::new(writer, &self.own),
             false => Err("the flow that wrote them retracts or joins these rows in their serialized form".to_owned()),
         });
         let conversions: Result<Vec<Conversion>, String> = conversions.collect();
@@ -124,6 +192,17 @@ impl SchemaCatalog {
         tracing::warn!(topic = self.own.changelog, "cannot read the values of another schema: {reason}");
         IncompatibleState
     }
+}
+
+/// Removes the fingerprint of a record schema from an [unversioned](declaration::Unversioned) value, and returns both. Builds after
+/// release 0.1.0 wrote it after a marker, which is no index of an `Option`.
+fn without_record_schema(body: &[u8], layout: Layout) -> Option<(Option<u64>, Vec<u8>)> {
+    const MARKER: u8 = 4;
+    let (age, accumulator) = body.split_at(if layout == Layout::DatedAggregation { measure::<i64>(body)? } else { 0 });
+    Some(match accumulator.split_first_chunk::<9>() {
+        Some(([MARKER, record @ ..], rest)) => (Some(u64::from_be_bytes(*record)), [age, rest].concat()),
+        _ => (None, body.to_vec()),
+    })
 }
 
 #[cfg(test)]

@@ -90,6 +90,10 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         self.backing.is_some()
     }
 
+    pub(crate) fn fingerprint(&self) -> StateFingerprint {
+        self.fingerprint
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.cache.len() + self.backing.as_ref().map_or(0, |backing| backing.uncached)
     }

@@ -347,6 +347,9 @@ impl<S: State> Replica<S> {
             }
             Ok(())
         })?;
+        if log.is_searching && self.searched.contains(&topic) {
+            self.state.end_schema_search(topic);
+        }
         if is_at_end {
             self.state.mark_complete(topic);
         }

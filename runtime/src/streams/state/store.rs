@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use topology_codec::state_schema::RETRACTING;
 use topology_codec::{Cursor, Decode, Encode};
 
 use super::disk::Disk;
@@ -211,10 +212,6 @@ pub type ChangeSink<'a> = &'a mut dyn FnMut(&[u8], Option<&[u8]>, i64);
 /// It lets a changed flow detect incompatible state before processing any record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StateFingerprint(pub(crate) u32);
-
-/// Generated code inverts this bit of the fingerprint of an aggregate that retracts the results of another stage. The state is
-/// readable either way; `plan` uses the bit to find results that were accumulated without retractions.
-const RETRACTING: u32 = 1 << 31;
 
 impl StateFingerprint {
     /// Adapts a sink of bytes to receive typed values.

@@ -206,6 +206,10 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
+    pub(crate) fn fingerprint(&self) -> StateFingerprint {
+        self.fingerprint
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.len
     }

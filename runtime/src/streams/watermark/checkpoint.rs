@@ -137,10 +137,21 @@ pub(crate) struct Checkpointed<S> {
     pub(crate) offsets: Vec<Option<Vec<u8>>>,
     /// For each store, its files if it is on disk.
     pub(crate) disks: Vec<Option<LocalStore>>,
-    /// For each store, its schemas if it holds whole rows.
+    /// For each store, its schemas if it has any.
     pub(crate) catalogs: Vec<Option<SchemaCatalog>>,
     /// For each store, the placement that its changelog has recorded.
     pub(crate) placements: Vec<Option<Placement>>,
+}
+
+impl<S: State> Checkpointed<S> {
+    /// Notes that a changelog has been searched for schemas up to its end.
+    pub(crate) fn end_schema_search(&mut self, changelog: &str) {
+        self.catalogs
+            .iter_mut()
+            .flatten()
+            .filter(|catalog| catalog.changelog() == changelog)
+            .for_each(SchemaCatalog::mark_complete);
+    }
 }
 
 impl<S: State> State for Checkpointed<S> {

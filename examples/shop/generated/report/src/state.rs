@@ -120,6 +120,30 @@ impl stream::State for MinutesState {
         }
     }
 
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "shop-report-minutes-changelog",
+                    5281592353426374984,
+                    1547219302,
+                    stream::Layout::Aggregation,
+                )
+                .aggregation(
+                    "sum, count, Regular { size: 60s, every: 60s } + 0 UTC",
+                    [
+                        stream::StoredFunction::fixed::<
+                            aggregate::Sum<f64>,
+                        >("sum", "8e7535c032ab957e")
+                            .of("sum", "\"double\""),
+                        stream::StoredFunction::fixed::<
+                            aggregate::Count,
+                        >("count", "d054e14493f41db7")
+                            .of("count", "\"long\""),
+                    ],
+                ),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("shop-report-minutes-changelog", &mut self.stage_minutes);
     }

@@ -50,7 +50,8 @@ impl stream::State for SuppliersState {
                     647284292,
                     stream::Layout::Table,
                 )
-                .avro::<events::Supplier>(),
+                .avro::<events::Supplier>()
+                .retracted(),
         ])
     }
 
@@ -92,7 +93,8 @@ impl stream::State for ArticlesState {
                     2686755698,
                     stream::Layout::Table,
                 )
-                .avro::<events::Article>(),
+                .avro::<events::Article>()
+                .retracted(),
             stream::StoreSchema::new(
                     "warehouse-catalogue-offers-changelog",
                     13255557469495351389,

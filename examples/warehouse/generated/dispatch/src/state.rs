@@ -80,12 +80,33 @@ impl stream::State for PricesState {
     fn schemas() -> Vec<stream::StoreSchema> {
         Vec::from([
             stream::StoreSchema::new(
+                    "warehouse-dispatch-moves-changelog",
+                    15436254740045919597,
+                    3868517042,
+                    stream::Layout::Aggregation,
+                )
+                .aggregation(
+                    "sum, sum, last or null",
+                    [
+                        stream::StoredFunction::fixed::<
+                            aggregate::Sum<i64>,
+                        >("sum", "d054e14493f41db7")
+                            .of("sum", "\"long\""),
+                        stream::StoredFunction::fixed::<
+                            aggregate::Sum<i64>,
+                        >("sum", "d054e14493f41db7")
+                            .of("sum", "\"long\""),
+                        stream::StoredFunction::timed("last").of("last", "\"string\""),
+                    ],
+                ),
+            stream::StoreSchema::new(
                     "warehouse-dispatch-latest-changelog",
                     1101964040961616910,
                     4257969961,
                     stream::Layout::Table,
                 )
-                .avro::<events::Moves>(),
+                .avro::<events::Moves>()
+                .retracted(),
         ])
     }
 

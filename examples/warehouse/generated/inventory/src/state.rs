@@ -66,7 +66,8 @@ impl stream::State for ShelvesState {
                     2109421095,
                     stream::Layout::Table,
                 )
-                .avro::<events::Shelf>(),
+                .avro::<events::Shelf>()
+                .retracted(),
         ])
     }
 
@@ -106,6 +107,30 @@ impl stream::State for StockState {
 
     fn is_on_disk() -> bool {
         true
+    }
+
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "warehouse-inventory-stock-changelog",
+                    5372226900959351958,
+                    1815715337,
+                    stream::Layout::Aggregation,
+                )
+                .aggregation(
+                    "count, sum",
+                    [
+                        stream::StoredFunction::fixed::<
+                            aggregate::Count,
+                        >("count", "d054e14493f41db7")
+                            .of("count", "\"long\""),
+                        stream::StoredFunction::fixed::<
+                            aggregate::Sum<i64>,
+                        >("sum", "d054e14493f41db7")
+                            .of("sum", "\"long\""),
+                    ],
+                ),
+        ])
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {

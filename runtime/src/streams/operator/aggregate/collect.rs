@@ -2,6 +2,7 @@
 
 use std::mem::take;
 
+use topology_codec::state_schema::Chunk;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::collection::{Collection, Owner, encoded, read_element, read_spilled, write_spilled};
@@ -27,6 +28,22 @@ struct Chunks {
     origin: i64,
     /// The number of the next chunk. Retractions can leave gaps before it.
     next: i64,
+}
+
+fn read_chunk<T: Decode>(element: &[u8]) -> Vec<T> {
+    read_element(Chunk::split(element).values)
+}
+
+fn write_chunk<T: Encode>(values: &[T], owner: Owner<'_>) -> Vec<u8> {
+    let mut element = Chunk::header(owner.fingerprint);
+    topology_codec::encode::array(values, &mut element, T::encode);
+    element
+}
+
+/// The length of what precedes the tail in the encoding of a list.
+pub(crate) fn spilled_list_length(list: &[u8]) -> Option<usize> {
+    let mut cursor = Cursor::new(list);
+    read_spilled::<(i64, i64)>(&mut cursor).ok().map(|_| cursor.offset())
 }
 
 impl<T> Default for Collect<T> {
@@ -76,7 +93,8 @@ impl<T: Clone> Collect<T> {
 
 impl<T: Encode + Decode + Clone> Collect<T> {
     /// Removes the first value that has the same encoding.
-    fn retract(&mut self, value: &T, prefix: &[u8], elements: &mut ElementStore) {
+    fn retract(&mut self, value: &T, (owner, origin): (Owner<'_>, i64), elements: &mut ElementStore) {
+        let prefix = &owner.prefix(origin);
         let (wanted, mut buffer) = (encoded(value), Vec::new());
         let mut remove_from = |values: &mut Vec<T>| {
             let position = values.iter().position(|own| {
@@ -87,11 +105,11 @@ impl<T: Encode + Decode + Clone> Collect<T> {
             position.map(|position| values.remove(position))
         };
         let found = elements.scan(prefix, prefix).find_map(|(name, chunk)| {
-            let mut values: Vec<T> = read_element(&chunk);
+            let mut values: Vec<T> = read_chunk(&chunk);
             remove_from(&mut values).map(|_| (name, values))
         });
         match found {
-            Some((name, values)) => elements.set(name, (!values.is_empty()).then(|| encoded(&values)), true),
+            Some((name, values)) => elements.set(name, (!values.is_empty()).then(|| write_chunk(&values, owner)), true),
             None => drop(remove_from(&mut self.tail)),
         }
     }
@@ -105,8 +123,7 @@ impl<T: Encode + Decode + Clone> Collect<T> {
                 let chunks = self.chunks.get_or_insert(Chunks { origin, next: 0 });
                 let name = [&owner.prefix(chunks.origin)[..], &chunks.next.to_be_bytes()].concat();
                 bytes.clear();
-                topology_codec::encode::array(&self.tail[start..=index], &mut bytes, T::encode);
-                elements.set(name, Some(take(&mut bytes)), false);
+                elements.set(name, Some(write_chunk(&self.tail[start..=index], owner)), false);
                 (start, chunks.next) = (index + 1, chunks.next + 1);
             }
         }
@@ -118,10 +135,10 @@ impl<T: Encode + Decode + Clone> Collection for Collect<T> {
     fn settle(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore) {
         for later in take(&mut self.appended) {
             let chunks = later.chunks.map(|chunks| elements.take(&owner.prefix(chunks.origin))).unwrap_or_default();
-            self.tail.extend(chunks.iter().flat_map(|(_, chunk)| read_element::<Vec<T>>(chunk)).chain(later.tail));
+            self.tail.extend(chunks.iter().flat_map(|(_, chunk)| read_chunk::<T>(chunk)).chain(later.tail));
         }
         for value in take(&mut self.retracted) {
-            self.retract(&value, &owner.prefix(self.origin().unwrap_or(origin)), elements);
+            self.retract(&value, (owner, self.origin().unwrap_or(origin)), elements);
         }
         self.spill(owner, origin, elements);
     }
@@ -130,13 +147,17 @@ impl<T: Encode + Decode + Clone> Collection for Collect<T> {
         Some(self.chunks?.origin)
     }
 
+    fn set_origin(&mut self, origin: i64) {
+        self.chunks.iter_mut().for_each(|chunks| chunks.origin = origin);
+    }
+
     fn is_partial(&self) -> bool {
         self.chunks.is_some()
     }
 
     fn load(&mut self, owner: Owner<'_>, elements: &ElementStore) {
         let Some(prefix) = self.chunks.take().map(|chunks| owner.prefix(chunks.origin)) else { return };
-        let chunks = elements.scan(&prefix, &prefix).flat_map(|(_, chunk)| read_element::<Vec<T>>(&chunk));
+        let chunks = elements.scan(&prefix, &prefix).flat_map(|(_, chunk)| read_chunk::<T>(&chunk));
         self.tail = chunks.chain(take(&mut self.tail)).collect();
     }
 }

@@ -28,6 +28,10 @@ pub trait Collection {
     #[doc(hidden)]
     fn origin(&self) -> Option<i64>;
 
+    /// Changes its origin, after its elements have been copied there.
+    #[doc(hidden)]
+    fn set_origin(&mut self, origin: i64);
+
     /// Whether it has no result until it is [loaded](Self::load).
     #[doc(hidden)]
     fn is_partial(&self) -> bool {
@@ -39,12 +43,13 @@ pub trait Collection {
     fn load(&mut self, _owner: Owner<'_>, _elements: &ElementStore) {}
 }
 
-/// The key of an accumulator, and the position of a collection in it.
+/// The key of an accumulator, the position of a collection in it, and while it is settled, the fingerprint of its store.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Owner<'k> {
     pub(crate) key: &'k [u8],
     pub(crate) position: i32,
+    pub(crate) fingerprint: u32,
 }
 
 impl Owner<'_> {
@@ -55,6 +60,12 @@ impl Owner<'_> {
         topology_codec::encode::bytes(self.key, &mut prefix);
         self.position.encode(&mut prefix);
         prefix
+    }
+
+    /// The position of the collection that has an element with this name.
+    pub(crate) fn position_in(name: &[u8]) -> Option<i32> {
+        let mut cursor = Cursor::new(name.get(size_of::<i64>()..)?);
+        cursor.byte_slice().and_then(|_| i32::decode(&mut cursor)).ok()
     }
 }
 
@@ -76,7 +87,7 @@ pub(super) fn read_spilled<T: Decode>(cursor: &mut Cursor<'_>) -> Result<Option<
 
 /// Decodes the value of an element.
 pub(super) fn read_element<T: Decode>(bytes: &[u8]) -> T {
-    T::decode(&mut Cursor::new(bytes)).expect("the fingerprint of an accumulator covers the type of its elements")
+    T::decode(&mut Cursor::new(bytes)).expect("a restore converts elements to the type of their accumulator")
 }
 
 pub(super) fn encoded(value: &impl Encode) -> Vec<u8> {

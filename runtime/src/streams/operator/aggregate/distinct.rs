@@ -125,6 +125,10 @@ impl Collection for CountDistinct {
     fn origin(&self) -> Option<i64> {
         Some(self.table?.origin)
     }
+
+    fn set_origin(&mut self, origin: i64) {
+        self.table.iter_mut().for_each(|table| table.origin = origin);
+    }
 }
 
 impl HashTable {

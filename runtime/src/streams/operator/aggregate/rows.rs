@@ -110,6 +110,10 @@ impl<T: Rank + PartialOrd + Encode + Decode + Clone, const IS_MAX: bool> Collect
     fn origin(&self) -> Option<i64> {
         Some(self.spilled.as_ref()?.origin)
     }
+
+    fn set_origin(&mut self, origin: i64) {
+        self.spilled.iter_mut().for_each(|spilled| spilled.origin = origin);
+    }
 }
 
 impl Collection for DistinctRows {
@@ -119,6 +123,10 @@ impl Collection for DistinctRows {
 
     fn origin(&self) -> Option<i64> {
         self.0.origin()
+    }
+
+    fn set_origin(&mut self, origin: i64) {
+        self.0.set_origin(origin);
     }
 }
 

@@ -111,6 +111,10 @@ impl<T: Encode + Decode + Clone, const LIMIT: usize> Collection for Top<T, LIMIT
     fn origin(&self) -> Option<i64> {
         Some(self.spilled.as_ref()?.origin)
     }
+
+    fn set_origin(&mut self, origin: i64) {
+        self.spilled.iter_mut().for_each(|spilled| spilled.origin = origin);
+    }
 }
 
 impl<T, const LIMIT: usize, const RETRACTS: bool> Default for Top<T, LIMIT, RETRACTS> {

@@ -74,6 +74,10 @@ impl<A: Collection> Collection for Upgraded<A> {
     fn origin(&self) -> Option<i64> {
         self.0.origin()
     }
+
+    fn set_origin(&mut self, origin: i64) {
+        self.0.set_origin(origin);
+    }
 }
 
 impl<A: Encode> Encode for Upgraded<A> {

@@ -7,8 +7,8 @@ use topology_codec::{Cursor, DecodeError};
 use super::*;
 use crate::record::nullable::Nullable;
 use crate::schema::format::Utf8;
-use crate::stream::aggregate::{Collect, CountDistinct, DistinctRows, MaxOfRows, MinOfRows, Top};
-use crate::stream::{SessionWindows, TimeWindows};
+use crate::stream::aggregate::{Collect, Collection, CountDistinct, DistinctRows, MaxOfRows, MinOfRows, Top};
+use crate::stream::{SessionWindows, SlidingWindows, TimeWindows};
 use crate::streams::state::disk::checkpoint::LocalStore;
 use crate::streams::state::disk::tests::{Folder, Record, at, commit, compacted, dice, restore};
 
@@ -258,6 +258,32 @@ fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
                 if subject.settle(&mut dice) { plain.keep() } else { plain.undo() }
             }
         }
+        subject.store.pass(9000);
+        subject.assert_emptied();
+    }
+}
+
+#[test]
+fn sliding_windows_match_those_of_a_store_that_does_not_spill() {
+    const REACH: SlidingWindows = SlidingWindows { reach: 300, grace: 60 };
+    for mut subject in Subject::both("slides", || Incremental::new(Sliding::<Utf8, OfStream>::new(1, REACH))) {
+        let (mut dice, mut plain, mut largest) = (dice(5), Sliding::<Utf8, OfStream>::new(1, REACH), 0);
+        for step in 0..900 {
+            // Records are out of order, and share few times, which limits the number of windows.
+            let (time, value) = (1000 + (step - dice(100)) / 25 * 25, dice(2000));
+            let windows: Vec<Window> = subject.store.of("a", time).collect();
+            assert_eq!(Vec::from_iter(plain.of("a", time)), windows);
+            for window in windows {
+                let result = subject.store.update("a", window, time, |kept| kept.add(value)).0.result();
+                assert_eq!(result, plain.update("a", window, time, |kept| kept.add(value)).0.result());
+            }
+            while let Some(closed) = plain.next_final() {
+                assert_eq!(subject.store.next_final().map(|own| own.value.result()), Some(closed.value.result()));
+            }
+            subject.store.uncommitted(&mut |_, value, _| largest = largest.max(value.map_or(0, <[u8]>::len)));
+            if subject.settle(&mut dice) { plain.keep() } else { plain.undo() }
+        }
+        assert!(largest < 1200, "a changelog value has {largest} bytes");
         subject.store.pass(9000);
         subject.assert_emptied();
     }

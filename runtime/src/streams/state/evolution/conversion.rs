@@ -2,10 +2,13 @@
 //!
 //! Avro rows are resolved, and everything around them is copied. Protobuf and JSON rows name their fields, so they are copied too.
 
-use topology_codec::state_schema::{Layout, RowType, StateSchema, reader_of};
+use topology_codec::state_schema::{Accumulator, Chunk, Layout, RowType, StateSchema, are_equivalent};
 use topology_codec::{Cursor, SchemaFormat, encode};
 
-use crate::schema::resolution::Plan;
+use super::StoreSchema;
+use super::function::{Encoding, StoredFunction, measure};
+use crate::schema::resolution::{Plan, UnknownSymbols};
+use crate::streams::operator::aggregate::spilled_list_length;
 
 /// How the values of one writer are read.
 #[derive(Debug)]
@@ -32,11 +35,20 @@ struct Rewriter<'v> {
 
 impl Conversion {
     /// The error says why the writer's values cannot be read.
-    pub(super) fn new(writer: &StateSchema, reader: &StateSchema) -> Result<Self, String> {
+    pub(super) fn new(writer: &StateSchema, own: &StoreSchema) -> Result<Self, String> {
+        let reader = own.describe();
         if writer.layout != reader.layout {
             return Err("they belong to another kind of stage".to_owned());
         }
-        let rows = writer.rows.iter().zip(&reader.rows).map(|(writer, reader)| RowConversion::new(writer, reader));
+        let is_unconverted = are_equivalent(writer.fingerprint, reader.fingerprint);
+        let accepts = if is_unconverted { Accumulator::compares_like } else { Accumulator::converts };
+        let mut accumulators = reader.accumulator.iter().zip(&writer.accumulator);
+        accumulators.try_for_each(|(own, other)| accepts(own, other)).map_err(|mismatch| mismatch.to_string())?;
+        let rows = writer
+            .rows
+            .iter()
+            .zip(&reader.rows)
+            .map(|(writer, reader)| RowConversion::new(writer, reader, own.unknown_symbols));
         Ok(Self { fingerprint: reader.fingerprint, layout: reader.layout, rows: rows.collect::<Result<_, _>>()? })
     }
 
@@ -47,7 +59,7 @@ impl Conversion {
 
     /// Converts what follows the fingerprint of a value; `None` if the reader has no equivalent. This mirrors the encodings of the
     /// operators, whose values start with their age if they are time-indexed.
-    pub(super) fn apply(&self, key: &[u8], body: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn apply(&self, key: &[u8], body: &[u8], functions: &[StoredFunction]) -> Option<Vec<u8>> {
         let (mut value, row) =
             (Rewriter { rest: body, out: self.fingerprint.to_be_bytes().to_vec() }, self.rows.first()?);
         match self.layout {
@@ -80,24 +92,40 @@ impl Conversion {
                 let [sequence, ..] = key.last_chunk::<4>()?;
                 value.row(self.rows.get(usize::from(sequence >> 7))?)?;
             }
+            Layout::Aggregation | Layout::DatedAggregation => {
+                if self.layout == Layout::DatedAggregation {
+                    value.number()?;
+                }
+                functions.iter().zip(&self.rows).try_for_each(|(function, row)| value.function(function, row))?;
+            }
         }
         value.out.extend_from_slice(value.rest);
         Some(value.out)
     }
+
+    /// Converts the values in a chunk of the list of the function with this index.
+    pub(super) fn apply_to_chunk(&self, values: &[u8], index: usize, function: &StoredFunction) -> Option<Vec<u8>> {
+        let mut chunk = Rewriter { rest: values, out: Chunk::header(self.fingerprint) };
+        if let Encoding::List = function.encoding {
+            let row = self.rows.get(index)?;
+            chunk.array(|chunk| chunk.row(row))?;
+        }
+        chunk.out.extend_from_slice(chunk.rest);
+        Some(chunk.out)
+    }
 }
 
 impl RowConversion {
-    fn new(writer: &RowType, reader: &RowType) -> Result<Self, String> {
+    fn new(writer: &RowType, reader: &RowType, symbols: UnknownSymbols) -> Result<Self, String> {
         let mut schemas = Vec::new();
         for written in &writer.schemas {
-            let names = reader.schemas.iter().map(|schema| schema.name.as_str());
-            let index = reader_of(&written.name, writer.schemas.len(), names);
+            let index = reader.reader_of(written, writer);
             let Some(index) = index.filter(|index| reader.schemas[*index].format == written.format) else {
                 schemas.push(None);
                 continue;
             };
             let is_avro = written.format == SchemaFormat::Avro.as_str();
-            let plan = is_avro.then(|| Plan::between(&written.text, &reader.schemas[index].text)).transpose();
+            let plan = is_avro.then(|| Plan::between(&written.text, &reader.schemas[index].text, symbols)).transpose();
             let plan = plan.map_err(|error| format!("`{}` has changed incompatibly: {error}", written.name))?;
             schemas.push(u8::try_from(index).ok().map(|index| (index, plan)));
         }
@@ -118,6 +146,33 @@ impl<'v> Rewriter<'v> {
         self.out.extend_from_slice(&self.rest[..cursor.offset()]);
         self.rest = cursor.rest();
         Some(number)
+    }
+
+    fn copy(&mut self, length: usize) -> Option<()> {
+        let (copied, rest) = self.rest.split_at_checked(length)?;
+        self.out.extend_from_slice(copied);
+        self.rest = rest;
+        Some(())
+    }
+
+    fn array(&mut self, mut item: impl FnMut(&mut Self) -> Option<()>) -> Option<()> {
+        while let count @ 1.. = self.number()? {
+            (0..count).try_for_each(|_| item(self))?;
+        }
+        Some(())
+    }
+
+    fn function(&mut self, function: &StoredFunction, row: &RowConversion) -> Option<()> {
+        match function.encoding {
+            Encoding::Fixed { measure, .. } => self.copy(measure(self.rest)?),
+            Encoding::Optional => self.optional_row(row),
+            Encoding::Timed if self.number()? == 0 => Some(()),
+            Encoding::Timed => self.number().and_then(|_| self.row(row)),
+            Encoding::List => {
+                self.copy(spilled_list_length(self.rest)?).and_then(|()| self.array(|list| list.row(row)))
+            }
+            Encoding::Ranked => self.array(|top| top.copy(measure::<Vec<u8>>(top.rest)?).and_then(|()| top.row(row))),
+        }
     }
 
     fn optional_row(&mut self, conversion: &RowConversion) -> Option<()> {

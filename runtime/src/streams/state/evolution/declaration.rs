@@ -1,7 +1,10 @@
 //! The schemas of the rows in a state store, as generated code declares them.
 
-use topology_codec::state_schema::{Definition, Layout, RowType, StateSchema};
+use topology_codec::state_schema::{Accumulator, Definition, Layout, RowType, StateSchema};
 use topology_codec::{Contract, Event, SchemaFormat};
+
+use super::function::StoredFunction;
+use crate::schema::resolution::UnknownSymbols;
 
 /// The largest record of schemas. Brokers accept about twice that by default.
 const MAX_RECORD_BYTES: usize = 512 << 10;
@@ -12,9 +15,22 @@ pub struct StoreSchema {
     pub(crate) changelog: &'static str,
     pub(crate) id: u64,
     pub(super) fingerprint: u32,
-    layout: Layout,
+    pub(super) layout: Layout,
     can_evolve: bool,
+    pub(super) unknown_symbols: UnknownSymbols,
     rows: Vec<Row>,
+    definition: Option<&'static str>,
+    pub(super) functions: Vec<StoredFunction>,
+    pub(super) unversioned: Option<Unversioned>,
+}
+
+/// Format 1 of an accumulator whose result is a whole Avro record, as that of `last(event)` is.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Unversioned {
+    /// The fingerprint of its store, which has only the name of the record.
+    pub(super) fingerprint: u32,
+    /// The fingerprint of the record's current schema.
+    pub(super) record: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +43,32 @@ enum Row {
 impl StoreSchema {
     /// A store without row types yet. `id` differs between all versions of the schemas, and `fingerprint` is that of the store.
     pub fn new(changelog: &'static str, id: u64, fingerprint: u32, layout: Layout) -> Self {
-        Self { changelog, id, fingerprint, layout, can_evolve: true, rows: Vec::new() }
+        let (rows, functions) = (Vec::new(), Vec::new());
+        Self {
+            changelog,
+            id,
+            fingerprint,
+            layout,
+            can_evolve: true,
+            unknown_symbols: UnknownSymbols::Default,
+            rows,
+            definition: None,
+            functions,
+            unversioned: None,
+        }
+    }
+
+    /// Makes it the store of an aggregation. `definition` describes its functions and its window without any type.
+    #[must_use]
+    pub fn aggregation(self, definition: &'static str, functions: impl Into<Vec<StoredFunction>>) -> Self {
+        Self { definition: Some(definition), functions: functions.into(), ..self }
+    }
+
+    /// Also reads the values with the fingerprint of release 0.1.0, which has only the name of a record that is a whole result.
+    /// `record` is the fingerprint of its schema.
+    #[must_use]
+    pub fn with_unversioned(self, fingerprint: u32, record: u64) -> Self {
+        Self { unversioned: Some(Unversioned { fingerprint, record }), ..self }
     }
 
     /// Adds a row type that is an Avro record.
@@ -54,6 +95,12 @@ impl StoreSchema {
         Self { can_evolve: false, ..self }
     }
 
+    /// Declares that a later stage retracts its values, so that none may lose a symbol of an enum in a conversion.
+    #[must_use]
+    pub fn retracted(self) -> Self {
+        Self { unknown_symbols: UnknownSymbols::Refuse, ..self }
+    }
+
     fn with(mut self, row: Row) -> Self {
         self.rows.push(row);
         self
@@ -64,12 +111,17 @@ impl StoreSchema {
         StateSchema::key(self.id)
     }
 
-    /// The value of that record. Schemas that would not fit are omitted, which rules out their evolution.
+    /// The value of that record.
     pub(crate) fn to_record(&self) -> Vec<u8> {
-        let json = |schema: &StateSchema| serde_json::to_vec(schema).expect("it has only strings, numbers and lists");
-        let schema = self.describe();
-        let record = Some(json(&schema)).filter(|record| record.len() <= MAX_RECORD_BYTES);
-        record.unwrap_or_else(|| json(&StateSchema { can_evolve: false, rows: Vec::new(), ..schema }))
+        record(self.describe())
+    }
+
+    /// These schemas as the initial ones, if the store can have values without a version.
+    pub(super) fn initial(&self) -> Option<StateSchema> {
+        let has_chunks = self.functions.iter().any(|function| function.list.is_some());
+        let fingerprint =
+            self.unversioned.map(|unversioned| unversioned.fingerprint).or(has_chunks.then_some(self.fingerprint))?;
+        Some(StateSchema { fingerprint, ..self.describe() })
     }
 
     pub(super) fn describe(&self) -> StateSchema {
@@ -81,8 +133,20 @@ impl StoreSchema {
             Row::Primitive(name) => RowType { is_wrapped: false, schemas: vec![primitive(name)] },
         };
         let Self { fingerprint, layout, can_evolve, .. } = *self;
-        StateSchema { fingerprint, layout, can_evolve, rows: self.rows.iter().map(row).collect() }
+        let rows = self.rows.iter().map(row).chain(self.functions.iter().map(StoredFunction::row)).collect();
+        let accumulator = self.definition.map(|definition| Accumulator {
+            definition: definition.to_owned(),
+            functions: self.functions.iter().map(StoredFunction::describe).collect(),
+        });
+        StateSchema { fingerprint, layout, can_evolve, rows, accumulator }
     }
+}
+
+/// The value of the changelog record of a version. Schemas that would not fit are omitted, which rules out their evolution.
+pub(super) fn record(schema: StateSchema) -> Vec<u8> {
+    let json = |schema: &StateSchema| serde_json::to_vec(schema).expect("it has only strings, numbers and lists");
+    let record = Some(json(&schema)).filter(|record| record.len() <= MAX_RECORD_BYTES);
+    record.unwrap_or_else(|| json(&StateSchema { can_evolve: false, rows: Vec::new(), ..schema }))
 }
 
 fn definition(contract: &Contract) -> Definition {
@@ -104,5 +168,5 @@ fn primitive(name: &str) -> Definition {
         "bytes" => r#"{"type":"array","items":{"type":"fixed","name":"Byte","size":1}}"#.to_owned(),
         _ => format!("\"{name}\""),
     };
-    Definition { format: SchemaFormat::Avro.as_str().to_owned(), name: name.to_owned(), text, references: Vec::new() }
+    Definition::avro(name, &text)
 }

@@ -1,5 +1,7 @@
 //! Every kind of store converts its values to exactly those that it would have written with the new schema.
 
+mod aggregations;
+
 use topology_codec::state_schema::Layout;
 use topology_codec::{Cursor, Decode, DecodeError, Encode, Record};
 
@@ -192,6 +194,38 @@ fn values_that_could_be_misread_are_refused() {
     assert!(!reads(&schema(3, Layout::Table).avro::<Old>()), "its schema was not recorded");
     let mut narrower = catalog(schema(2, Layout::Table).avro::<Old>(), &table.avro::<New>());
     assert!(narrower.convert(b"a", b"\0\0\0\x01\0\0\0\0\0\0\0\0\0").is_err());
+}
+
+#[test]
+fn a_retracted_row_does_not_lose_its_symbol() {
+    row!(
+        Wide(i32) = |number| number,
+        "User",
+        r#"{"name":"tier","type":{"type":"enum","name":"T","symbols":["A","B","C"],"default":"A"}}"#
+    );
+    row!(
+        Narrow(i32) = |number| number,
+        "User",
+        r#"{"name":"tier","type":{"type":"enum","name":"T","symbols":["A","B"],"default":"A"}}"#
+    );
+    let (old, new) = (schema(1, Layout::Table).avro::<Wide>(), schema(2, Layout::Table).avro::<Narrow>());
+    let reads = |reader: StoreSchema| {
+        [2, 4].map(|symbol| catalog(reader.clone(), &old).convert(b"a", &[0, 0, 0, 1, symbol]).is_ok())
+    };
+    assert_eq!([reads(new.clone()), reads(new.retracted())], [[true, true], [true, false]]);
+}
+
+#[test]
+fn a_renamed_record_is_read_through_its_alias() {
+    const RENAMED: &str =
+        r#"{"type":"record","name":"Member","aliases":["User"],"fields":[{"name":"age","type":"int"}]}"#;
+    let version = |fingerprint, name, text| {
+        schema(fingerprint, Layout::Aggregation).aggregation("fold", [StoredFunction::optional("fold").of(name, text)])
+    };
+    let (old, value) = (version(1, "User", Old::SCHEMA), b"\0\0\0\x01\x02\x0e");
+    let converted = catalog(version(2, "Member", RENAMED), &old).convert(b"a", value).map(Cow::into_owned);
+    assert_eq!(converted, Ok(b"\0\0\0\x02\x02\x0e".to_vec()));
+    assert!(catalog(version(2, "Order", Other::SCHEMA), &old).convert(b"a", value).is_err());
 }
 
 #[test]

@@ -78,6 +78,7 @@ impl ChangelogRead {
             if let Search::Running(offset) = self.search
                 && self.next >= self.end
             {
+                state.end_schema_search(self.topic);
                 self.rewind(source, offset, partition_state).await;
             } else if self.next > before {
                 // Other partitions share this thread.

@@ -1,0 +1,111 @@
+//! Moves the collections of accumulators into an element store, loads them again, and removes them with their windows.
+
+use crate::streams::operator::aggregate::{Accumulator, Collection, Owner};
+use crate::streams::operator::table::written;
+use crate::streams::operator::window::Window;
+use crate::streams::state::disk::{from_sortable, sortable};
+use crate::streams::state::elements::ElementStore;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::Store;
+
+/// The origin of the collections of an aggregation without windows.
+const NO_WINDOW: i64 = 0;
+
+/// The elements of the collections of one store.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Spiller<V> {
+    pub(super) elements: ElementStore,
+    fingerprint: u32,
+    /// Whether an update returns an accumulator whose lists can be read.
+    pub(super) is_eager: bool,
+    /// Copies with their lists loaded, if they have spilled lists: of the accumulator that was last returned, and of the one that it
+    /// replaced.
+    pub(super) current: Option<V>,
+    pub(super) previous: Option<V>,
+    /// The latest event time of an update, which is the timestamp of elements in the changelog.
+    pub(super) time: i64,
+    /// A window start, and the rest of a name. No closed window has elements before that position.
+    pub(super) swept: (i64, Vec<u8>),
+    /// A reusable buffer for the current key.
+    pub(super) key: Vec<u8>,
+}
+
+impl<V: Accumulator> Spiller<V> {
+    pub(super) fn new(fingerprint: u32) -> Self {
+        let (elements, key, swept) = (ElementStore::default(), Vec::new(), (i64::MIN, Vec::new()));
+        Self { elements, fingerprint, is_eager: true, current: None, previous: None, time: i64::MIN, swept, key }
+    }
+
+    /// Notes that a window can have elements.
+    pub(super) fn reopen(&mut self, window: Window) {
+        if window.start.0 < self.swept.0 {
+            self.swept = (window.start.0, Vec::new());
+        }
+    }
+
+    /// Removes the elements of the windows before the first that a store still has, as many as its limit allows.
+    pub(super) fn sweep(&mut self, first_start: Option<i64>, store: &mut dyn Store) {
+        let (Self { elements, swept, .. }, end) = (self, first_start.unwrap_or(i64::MAX));
+        if swept.0 >= end {
+            return;
+        }
+        let (limit, first) = (store.limit(0), [&sortable(swept.0), &swept.1[..]].concat());
+        let closed = elements.scan(&[], &first).map(|(name, _)| name).take_while(|name| name[..] < sortable(end)[..]);
+        let names: Vec<Vec<u8>> = closed.take(limit).collect();
+        if names.len() < limit {
+            *swept = (end, Vec::new());
+        } else if let Some((start, rest)) = names.last().and_then(|name| name.split_first_chunk()) {
+            *swept = (from_sortable(*start), rest.to_vec());
+        }
+        store.limit(limit - names.len());
+        names.into_iter().for_each(|name| elements.set(name, None, true));
+    }
+
+    /// Changes an accumulator of a table, whose previous result may have to be retracted.
+    pub(super) fn update_row<K: Key>(
+        &mut self,
+        (key, time): (&K::Borrowed, i64),
+        value: &mut V,
+        change: impl FnOnce(&mut V),
+    ) {
+        let bytes = written::<K>(&mut self.key, key);
+        self.previous = is_partial(value).then(|| loaded(value.clone(), bytes, &self.elements));
+        change(value);
+        self.settle::<K>((key, time), NO_WINDOW, value);
+    }
+
+    pub(super) fn settle<K: Key>(&mut self, (key, time): (&K::Borrowed, i64), origin: i64, value: &mut V) {
+        let (key, fingerprint) = (written::<K>(&mut self.key, key), self.fingerprint);
+        each(value, key, |collection, owner| {
+            collection.settle(Owner { fingerprint, ..owner }, origin, &mut self.elements);
+        });
+        self.current = (self.is_eager && is_partial(value)).then(|| loaded(value.clone(), key, &self.elements));
+        self.time = self.time.max(time);
+    }
+}
+
+pub(super) fn each(value: &mut impl Accumulator, key: &[u8], mut visit: impl FnMut(&mut dyn Collection, Owner<'_>)) {
+    let mut owner = Owner { key, position: 0, fingerprint: 0 };
+    value.collections(&mut |collection| {
+        visit(collection, owner);
+        owner.position += 1;
+    });
+}
+
+fn is_partial(value: &mut impl Accumulator) -> bool {
+    let mut is_partial = false;
+    value.collections(&mut |collection| is_partial |= collection.is_partial());
+    is_partial
+}
+
+pub(super) fn loaded<V: Accumulator>(mut value: V, key: &[u8], elements: &ElementStore) -> V {
+    each(&mut value, key, |collection, owner| collection.load(owner, elements));
+    value
+}
+
+pub(super) fn remove_elements(value: &mut impl Accumulator, key: &[u8], elements: &mut ElementStore) {
+    each(value, key, |collection, owner| {
+        collection.origin().into_iter().for_each(|origin| elements.remove_all(&owner.prefix(origin)));
+    });
+}

@@ -1,0 +1,98 @@
+//! Which variables and fields an expression reads, as paths such as `event.customer.id`, and how its type depends on theirs.
+
+use syn::visit::{self, Visit};
+use syn::{BinOp, Expr, Member};
+
+/// The methods that return their receiver, or what it contains.
+const TRANSPARENT: [&str; 11] = [
+    "as_deref",
+    "as_ref",
+    "as_slice",
+    "clone",
+    "cloned",
+    "copied",
+    "to_owned",
+    "to_vec",
+    "unwrap",
+    "unwrap_or",
+    "unwrap_or_default",
+];
+
+/// A variable, followed by field names.
+#[derive(Debug)]
+pub(crate) struct Path {
+    pub(crate) segments: Vec<String>,
+    pub(crate) role: Role,
+}
+
+/// What an expression does with a path. Each role says less about the type of the result than the one before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Role {
+    /// The result contains its value.
+    #[default]
+    Value,
+    /// It is an operand, or is used in a method call. A number usually keeps its type.
+    Operand,
+    /// It is passed to a function, which declares its own result.
+    Argument,
+    /// It is cast, which gives the position of the symbol of an enum.
+    Cast,
+    /// It is compared or formatted.
+    Converted,
+}
+
+#[derive(Default)]
+struct Finder {
+    paths: Vec<Path>,
+    role: Role,
+}
+
+/// The longest paths in an expression. The arguments of macros are not parsed.
+pub(crate) fn paths(expression: &Expr) -> Vec<Path> {
+    let mut finder = Finder::default();
+    finder.visit_expr(expression);
+    finder.paths
+}
+
+fn segments(expression: &Expr) -> Option<Vec<String>> {
+    match expression {
+        Expr::Path(path) => Some(vec![path.path.get_ident()?.to_string()]),
+        Expr::Field(syn::ExprField { base, member: Member::Named(name), .. }) => {
+            Some([segments(base)?, vec![name.to_string()]].concat())
+        }
+        _ => None,
+    }
+}
+
+/// The role of the parts of an expression.
+fn role_within(expression: &Expr) -> Role {
+    use BinOp::{Eq, Ge, Gt, Le, Lt, Ne};
+    match expression {
+        Expr::Cast(_) => Role::Cast,
+        Expr::Binary(syn::ExprBinary { op: Eq(_) | Ne(_) | Lt(_) | Le(_) | Gt(_) | Ge(_), .. }) => Role::Converted,
+        Expr::MethodCall(call) if call.method == "to_string" => Role::Converted,
+        Expr::MethodCall(call) if TRANSPARENT.iter().any(|name| call.method == name) => Role::Value,
+        // Such as `Some(x)` and `Reverse(x)`.
+        Expr::Call(call) if is_constructor(&call.func) => Role::Value,
+        Expr::Call(_) => Role::Argument,
+        Expr::Paren(_) | Expr::Reference(_) | Expr::Tuple(_) | Expr::Array(_) | Expr::Unary(_) => Role::Value,
+        _ => Role::Operand,
+    }
+}
+
+fn is_constructor(callee: &Expr) -> bool {
+    let name = if let Expr::Path(callee) = callee { callee.path.segments.last() } else { None };
+    name.is_some_and(|name| name.ident.to_string().starts_with(char::is_uppercase))
+}
+
+impl<'ast> Visit<'ast> for Finder {
+    fn visit_expr(&mut self, expression: &'ast Expr) {
+        let outer = self.role;
+        if let Some(segments) = segments(expression) {
+            return self.paths.push(Path { segments, role: outer });
+        }
+        self.role = outer.max(role_within(expression));
+        visit::visit_expr(self, expression);
+        self.role = outer;
+    }
+}
