@@ -3,6 +3,7 @@
 //! `provision` computes the plan. The modules here add the checks that have to read records:
 //! * [`state`]: state stores that must be rebuilt.
 //! * [`partitioning`]: join inputs that are not co-partitioned.
+//! * [`growth`], [`history`]: partitions that are added under state, or were added before it.
 //! * [`abandoned`]: unread records in internal topics that a flow no longer uses.
 //! * [`wire_format`]: external topics that have a schema but are declared without one.
 //! * [`latest`]: the sample of recent records that these checks inspect.
@@ -12,6 +13,7 @@
 mod abandoned;
 mod backlog;
 mod growth;
+mod history;
 mod latest;
 mod origin;
 mod partitioning;
@@ -89,6 +91,7 @@ async fn observe_and_plan(
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;
+        plan.problems.extend(Box::pin(history::problems(topology, &observed, connection)).await);
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
     }
     provision::measure(connection, &mut plan).await?;

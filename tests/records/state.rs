@@ -1,5 +1,9 @@
 //! What `plan` learns from records: of what processors keep, and of where keys are.
 
+use std::time::Duration;
+
+use rdkafka::config::ClientConfig;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
 use topology_tests::project::edit;
 
@@ -122,4 +126,39 @@ fn a_plan_warns_when_keys_of_a_declared_topic_leave_their_state() {
     edit(&site.path().join("schemas/order.avsc"), r#""namespace""#, r#""doc": "One.", "namespace""#);
     let plan = site.run(&["plan"]).expect_code(0).stdout;
     assert!(plan.contains("Processor match will not find its state") && !plan.contains("-partitioning"), "{plan}");
+}
+
+#[test]
+fn a_plan_refuses_new_state_over_records_of_an_earlier_partition_count() {
+    let site = Site::start();
+    site.redeclare(&[("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
+    let (manifest, bootstrap) = (site.path().join("topology.yaml"), site.variables()[0].1.to_owned());
+    let write = |partitioner: &str, topic: &str| {
+        let mut config = ClientConfig::new();
+        let producer: BaseProducer =
+            config.set("bootstrap.servers", &bootstrap).set("partitioner", partitioner).create().expect("it is valid");
+        (0..100).for_each(|key| {
+            producer.send(BaseRecord::to(topic).key(&key.to_string()).payload("tea")).expect("it fits");
+        });
+        producer.flush(Duration::from_mins(1)).expect("the records are written");
+    };
+    write("murmur2", "notes");
+    write("consistent", "orders");
+    site.redeclare(&[("compact, partitions: 2,", "compact, partitions: 6,")]);
+    let count = |topic| {
+        format!("{topic}: {{ source: {topic} }}, all-{topic}: {{ from: {topic}, aggregate: count(), into: long }}")
+    };
+    edit(
+        &manifest,
+        "consumers:\n",
+        &format!("processors:\n  counter: {{ flow: {{ {}, {} }} }}\nconsumers:\n", count("notes"), count("orders")),
+    );
+    let plan = site.run(&["plan"]).expect_code(1).stdout;
+    assert!(
+        plan.contains("`counter` would read records that `notes` has placed in 2 partitions instead of 6"),
+        "{plan}"
+    );
+    assert!(!plan.contains("that `orders` has placed"), "{plan}");
+    edit(&manifest, "all-notes: { from: notes,", "keyed: { from: notes, key_by: key }, all-notes: { from: keyed,");
+    site.run(&["plan"]).expect_code(0);
 }

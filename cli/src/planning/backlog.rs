@@ -25,7 +25,8 @@ pub(super) async fn unread(
         .map_err(|error| error.to_string())
 }
 
-async fn committed(group: &GroupId, connection: &Connection) -> Result<BTreeMap<PartitionId, i64>, String> {
+/// The committed offsets of a group.
+pub(super) async fn committed(group: &GroupId, connection: &Connection) -> Result<BTreeMap<PartitionId, i64>, String> {
     let statuses = provision::groups(connection, std::slice::from_ref(group)).await;
     let statuses = statuses.map_err(|error| error.to_string())?;
     if let Some(problem) = statuses.iter().find_map(|status| status.problem.clone()) {

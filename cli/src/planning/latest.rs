@@ -1,4 +1,4 @@
-//! Samples the most recent records of topics, for checks that metadata cannot answer.
+//! Samples the first or the most recent records of topics, for checks that metadata cannot answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use codec::state_schema::WRITER_KEY;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
-use records::partitions::PartitionId;
+use records::partitions::{Bounds, PartitionId};
 use records::{Reader, Record};
 
 use super::read;
@@ -40,6 +40,27 @@ pub(super) async fn records<'t>(
     let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
     let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
+}
+
+/// The first records of the first partitions of a topic, as far as they can be read.
+pub(super) async fn first_records(
+    topic: &str,
+    observed: &Observed,
+    connection: &Connection,
+) -> BTreeMap<i32, Vec<Record>> {
+    let (partitions, mut first) =
+        (read::partitions([topic].into_iter(), observed, PARTITIONS), BTreeMap::<_, Vec<_>>::new());
+    let search = async {
+        let range = |_: &PartitionId, bounds: Bounds| bounds.first..bounds.end.min(bounds.first + OFFSETS);
+        let mut reader = read::open_ranges(&partitions, connection, range)?;
+        while let Some(record) = reader.next().await? {
+            first.entry(record.place.partition).or_default().push(record);
+        }
+        Ok::<_, records::Error>(())
+    };
+    // A plan does not require the Read ACL.
+    tokio::time::timeout(READ_TIMEOUT, search).await.ok();
+    first
 }
 
 /// Whether these changelogs have recent records, but no checkpoint among them. Release 0.1.0 wrote none.

@@ -34,9 +34,18 @@ pub(super) fn open(
     connection: &Connection,
     mut start: impl FnMut(&PartitionId, Bounds) -> i64,
 ) -> Result<Reader, records::Error> {
+    open_ranges(partitions, connection, |partition, bounds| start(partition, bounds)..bounds.end)
+}
+
+/// Reads the offsets of each partition that `offsets` chooses.
+pub(super) fn open_ranges(
+    partitions: &[PartitionId],
+    connection: &Connection,
+    mut offsets: impl FnMut(&PartitionId, Bounds) -> std::ops::Range<i64>,
+) -> Result<Reader, records::Error> {
     let range = |(partition, bounds): (PartitionId, Bounds)| {
-        let range = Range { from: start(&partition, bounds), to: Some(bounds.end) };
-        (partition, range)
+        let offsets = offsets(&partition, bounds);
+        (partition, Range { from: offsets.start, to: Some(offsets.end) })
     };
     let ranges = bounds(partitions, connection)?.into_iter().map(range).collect();
     Reader::open(&operate::context::cluster(connection), ranges)
