@@ -75,6 +75,9 @@ impl ClientConfig {
         &self,
         create: impl FnOnce(&rdkafka::ClientConfig) -> KafkaResult<T>,
     ) -> KafkaResult<Authenticated<T>> {
+        // If librdkafka initialized OpenSSL, that would free its global state at exit, while the threads of clients still use it.
+        #[cfg(feature = "tls")]
+        openssl::init();
         let mut properties = self.properties.clone();
         if self.credentials.has_token() {
             properties.remove("sasl.mechanisms").set("sasl.mechanism", "OAUTHBEARER");
