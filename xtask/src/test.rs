@@ -51,6 +51,9 @@ const PORTABLE_HOST: &str = "portable host";
 /// The integration suites that start no server. Any other one is assumed to.
 const WITHOUT_SERVERS: [&str; 3] = ["codegen/it", "tests/schemas", "tests/streams"];
 
+/// The suite that runs `topology test` on what it has compiled. At a low priority, busy cores make that exceed its time limit.
+const WITH_TIME_LIMIT: &str = "tests/streams";
+
 /// The variables with which tests try more seeds and kills than fit into CI.
 const LONG: [(&str, &str); 3] =
     [("TOPOLOGY_SIMULATION", "0..500"), ("TOPOLOGY_TEST_KILLS", "200"), ("TOPOLOGY_REGISTRY_KILLS", "200")];
@@ -146,7 +149,8 @@ fn schedule(runner: &Runner, suites: &[Suite], lints: &Lints) {
     let (with_servers, without_servers): (Vec<&Suite>, Vec<&Suite>) = others.into_iter().partition(starts_servers);
     let (light, heavy): (Vec<&Suite>, Vec<&Suite>) = with_servers.iter().partition(|suite| suite.name() == LIGHT);
     let test = |suite: &&Suite| runner.test(suite, &["--skip", COMPILING], Priority::Normal);
-    let compile = |suite: &&Suite| runner.test(suite, &[COMPILING], Priority::Low);
+    let priority = |suite: &Suite| if suite.name() == WITH_TIME_LIMIT { Priority::Normal } else { Priority::Low };
+    let compile = |suite: &&Suite| runner.test(suite, &[COMPILING], priority(suite));
     thread::scope(|scope| {
         let background = scope.spawn(|| {
             cargo_steps(runner);
