@@ -77,7 +77,9 @@ impl ClientConfig {
     ) -> KafkaResult<Authenticated<T>> {
         // If librdkafka initialized OpenSSL, that would free its global state at exit, while the threads of clients still use it.
         #[cfg(feature = "tls")]
-        openssl::init();
+        if self.get("security.protocol").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("plaintext")) {
+            openssl::init();
+        }
         let mut properties = self.properties.clone();
         if self.credentials.has_token() {
             properties.remove("sasl.mechanisms").set("sasl.mechanism", "OAUTHBEARER");
