@@ -28,8 +28,9 @@ pub(super) async fn problems(topology: &Topology, observed: &Observed, connectio
             let count = i32::try_from(found.partitions.max(topic.partitions.value.get())).unwrap_or(i32::MAX);
             let sample = latest::first_records(name, observed, connection).await;
             let Some(earlier) = earlier_count(&sample, count) else { continue };
-            let committed = backlog::committed(&processor.reading.group, connection).await.unwrap_or_default();
-            if committed.keys().all(|(topic, _)| topic != name) {
+            // A group that this principal may not describe can have offsets.
+            let committed = backlog::committed(&processor.reading.group, connection).await;
+            if committed.is_ok_and(|committed| committed.keys().all(|(topic, _)| topic != name)) {
                 problems.push(problem(service, name, (earlier, count)));
             }
         }
