@@ -100,6 +100,10 @@ const CLAIMS: &[Claim] = &[
     ("a_copier_that_is_fenced_again_and_again_goes_on", recovery::a_copier_that_is_fenced_again_and_again_goes_on),
     ("a_copier_whose_end_txn_times_out_goes_on", recovery::a_copier_whose_end_txn_times_out_goes_on),
     (
+        "a_copier_reconnects_after_metadata_without_brokers",
+        recovery::a_copier_reconnects_after_metadata_without_brokers,
+    ),
+    (
         "services_say_that_their_broker_hangs_and_end_in_time",
         recovery::services_say_that_their_broker_hangs_and_end_in_time,
     ),

@@ -15,12 +15,12 @@ use crate::process::Service;
 const REPLACED: &str = "the transactional producer has failed and is replaced";
 
 /// Runs a copier under load while `disturb` does its work, and claims that it copies each record once.
-fn copies_once_despite(disturb: impl FnOnce(&Cluster, &Service)) {
+fn copies_once_despite(environment: &[(&str, &str)], disturb: impl FnOnce(&Cluster, &Service)) {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);
     admin::create(&cluster, "copies", 2, &[]);
     let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
-    let copier = Service::start("copier once", &cluster, &[SESSION[1]]);
+    let copier = Service::start("copier once", &cluster, &[&[SESSION[1]], environment].concat());
     commits_again(&cluster, &copier);
     disturb(&cluster, &copier);
     commits_again(&cluster, &copier);
@@ -40,7 +40,7 @@ fn commits_again(cluster: &Cluster, copier: &Service) {
 }
 
 pub(crate) fn a_copier_that_is_fenced_again_and_again_goes_on() {
-    copies_once_despite(|cluster, copier| {
+    copies_once_despite(&[], |cluster, copier| {
         poll::until("it was fenced three times", 120, || {
             // As after a pause: the transaction that is open, if there is one, has timed out.
             cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
@@ -51,10 +51,28 @@ pub(crate) fn a_copier_that_is_fenced_again_and_again_goes_on() {
 }
 
 pub(crate) fn a_copier_whose_end_txn_times_out_goes_on() {
-    copies_once_despite(|cluster, copier| {
+    copies_once_despite(&[], |cluster, copier| {
         let timeout = RequestFault::api("EndTxn", Mishap::Fail { error: "REQUEST_TIMED_OUT".to_owned() });
         cluster.inject(Fault::Requests(timeout.times(4))).expect("a fault can be injected");
         copier.wait_for(REPLACED, 2);
+    });
+}
+
+/// Apache Kafka lists no broker for a moment after a long pause, while all of them are fenced. The fault gives the same response.
+pub(crate) fn a_copier_reconnects_after_metadata_without_brokers() {
+    // A producer looks for its group coordinator again when an idle connection closes.
+    let environment = [
+        ("TOPOLOGY_KAFKA_TOPIC_METADATA_REFRESH_INTERVAL_MS", "100"),
+        ("TOPOLOGY_KAFKA_CONNECTIONS_MAX_IDLE_MS", "2000"),
+    ];
+    copies_once_despite(&environment, |cluster, copier| {
+        let empty = RequestFault::api("Metadata", Mishap::Fail { error: "LEADER_NOT_AVAILABLE".to_owned() });
+        let empty = Fault::Requests(RequestFault { client_id: Some("copier-0".to_owned()), ..empty });
+        cluster.inject(empty.clone()).expect("a fault can be injected");
+        poll::until("all of its clients have had time to refresh their metadata", 60, || {
+            if cluster.faults().iter().any(|fault| fault.hits >= 10) { Ok(()) } else { Err(copier.said()) }
+        });
+        cluster.lift(&empty).expect("the fault is active");
     });
 }
 

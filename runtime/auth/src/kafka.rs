@@ -1,18 +1,21 @@
 //! Creates librdkafka clients that always have the current certificate and token.
 //!
 //! librdkafka reads a certificate only once, and the Rust client refreshes a token only while it is polled, without SASL
-//! extensions. `handshake` and `oauthbearer` close these gaps; they are the only `unsafe` code of the crate.
+//! extensions. `handshake` and `oauthbearer` close these gaps, and `rebootstrap` reconnects a client that has lost all of its
+//! brokers. They are the only `unsafe` code of the crate.
 
 #[cfg(feature = "tls")]
 mod handshake;
 mod oauthbearer;
+mod rebootstrap;
 
+use std::ffi::CString;
 use std::fmt;
 use std::ops::Deref;
 
 use rdkafka::admin::AdminClient;
 use rdkafka::client::{Client, ClientContext, NativeClient};
-use rdkafka::config::FromClientConfigAndContext;
+use rdkafka::config::{FromClientConfigAndContext, RDKafkaLogLevel};
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext, StreamConsumer};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::producer::{FutureProducer, Producer as _, ProducerContext, ThreadedProducer};
@@ -29,8 +32,9 @@ pub struct ClientConfig {
 
 /// A client that receives new tokens for as long as it exists.
 pub struct Authenticated<T> {
-    // Declared first, so that it is dropped before the client that it points to.
+    // Declared first, so that they are dropped before the client that they point to.
     _subscription: Option<Subscription>,
+    _watch: rebootstrap::Watch,
     client: T,
 }
 
@@ -81,6 +85,10 @@ impl ClientConfig {
             openssl::init();
         }
         let mut properties = self.properties.clone();
+        // The Rust client sets a log level of its own, which would hide the output of this property.
+        if self.get("debug").is_some() {
+            properties.set_log_level(RDKafkaLogLevel::Debug);
+        }
         if self.credentials.has_token() {
             properties.remove("sasl.mechanisms").set("sasl.mechanism", "OAUTHBEARER");
         }
@@ -97,7 +105,10 @@ impl ClientConfig {
                 return Err(KafkaError::ClientCreation(reason.to_owned()));
             }
         };
-        Ok(oauthbearer::subscribe(client, &self.credentials))
+        let watch = rebootstrap::watch(client.native(), self.get("bootstrap.servers").unwrap_or_default())
+            .map_err(|error| KafkaError::ClientCreation(format!("cannot start a thread: {error}")))?;
+        let subscription = oauthbearer::subscribe(client.native(), &self.credentials);
+        Ok(Authenticated { _subscription: subscription, _watch: watch, client })
     }
 }
 
@@ -107,6 +118,10 @@ impl<T> Deref for Authenticated<T> {
     fn deref(&self) -> &T {
         &self.client
     }
+}
+
+fn c_string(text: &str) -> CString {
+    CString::new(text.replace('\0', "")).unwrap_or_default()
 }
 
 /// A client of `rdkafka`.

@@ -5,25 +5,26 @@ use std::ffi::{CString, c_char};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rdkafka::bindings::{rd_kafka_oauthbearer_set_token, rd_kafka_oauthbearer_set_token_failure, rd_kafka_t};
+use rdkafka::client::NativeClient;
 use rdkafka::types::RDKafkaRespErr;
 
-use super::{Authenticated, KafkaClient};
+use super::c_string;
+use crate::token::Subscription;
 use crate::{Credentials, Error, Token};
 
 /// The lifetime that librdkafka is told if the real one is unknown.
 const UNKNOWN_LIFETIME: Duration = Duration::from_secs(10 * 365 * 86_400);
 
-pub(super) fn subscribe<T: KafkaClient>(client: T, credentials: &Credentials) -> Authenticated<T> {
-    let subscription = credentials.tokens.as_ref().map(|tokens| {
+pub(super) fn subscribe(client: &NativeClient, credentials: &Credentials) -> Option<Subscription> {
+    credentials.tokens.as_ref().map(|tokens| {
         let extensions =
             credentials.extensions.iter().flat_map(|(name, value)| [c_string(name), c_string(value)]).collect();
-        let handle = Handle { client: client.native().ptr(), extensions };
+        let handle = Handle { client: client.ptr(), extensions };
         tokens.subscribe(Box::new(move |outcome| handle.set(outcome)))
-    });
-    Authenticated { _subscription: subscription, client }
+    })
 }
 
-/// A live client: the subscription that owns this ends before [`Authenticated`] drops the client.
+/// A live client: the subscription that owns this ends before [`Authenticated`](super::Authenticated) drops the client.
 struct Handle {
     client: *mut rd_kafka_t,
     /// Alternating names and values.
@@ -68,8 +69,4 @@ impl Handle {
             }
         }
     }
-}
-
-fn c_string(text: &str) -> CString {
-    CString::new(text.replace('\0', "")).unwrap_or_default()
 }
