@@ -4,10 +4,12 @@
 //! older and newer values. `topology plan` reads them to check a change. They are JSON, and fields are only added.
 
 mod accumulator;
+mod chunk;
 
 use serde::{Deserialize, Serialize};
 
-pub use accumulator::{Accumulator, Chunk, Function, Mismatch};
+pub use accumulator::{Accumulator, Function, Mismatch};
+pub use chunk::Chunk;
 
 /// The start of the key of a [`StateSchema`], with the format version. Its id follows as eight bytes.
 pub const SCHEMA_KEY: &[u8] = b"\xff\xfftopology-schema\x01";
