@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use codec::state_schema::{Definition, Layout, RowType, StateSchema};
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
@@ -160,5 +161,48 @@ fn a_plan_refuses_new_state_over_records_of_an_earlier_partition_count() {
     );
     assert!(!plan.contains("that `orders` has placed"), "{plan}");
     edit(&manifest, "all-notes: { from: notes,", "keyed: { from: notes, key_by: key }, all-notes: { from: keyed,");
+    site.run(&["plan"]).expect_code(0);
+}
+
+const LOOKUP: &str = "\
+processors:
+  view:
+    flow:
+      orders: { table: orders }
+      notes:  { source: notes }
+      ids:    { from: notes, join: orders, into: string, map: other.id.clone() }
+      seen:   { from: ids, peek: event }
+consumers:
+";
+
+#[test]
+fn a_plan_refuses_to_drop_an_alias_that_stored_values_need() {
+    let site = Site::start();
+    let schema = site.path().join("schemas/order.avsc");
+    edit(&schema, r#""type": "double""#, r#""type": "double", "default": 0"#);
+    site.redeclare(&[("consumers:\n", LOOKUP), ("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
+    let producer: BaseProducer =
+        ClientConfig::new().set("bootstrap.servers", site.variables()[0].1).create().expect("it is valid");
+    let write = |partition, key: &[u8], value: Option<&[u8]>| {
+        let record = BaseRecord::to("shop-view-orders-changelog").partition(partition).key(key);
+        producer.send(BaseRecord { payload: value, ..record }).expect("it fits");
+        producer.flush(Duration::from_mins(1)).expect("the record is written");
+    };
+    // Only partition 1 was written while the field had its alias.
+    for (partition, fingerprint, field) in [(0, 1_u32, r#""total""#), (1, 2, r#""amount", "aliases": ["total"]"#)] {
+        let fields = format!(r#"{{"name": "id", "type": "string"}}, {{"name": {field}, "type": "double"}}"#);
+        let text = format!(r#"{{"type": "record", "name": "shop.Order", "fields": [{fields}]}}"#);
+        let rows = vec![RowType { is_wrapped: false, schemas: vec![Definition::avro("shop.Order", &text)] }];
+        let recorded = StateSchema { fingerprint, layout: Layout::Table, can_evolve: true, rows, accumulator: None };
+        write(partition, &StateSchema::key(fingerprint.into()), Some(&serde_json::to_vec(&recorded).unwrap()));
+        write(partition, b"tea", Some(&[&fingerprint.to_be_bytes()[..], &[0], &7.5_f64.to_le_bytes()].concat()));
+    }
+    let plan = site.run(&["plan"]).expect_code(1).stdout;
+    assert!(plan.contains("stored values have `amount` under its earlier name `total`"), "{plan}");
+    edit(&schema, r#""name": "amount""#, r#""name": "amount", "aliases": ["total"]"#);
+    site.run(&["plan"]).expect_code(0);
+
+    edit(&schema, r#", "aliases": ["total"]"#, "");
+    write(0, b"tea", None);
     site.run(&["plan"]).expect_code(0);
 }

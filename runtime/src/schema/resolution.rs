@@ -62,12 +62,23 @@ pub(crate) enum Resolution {
 
 /// What becomes of a symbol that the reader's enum does not have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
 pub(crate) enum UnknownSymbols {
     /// It is read as the default of that enum, if it has one.
     Default,
     /// The record cannot be read.
-    #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
     Refuse,
+}
+
+/// What is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    /// The records of a topic, as the specification says.
+    Topic,
+    /// The values of a state store. A previous version can take them over and write them back, so a field that the writer has
+    /// renamed is also found by the writer's alias.
+    #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
+    Store(UnknownSymbols),
 }
 
 /// How to rewrite one writer's bytes.
@@ -83,7 +94,7 @@ pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Resu
     if same::are_same(&arena, writer, reader) {
         return Ok(Resolution::Same);
     }
-    Plan::compile(&arena, [writer, reader], UnknownSymbols::Default).map(Resolution::Transcode)
+    Plan::compile(&arena, [writer, reader], Origin::Topic).map(Resolution::Transcode)
 }
 
 fn parse(writer: &str, references: &[String], reader: &str) -> Result<(Arena, [NodeId; 2]), ResolutionError> {
@@ -94,8 +105,8 @@ fn parse(writer: &str, references: &[String], reader: &str) -> Result<(Arena, [N
 }
 
 impl Plan {
-    fn compile(arena: &Arena, [writer, reader]: [NodeId; 2], symbols: UnknownSymbols) -> Result<Self, ResolutionError> {
-        let mut compiler = Compiler::new(arena, symbols);
+    fn compile(arena: &Arena, [writer, reader]: [NodeId; 2], origin: Origin) -> Result<Self, ResolutionError> {
+        let mut compiler = Compiler::new(arena, origin);
         let start = compiler.step(writer, reader)?;
         Ok(Self { steps: compiler.into_steps(), start })
     }
@@ -111,7 +122,7 @@ impl Plan {
     /// A plan even for identical encodings, because only a plan finds the end of a record inside other data.
     pub(crate) fn between(writer: &str, reader: &str, symbols: UnknownSymbols) -> Result<Self, ResolutionError> {
         let (arena, [writer, reader]) = parse(writer, &[], reader)?;
-        Self::compile(&arena, [writer, reader], symbols)
+        Self::compile(&arena, [writer, reader], Origin::Store(symbols))
     }
 
     /// Re-encodes the record at the start of `bytes`. Returns it with the number of bytes that it had.

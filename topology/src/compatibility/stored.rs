@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use codec::state_schema::{Accumulator, Definition, Layout, Mismatch, RowType, StateSchema};
-use schema::avro::{NamedKind, NamedType, Type};
+use schema::avro::{Field, NamedKind, NamedType, Type};
 use schema::compatibility::{Difference, Effect, Policy, compare};
 use schema::{Document, Format, Referenced, Source, Strictness};
 
@@ -50,6 +50,14 @@ pub enum Unreadable {
     /// A compatible change alters rows that a later stage has seen, so their retractions would not undo them.
     #[error("a later stage retracts these rows, and their conversion would change them: {0}")]
     Altered(String),
+    /// An earlier version has renamed a field of theirs, which would get its default because it no longer has the alias.
+    #[error("stored values have `{field}` under its earlier name `{alias}`; give the field that alias again")]
+    Alias {
+        /// The current name.
+        field: String,
+        /// The name in the stored values.
+        alias: String,
+    },
     /// An aggregation cannot continue with its accumulators.
     #[error(transparent)]
     Accumulator(#[from] Mismatch),
@@ -88,6 +96,16 @@ impl RowSchemas {
     /// The first reason why they would be misread.
     pub fn reads_unconverted(&self, writer: &Self) -> Result<Vec<Difference>, Unreadable> {
         self.check(writer, Accumulator::compares_like)
+    }
+
+    /// Checks that the fields that `renamer` has renamed are still found in the rows of `writer`.
+    ///
+    /// # Errors
+    ///
+    /// The first alias that is missing.
+    pub fn retains_aliases(&self, writer: &Self, renamer: &Self) -> Result<(), Unreadable> {
+        let mut rows = self.rows.iter().zip(&writer.rows).zip(&renamer.rows);
+        rows.find_map(|((own, written), renamed)| own.missing_alias(written, renamed)).map_or(Ok(()), Err)
     }
 
     fn check(
@@ -144,14 +162,48 @@ impl Row {
     fn parse(definitions: RowType) -> Self {
         Self { documents: definitions.schemas.iter().map(parse).collect(), definitions }
     }
+
+    /// All Avro records, including nested ones, with their fields.
+    fn records(&self) -> impl Iterator<Item = (&NamedType, &[Field])> {
+        let schemas = self.documents.iter().flatten().filter_map(|document| match &**document {
+            Document::Avro(avro) => Some(avro.schemas()),
+            _ => None,
+        });
+        schemas.flat_map(|schemas| schemas.iter()).filter_map(|(_, named)| match &named.kind {
+            NamedKind::Record(fields) => Some((named, fields.as_slice())),
+            _ => None,
+        })
+    }
+
+    /// The fields of its version of another version's record.
+    fn fields_of(&self, other: &NamedType) -> &[Field] {
+        self.records().find(|(own, _)| is_same_type(own, other)).map_or(&[], |(_, fields)| fields)
+    }
+
+    fn missing_alias(&self, writer: &Self, renamer: &Self) -> Option<Unreadable> {
+        let is_called =
+            |field: &Field, name: &str| *field.name == *name || field.aliases.iter().any(|alias| **alias == *name);
+        writer.records().find_map(|(record, written)| {
+            written.iter().find_map(|stored| {
+                let renamed = renamer.fields_of(record).iter().find(|field| is_called(field, &stored.name))?;
+                let own = self.fields_of(record).iter().find(|field| is_called(field, &renamed.name))?;
+                let is_found = written.iter().any(|field| is_called(own, &field.name) || is_called(field, &own.name));
+                (!is_found).then(|| Unreadable::Alias { field: own.name.to_string(), alias: stored.name.to_string() })
+            })
+        })
+    }
+}
+
+/// Whether a type has the name of an earlier one, or has it as an alias.
+fn is_same_type(own: &NamedType, earlier: &NamedType) -> bool {
+    own.aliases.iter().chain([&own.name]).any(|name| name.name == earlier.name.name)
 }
 
 /// A symbol of the writer that the reader would replace with the default of its enum.
 fn removed_symbol<'w>(reader: &Document, writer: &'w Document) -> Option<&'w str> {
     let (Document::Avro(reader), Document::Avro(writer)) = (reader, writer) else { return None };
     writer.schemas().iter().find_map(|(_, written)| {
-        let is_it = |own: &&NamedType| own.aliases.iter().chain([&own.name]).any(|name| name.name == written.name.name);
-        let own = reader.schemas().iter().map(|(_, own)| own).find(is_it)?;
+        let own = reader.schemas().iter().map(|(_, own)| own).find(|own| is_same_type(own, written))?;
         let (NamedKind::Enum { symbols, .. }, NamedKind::Enum { symbols: known, default: Some(_) }) =
             (&written.kind, &own.kind)
         else {

@@ -48,17 +48,26 @@ pub(super) async fn check(
         return Some(super::notice(store));
     }
     let reader = RowSchemas::declared(topology, rows);
-    let writers = contents.values().flat_map(|content| content.writers(store.form));
+    // Most partitions record the same schemas, which are parsed only once.
+    let mut versions: Vec<(&StateSchema, RowSchemas)> = Vec::new();
+    for recorded in contents.values().flat_map(|content| content.schemas.values()) {
+        if versions.iter().all(|(known, _)| *known != recorded) {
+            versions.push((recorded, RowSchemas::recorded(recorded)));
+        }
+    }
+    let writers: Vec<&StateSchema> = contents.values().flat_map(|content| content.writers(store.form)).collect();
     let mut incompatibility = None;
-    for writer in writers {
-        let (is_unconverted, schemas) = (are_equivalent(writer.fingerprint, store.form), RowSchemas::recorded(writer));
-        let reason = match if is_unconverted { reader.reads_unconverted(&schemas) } else { reader.reads(&schemas) } {
+    for (writer, schemas) in versions.iter().filter(|(version, _)| writers.contains(version)) {
+        let is_unconverted = are_equivalent(writer.fingerprint, store.form);
+        let outcome = if is_unconverted { reader.reads_unconverted(schemas) } else { reader.reads(schemas) };
+        let aliases = |_| versions.iter().try_for_each(|(_, renamer)| reader.retains_aliases(schemas, renamer));
+        let reason = match outcome.and_then(aliases) {
             // The flow has changed, not a schema.
             Err(Unreadable::Accumulator(Mismatch::Definition)) => return Some(super::notice(store)),
             Err(Unreadable::Layout) if rows.accumulator.is_some() => return Some(super::notice(store)),
             Err(reason) => Some(reason.to_string()),
-            Ok(_) if writer.can_evolve || is_unconverted => None,
-            Ok(_) => Some("the flow retracts or joins these rows in their serialized form".to_owned()),
+            Ok(()) if writer.can_evolve || is_unconverted => None,
+            Ok(()) => Some("the flow retracts or joins these rows in their serialized form".to_owned()),
         };
         incompatibility = incompatibility.or(reason);
     }

@@ -6,7 +6,7 @@ use topology_codec::dynamic::{Arena, Field, Logical, Name, Node, NodeId, Primiti
 
 use super::run::{Record, Slot, Step, StepId};
 use super::same::fit;
-use super::{MAX_DEPTH, ResolutionError, UnknownSymbols};
+use super::{MAX_DEPTH, Origin, ResolutionError, UnknownSymbols};
 
 /// The maximum number of type pairs, which bounds the memory that an untrusted schema can use.
 const MAX_STEPS: usize = 100_000;
@@ -20,20 +20,12 @@ pub(super) struct Compiler<'a> {
     order: Vec<(NodeId, NodeId)>,
     path: Vec<String>,
     depth: usize,
-    unknown_symbols: UnknownSymbols,
+    origin: Origin,
 }
 
 impl<'a> Compiler<'a> {
-    pub(super) fn new(arena: &'a Arena, unknown_symbols: UnknownSymbols) -> Self {
-        Self {
-            arena,
-            steps: Vec::new(),
-            known: HashMap::new(),
-            order: Vec::new(),
-            path: Vec::new(),
-            depth: 0,
-            unknown_symbols,
-        }
+    pub(super) fn new(arena: &'a Arena, origin: Origin) -> Self {
+        Self { arena, steps: Vec::new(), known: HashMap::new(), order: Vec::new(), path: Vec::new(), depth: 0, origin }
     }
 
     pub(super) fn into_steps(self) -> Vec<Step> {
@@ -99,7 +91,7 @@ impl<'a> Compiler<'a> {
                 Ok(enumeration(
                     symbols,
                     known,
-                    default.as_deref().filter(|_| self.unknown_symbols == UnknownSymbols::Default),
+                    default.as_deref().filter(|_| self.origin != Origin::Store(UnknownSymbols::Refuse)),
                 ))
             }
             (Node::Array(from), Node::Array(to)) => self.step(*from, *to).map(Step::Array),
@@ -145,7 +137,9 @@ impl<'a> Compiler<'a> {
         let mut fields = Vec::with_capacity(written.len());
         for (place, field) in written.iter().enumerate() {
             self.path.push(field.name.clone());
-            let target = target(field, read).filter(|(slot, _)| matches!(slots.get(*slot), Some(None)));
+            let earlier = || earlier_name(field, written, read).filter(|_| self.origin != Origin::Topic);
+            let target =
+                target(field, read).or_else(earlier).filter(|(slot, _)| matches!(slots.get(*slot), Some(None)));
             let step = match target {
                 Some((slot, reader)) => {
                     if let Some(open) = slots.get_mut(slot) {
@@ -216,6 +210,12 @@ fn target<'r>(written: &Field, read: &'r [Field]) -> Option<(usize, &'r Field)> 
     let by_name = read.iter().position(|field| field.name == written.name);
     let slot = by_name.or_else(|| read.iter().position(|field| field.aliases.contains(&written.name)))?;
     read.get(slot).map(|field| (slot, field))
+}
+
+/// The reader's field that is named like an alias of a writer's field, unless another written field goes to it.
+fn earlier_name<'r>(renamed: &Field, written: &[Field], read: &'r [Field]) -> Option<(usize, &'r Field)> {
+    let is_taken = |slot: usize| written.iter().any(|other| target(other, read).is_some_and(|(own, _)| own == slot));
+    read.iter().enumerate().find(|(slot, field)| renamed.aliases.contains(&field.name) && !is_taken(*slot))
 }
 
 fn names_match(writer: &Name, reader: &Name) -> bool {

@@ -229,6 +229,15 @@ fn a_renamed_record_is_read_through_its_alias() {
 }
 
 #[test]
+fn the_previous_version_reads_a_renamed_field_under_its_old_name() {
+    row!(Before(i32) = |number| number, "User", r#"{"name":"age","type":"int","default":0}"#);
+    row!(After(i32) = |number| number, "User", r#"{"name":"years","aliases":["age"],"type":"int","default":0}"#);
+    let (before, after) = (schema(1, Layout::Table).avro::<Before>(), schema(2, Layout::Table).avro::<After>());
+    let converted = catalog(before, &after).convert(b"a", b"\0\0\0\x02\x0e").map(Cow::into_owned);
+    assert_eq!(converted, Ok(b"\0\0\0\x01\x0e".to_vec()));
+}
+
+#[test]
 fn another_logical_type_is_refused_although_the_fingerprint_is_the_same() {
     let version = |id| StoreSchema::new("changelog", id, 1, Layout::Table);
     let mut catalog = SchemaCatalog::new(version(1).avro::<Date>());
