@@ -2,7 +2,7 @@
 //!
 //! librdkafka reads a certificate only once, and the Rust client refreshes a token only while it is polled, without SASL
 //! extensions. `handshake` and `oauthbearer` close these gaps, and `rebootstrap` reconnects a client that has lost all of its
-//! brokers. They are the only `unsafe` code of the crate.
+//! brokers. These three modules are the only `unsafe` code of the crate.
 
 #[cfg(feature = "tls")]
 mod handshake;
@@ -85,8 +85,9 @@ impl ClientConfig {
             openssl::init();
         }
         let mut properties = self.properties.clone();
-        // The Rust client sets a log level of its own, which would hide the output of this property.
-        if self.get("debug").is_some() {
+        // The Rust client sets a log level of its own, which hides the output of this property. It is raised only on request,
+        // because lines queue up in a client that is rarely polled.
+        if self.get("debug").is_some() && tracing::enabled!(target: "kafka", tracing::Level::TRACE) {
             properties.set_log_level(RDKafkaLogLevel::Debug);
         }
         if self.credentials.has_token() {

@@ -19,8 +19,8 @@ use crate::locked;
 
 /// How often the thread checks the clients.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a client may know no broker. A client that is merely bootstrapping looks the same, and librdkafka retains every
-/// list that is added, so this time grows during an outage.
+/// How long a client can be without brokers before it gets the bootstrap servers again. A client that is merely bootstrapping
+/// looks the same, and librdkafka retains every list that is added, so this time grows during an outage.
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
