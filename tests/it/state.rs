@@ -171,6 +171,16 @@ fn a_renamed_record_needs_an_alias() {
 }
 
 #[test]
+fn the_previous_version_follows_a_renamed_field_unless_its_type_has_changed() {
+    let renamed = |old, new| evolution("", ("user.avsc", old, new));
+    assert!(renamed(r#""since""#, r#""joined", "aliases": ["since"]"#).is_empty());
+    assert_eq!(
+        renamed(r#""age", "type": "int""#, r#""years", "aliases": ["age"], "type": "long""#),
+        ["advice: stage `users` of `report` will write state that the previous version cannot read"]
+    );
+}
+
+#[test]
 fn a_stage_that_says_what_it_was_and_keeps_the_same_has_no_finding() {
     let project = folder(&[("topology.yaml", MANIFEST), ("user.avsc", USER)]);
     committed(project.path());

@@ -130,10 +130,13 @@ impl Plan {
         Resolver::new(&self.steps, bytes).first(self.start).map(|(record, rest)| (record, rest.offset()))
     }
 
-    /// Whether the writer has a field that the reader does not.
-    pub(crate) fn drops_fields(&self) -> bool {
-        let drops = |record: &run::Record| record.fields.iter().any(|(_, slot)| slot.is_none());
-        self.steps.iter().any(|step| matches!(step, Step::Record(record) if drops(record)))
+    /// The number of the writer's fields that the reader does not have.
+    pub(crate) fn dropped_fields(&self) -> usize {
+        let dropped = |step: &Step| match step {
+            Step::Record(record) => record.fields.iter().filter(|(_, slot)| slot.is_none()).count(),
+            _ => 0,
+        };
+        self.steps.iter().map(dropped).sum()
     }
 }
 

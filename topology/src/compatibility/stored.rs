@@ -1,9 +1,11 @@
 //! Decides whether a state store can read the rows of another version: an earlier revision, or one that its changelog has recorded.
 
+mod aliases;
+
 use std::sync::Arc;
 
 use codec::state_schema::{Accumulator, Definition, Layout, Mismatch, RowType, StateSchema};
-use schema::avro::{Field, NamedKind, NamedType, Type};
+use schema::avro::{NamedKind, Type};
 use schema::compatibility::{Difference, Effect, Policy, compare};
 use schema::{Document, Format, Referenced, Source, Strictness};
 
@@ -50,7 +52,7 @@ pub enum Unreadable {
     /// A compatible change alters rows that a later stage has seen, so their retractions would not undo them.
     #[error("a later stage retracts these rows, and their conversion would change them: {0}")]
     Altered(String),
-    /// An earlier version has renamed a field of theirs, which would get its default because it no longer has the alias.
+    /// A field was renamed and has since lost its alias, so stored values would get its default.
     #[error("stored values have `{field}` under its earlier name `{alias}`; give the field that alias again")]
     Alias {
         /// The current name.
@@ -128,6 +130,9 @@ impl RowSchemas {
                 if let Some(symbol) = removed_symbol(reader, writer).filter(|_| self.is_retracted) {
                     return Err(Unreadable::Altered(format!("the symbol `{symbol}` is removed")));
                 }
+                let text = aliases::with_later_names(&readers.definitions.schemas[position].text, reader, writer);
+                let extended = text.and_then(|text| parse(&Definition::avro(name, &text)));
+                let reader = extended.as_ref().unwrap_or(reader);
                 // Generated types write only the properties that they declare, so an optional one can always be added.
                 for difference in compare(reader, writer, Policy::Lenient).ok_or_else(removed)? {
                     if difference.effect == Effect::Breaking || difference.changes_unit() {
@@ -163,47 +168,21 @@ impl Row {
         Self { documents: definitions.schemas.iter().map(parse).collect(), definitions }
     }
 
-    /// All Avro records, including nested ones, with their fields.
-    fn records(&self) -> impl Iterator<Item = (&NamedType, &[Field])> {
-        let schemas = self.documents.iter().flatten().filter_map(|document| match &**document {
-            Document::Avro(avro) => Some(avro.schemas()),
-            _ => None,
-        });
-        schemas.flat_map(|schemas| schemas.iter()).filter_map(|(_, named)| match &named.kind {
-            NamedKind::Record(fields) => Some((named, fields.as_slice())),
-            _ => None,
-        })
-    }
-
-    /// The fields of its version of another version's record.
-    fn fields_of(&self, other: &NamedType) -> &[Field] {
-        self.records().find(|(own, _)| is_same_type(own, other)).map_or(&[], |(_, fields)| fields)
+    fn documents(&self) -> impl Iterator<Item = &Document> {
+        self.documents.iter().flatten().map(Arc::as_ref)
     }
 
     fn missing_alias(&self, writer: &Self, renamer: &Self) -> Option<Unreadable> {
-        let is_called =
-            |field: &Field, name: &str| *field.name == *name || field.aliases.iter().any(|alias| **alias == *name);
-        writer.records().find_map(|(record, written)| {
-            written.iter().find_map(|stored| {
-                let renamed = renamer.fields_of(record).iter().find(|field| is_called(field, &stored.name))?;
-                let own = self.fields_of(record).iter().find(|field| is_called(field, &renamed.name))?;
-                let is_found = written.iter().any(|field| is_called(own, &field.name) || is_called(field, &own.name));
-                (!is_found).then(|| Unreadable::Alias { field: own.name.to_string(), alias: stored.name.to_string() })
-            })
-        })
+        let mut pairs = self.documents().flat_map(|own| writer.documents().map(move |written| (own, written)));
+        pairs.find_map(|(own, written)| renamer.documents().find_map(|renamed| aliases::missing(own, written, renamed)))
     }
-}
-
-/// Whether a type has the name of an earlier one, or has it as an alias.
-fn is_same_type(own: &NamedType, earlier: &NamedType) -> bool {
-    own.aliases.iter().chain([&own.name]).any(|name| name.name == earlier.name.name)
 }
 
 /// A symbol of the writer that the reader would replace with the default of its enum.
 fn removed_symbol<'w>(reader: &Document, writer: &'w Document) -> Option<&'w str> {
     let (Document::Avro(reader), Document::Avro(writer)) = (reader, writer) else { return None };
     writer.schemas().iter().find_map(|(_, written)| {
-        let own = reader.schemas().iter().map(|(_, own)| own).find(|own| is_same_type(own, written))?;
+        let own = aliases::version_of(reader.schemas(), written)?;
         let (NamedKind::Enum { symbols, .. }, NamedKind::Enum { symbols: known, default: Some(_) }) =
             (&written.kind, &own.kind)
         else {

@@ -174,9 +174,11 @@ impl SchemaCatalog {
             false => Err("the flow that wrote them retracts or joins these rows in their serialized form".to_owned()),
         });
         let conversions: Result<Vec<Conversion>, String> = conversions.collect();
-        let conversion = conversions.map_err(|reason| self.refuse(&reason)).ok()?.pop()?;
+        let conversions = conversions.map_err(|reason| self.refuse(&reason)).ok()?;
+        // They can differ in their aliases.
+        let conversion = conversions.into_iter().min_by_key(Conversion::dropped_fields)?;
         let topic = self.own.changelog;
-        if conversion.drops_fields() {
+        if conversion.dropped_fields() > 0 {
             tracing::warn!(
                 topic,
                 "the state has fields that this version does not know; keys that it updates lose them"

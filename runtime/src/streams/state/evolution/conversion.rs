@@ -52,9 +52,9 @@ impl Conversion {
         Ok(Self { fingerprint: reader.fingerprint, layout: reader.layout, rows: rows.collect::<Result<_, _>>()? })
     }
 
-    pub(super) fn drops_fields(&self) -> bool {
+    pub(super) fn dropped_fields(&self) -> usize {
         let schemas = self.rows.iter().flat_map(|row| row.schemas.iter().flatten());
-        schemas.filter_map(|(_, plan)| plan.as_ref()).any(Plan::drops_fields)
+        schemas.filter_map(|(_, plan)| plan.as_ref()).map(Plan::dropped_fields).sum()
     }
 
     /// Converts what follows the fingerprint of a value; `None` if the reader has no equivalent. This mirrors the encodings of the
