@@ -70,7 +70,7 @@ pub(crate) enum UnknownSymbols {
     Refuse,
 }
 
-/// What is read.
+/// Where the data comes from, which selects the rules of resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
     /// The records of a topic, as the specification says.

@@ -1,8 +1,8 @@
 //! Gives the bootstrap servers back to a client that has lost all of its brokers.
 //!
 //! librdkafka forgets every broker that a metadata response does not list. A broker lists none while all brokers are fenced,
-//! as after a long pause or an outage of the controllers. The client then has nobody left to ask, and never reconnects
-//! (librdkafka #5301). One thread therefore watches all clients of the process.
+//! as after a long pause or an outage of the controllers. The client then has no broker to ask for metadata, and may
+//! never reconnect (librdkafka #5301). One thread therefore watches all clients of the process.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 use std::collections::BTreeMap;

@@ -13,8 +13,8 @@ struct Rename<'d> {
     new: &'d str,
 }
 
-/// The text of the reader's schema, with the new name of each field that the writer has renamed as an alias; `None` if there is no
-/// such field. That is how a store reads the values of a later version.
+/// Returns the reader's schema as JSON, with an alias on each field that the writer has renamed; `None` if there is no such field.
+/// The alias is the field's new name, which is how a store finds it in the values of a later version.
 pub(super) fn with_later_names(text: &str, reader: &Document, writer: &Document) -> Option<String> {
     let mut renames = Vec::new();
     for (record, written) in records(writer) {
