@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -67,6 +68,15 @@ pub(crate) fn run(
     builder: &Builder,
     ready: impl FnOnce(&Running),
     stop: impl Future<Output = ()>,
+) -> Result<(), Error> {
+    run_dynamic(builder, Box::new(ready), pin!(stop))
+}
+
+/// Not generic, so that the cluster is compiled once, in this crate and with its optimisation level.
+fn run_dynamic(
+    builder: &Builder,
+    ready: Box<dyn FnOnce(&Running) + '_>,
+    stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.map_err(Error::Threads)?;
