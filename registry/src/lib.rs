@@ -326,10 +326,9 @@ pub async fn serve_with_credentials(
     announce(&config, address, users.as_ref());
     let api = Api::new(&config, &service, status.clone());
     let gate = Arc::new(Gate::new(config.http.clone(), users, api));
-    let server = tokio::spawn(Server { listener, gate, tls }.run(stopped));
+    let server = spawn_server(Server { listener, gate, tls }, stopped);
     // Goes on while requests are finished: they wait for the reader of the log, and for whoever looks for a leader.
-    let mut following = JoinSet::new();
-    following.spawn(follow(config, Arc::clone(&service), status));
+    let mut following = spawn_follower(config, Arc::clone(&service), status);
     let outcome = tokio::select! {
         () = shutdown => Ok(()),
         Some(outcome) = following.join_next() => outcome.unwrap_or_else(|error| Err(unfollowed(error))),
@@ -339,6 +338,18 @@ pub async fn serve_with_credentials(
     following.shutdown().await;
     tracing::info!("registry stopped");
     outcome.and(finished)
+}
+
+/// A future is compiled in the crate that spawns it. This function and the next are neither generic nor `async`, so the
+/// tasks get the optimisation level of this crate, and not that of the caller.
+fn spawn_server(server: Server, stopped: watch::Receiver<bool>) -> JoinHandle<std::io::Result<()>> {
+    tokio::spawn(server.run(stopped))
+}
+
+fn spawn_follower(config: ServerConfig, service: Arc<Service>, status: Status) -> JoinSet<Result<(), Error>> {
+    let mut following = JoinSet::new();
+    following.spawn(follow(config, service, status));
+    following
 }
 
 /// Nobody cancels the task: it panicked, and so does whoever waits for it.
