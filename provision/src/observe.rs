@@ -5,6 +5,7 @@
 //! `plan`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
 
 use topology::name::TopicName;
 
@@ -27,12 +28,21 @@ pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Obser
 
 /// Like [`observe`], and also reads the ownership records if `desired` has a claimant.
 pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
-    let (cluster, registry) =
-        tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
-    let (mut observed, mut claims) = cluster?;
-    observed.registry = registry?;
-    observe_left_subjects(connection, desired, &mut claims).await?;
-    Ok((observed, claims))
+    observation(connection, desired).await
+}
+
+type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;
+
+/// A future is compiled in each crate that polls it. Boxed here, it is compiled once, with the optimisation level of this crate.
+fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observation<'a> {
+    Box::pin(async move {
+        let (cluster, registry) =
+            tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
+        let (mut observed, mut claims) = cluster?;
+        observed.registry = registry?;
+        observe_left_subjects(connection, desired, &mut claims).await?;
+        Ok((observed, claims))
+    })
 }
 
 /// Reads every topic with its configs, and every ACL, user and quota, whether declared or not.
