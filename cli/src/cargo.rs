@@ -1,5 +1,6 @@
 //! Builds the services with cargo, and brings rustc's errors back to the manifest.
 
+mod librdkafka;
 mod progress;
 mod target;
 
@@ -74,11 +75,16 @@ pub(crate) async fn build(
         return Ok(Built::default());
     }
     terminal.step("Building", "the services");
-    if target::prepare(&services, profile.folder(), || cargo(&project.root, run)).await? {
+    let target = target::prepare(&services, profile, || cargo(&project.root, run)).await?;
+    if target.as_ref().is_some_and(|target| target.was_cleaned) {
         terminal.step("Building", "from scratch: another checkout used the same target directory");
     }
     let progress = RefCell::new(Progress::new(terminal, log(project)));
-    let building = command(&project.root, profile, run, terminal).run(|stream, line| match stream {
+    let mut command = command(&project.root, profile, run, terminal);
+    for (name, value) in target.iter().flat_map(|target| librdkafka::environment(&target.directory)) {
+        command = command.env(name, value);
+    }
+    let building = command.run(|stream, line| match stream {
         Stream::Out => collected.take(line),
         Stream::Error => collected.said.extend(progress.borrow_mut().take(line).map(str::to_owned)),
     });

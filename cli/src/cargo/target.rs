@@ -4,22 +4,33 @@
 //!
 //! Two checkouts of one project can share a target directory, by `CARGO_TARGET_DIR` or cargo's configuration. Cargo
 //! knows their packages by the same names and goes by the time of the last change, so it takes what it built from one
-//! for the other's: services would run with the schemas and the code of another checkout.
+//! for the other's: services would run with the schemas and the code of another checkout. The same
+//! holds for a shared `build.build-dir`.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use codegen::crates::ServiceCrates;
 use launch::command::{Helper, Stream};
 use serde_json::Value;
 
+use super::Profile;
 use crate::failure::Failure;
 
 /// The vendored packages. Cargo rebuilds them when their source differs; see [`crate::runtime_source`].
 const SHARED: [&str; 3] = ["topology-client-auth", "topology-codec", "topology-runtime"];
 
-/// Removes what was built of the project's packages if the last build was another checkout's. Says whether it was.
+/// Cargo's target directory, ready for a build.
+#[derive(Debug)]
+pub(super) struct Target {
+    pub(super) directory: PathBuf,
+    /// Whether the artifacts of another checkout were removed.
+    pub(super) was_cleaned: bool,
+}
+
+/// Removes what was built of the project's packages if the last build was another checkout's.
 ///
-/// `profile` is the folder of the executables in the target directory, and `cargo` gives cargo in the project's folder.
+/// `cargo` gives cargo in the project's folder.
 /// What keeps cargo from telling of the project keeps the build from succeeding too, and it says why.
 ///
 /// # Errors
@@ -27,20 +38,28 @@ const SHARED: [&str; 3] = ["topology-client-auth", "topology-codec", "topology-r
 /// When nothing can be built there.
 pub(super) async fn prepare(
     services: &[ServiceCrates],
-    profile: &str,
+    profile: Profile,
     cargo: impl Fn() -> Helper,
-) -> Result<bool, Failure> {
-    let Some(workspace) = Workspace::find(cargo()).await else { return Ok(false) };
+) -> Result<Option<Target>, Failure> {
+    let Some(workspace) = Workspace::find(cargo()).await else { return Ok(None) };
     if workspace.target.to_string_lossy().contains(char::is_whitespace) {
         return Err(no_place(&workspace.target));
     }
-    let folder = workspace.target.join(profile);
+    let folder = workspace.target.join(profile.folder());
     let is_foreign = services.iter().any(|service| workspace.is_foreign(service, &folder));
-    if is_foreign {
-        let packages = workspace.packages.iter().flat_map(|package| ["--package", package]);
-        drop(cargo().args(["clean"]).args(packages).run(|_, _| {}).await);
+    let stale: Vec<&String> =
+        workspace.packages.iter().filter(|package| is_foreign || !workspace.owns(package, profile)).collect();
+    if !stale.is_empty() {
+        let packages = stale.iter().flat_map(|package| ["--package", package.as_str()]);
+        let release = (profile == Profile::Release).then_some("--release");
+        let cleaned = cargo().args(["clean"]).args(release).args(packages).run(|_, _| {}).await;
+        if cleaned.is_ok_and(|outcome| outcome.status.success()) {
+            for package in stale {
+                workspace.claim(package, profile);
+            }
+        }
     }
-    Ok(is_foreign)
+    Ok(Some(Target { directory: workspace.target, was_cleaned: is_foreign }))
 }
 
 fn no_place(target: &Path) -> Failure {
@@ -56,6 +75,8 @@ fn no_place(target: &Path) -> Failure {
 struct Workspace {
     root: PathBuf,
     target: PathBuf,
+    /// The directory of intermediate artifacts, if it is not the target directory.
+    build: Option<PathBuf>,
     /// Those that differ between checkouts.
     packages: Vec<String>,
 }
@@ -73,13 +94,33 @@ impl Workspace {
         let folder = |name: &str| metadata[name].as_str().map(PathBuf::from);
         let names = metadata["packages"].as_array()?.iter().filter_map(|package| package["name"].as_str());
         let packages = names.filter(|name| !SHARED.contains(name)).map(str::to_owned).collect();
-        Some(Self { root: folder("workspace_root")?, target: folder("target_directory")?, packages })
+        let target = folder("target_directory")?;
+        let build = folder("build_directory").filter(|build| *build != target);
+        Some(Self { root: folder("workspace_root")?, target, build, packages })
+    }
+
+    /// The file that names the checkout that last built a package in a separate build directory. The dependency files do
+    /// not tell: they are in the target directory, which each checkout may have for itself.
+    fn owner_file(&self, package: &str, profile: Profile) -> Option<PathBuf> {
+        Some(self.build.as_ref()?.join("topology-owners").join(profile.folder()).join(package))
+    }
+
+    fn owns(&self, package: &str, profile: Profile) -> bool {
+        let is_own = |file| fs::read_to_string(file).is_ok_and(|owner| Path::new(&owner) == self.root);
+        self.owner_file(package, profile).is_none_or(is_own)
+    }
+
+    /// If the file cannot be written, the next build cleans the package again.
+    fn claim(&self, package: &str, profile: Profile) {
+        let Some(file) = self.owner_file(package, profile) else { return };
+        drop(file.parent().map(fs::create_dir_all));
+        drop(fs::write(file, self.root.to_string_lossy().as_bytes()));
     }
 
     /// Whether the executable's dependency file, which every build rewrites, lists another checkout's sources.
     fn is_foreign(&self, service: &ServiceCrates, executables: &Path) -> bool {
         let list = executables.join(format!("{}.d", service.binary));
-        let Ok(list) = std::fs::read_to_string(list) else { return false };
+        let Ok(list) = fs::read_to_string(list) else { return false };
         // Make's way of writing a space.
         let own = self.root.join(&service.binary_folder).to_string_lossy().replace(' ', "\\ ");
         let sources = list.split_once(": ").map_or("", |(_, sources)| sources);

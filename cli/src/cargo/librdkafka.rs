@@ -1,0 +1,43 @@
+//! The environment in which cargo builds librdkafka, on which most of a project's first build would be spent.
+//!
+//! `librdkafka.mk` shortens that build, and explains how. This module hands the file to `make`.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::{env, fs};
+
+/// The variable that lists the files that `make` reads before any other.
+const MAKEFILES: &str = "MAKEFILES";
+
+const MAKEFILE: &str = include_str!("librdkafka.mk");
+
+/// The variables for a build in this target directory.
+pub(super) fn environment(target: &Path) -> impl Iterator<Item = (&'static str, OsString)> {
+    // librdkafka's configure script fails without a C++ compiler, although no C++ is compiled.
+    let compiler = (!has_cpp_compiler()).then(|| ("CXX", env::var_os("CC").unwrap_or_else(|| "cc".into())));
+    install(target).map(|makefiles| (MAKEFILES, makefiles)).into_iter().chain(compiler)
+}
+
+fn has_cpp_compiler() -> bool {
+    let has_one = |directory: &Path| ["c++", "g++", "clang++"].iter().any(|name| directory.join(name).exists());
+    let path = env::var_os("PATH").unwrap_or_default();
+    env::var_os("CXX").is_some() || env::split_paths(&path).any(|directory| has_one(&directory))
+}
+
+/// Writes the makefile into cargo's target directory, and returns the value of [`MAKEFILES`].
+///
+/// Returns nothing if the file cannot be written: cargo reports an unwritable directory, and builds without the file too.
+fn install(target: &Path) -> Option<OsString> {
+    let path = target.join("topology-librdkafka.mk");
+    if !fs::read_to_string(&path).is_ok_and(|text| text == MAKEFILE) {
+        // Another build may be reading the file.
+        let partial = path.with_extension(std::process::id().to_string());
+        fs::create_dir_all(target)
+            .and_then(|()| fs::write(&partial, MAKEFILE))
+            .and_then(|()| fs::rename(&partial, &path))
+            .ok()?;
+    }
+    let mut makefiles = path.into_os_string();
+    makefiles.extend(env::var_os(MAKEFILES).into_iter().flat_map(|others| [" ".into(), others]));
+    Some(makefiles)
+}

@@ -1,0 +1,134 @@
+//! The makefile that builds librdkafka for a profile and caches it, on a source tree of the same shape with one function.
+#![cfg(test)]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use topology_tests::binary;
+
+const MAKEFILE: &str = "LIBNAME=librdkafka\nCPPFLAGS+=-g -O2 -I.\nSRCS=version.c\n\
+                        %.o: %.c\n\t$(CC) $(CPPFLAGS) $(CFLAGS) -c $< -o $@\n\
+                        $(LIBNAME).a: version.o\n\t$(AR) rcs $@ version.o\n";
+
+const SOURCE: &str = "#include \"rdkafka_int.h\"\n\
+                      #ifdef __OPTIMIZE__\n#define LEVEL \"optimised\"\n#else\n#define LEVEL \"unoptimised\"\n#endif\n\
+                      const char *version(void) { return \"<\" VERSION \" \" FEATURES \" \" LEVEL \">\"; }\n";
+
+/// What differs between builds.
+#[derive(Clone, Copy)]
+struct Build {
+    package: &'static str,
+    version: &'static str,
+    features: &'static str,
+    level: &'static str,
+    compiler: &'static str,
+}
+
+const PLAIN: Build = Build { package: "rdkafka-sys", version: "2.16", features: "plain", level: "0", compiler: "cc" };
+
+impl Build {
+    /// Runs `make` as the build script does, in a new directory. Returns what the library was built as, and whether it was compiled.
+    fn run(self, cache: &Path) -> (String, bool) {
+        self.run_in(tempfile::tempdir().unwrap().path(), cache)
+    }
+
+    fn run_in(self, out: &Path, cache: &Path) -> (String, bool) {
+        let source = out.join("src");
+        fs::create_dir_all(&source).unwrap();
+        fs::write(out.join("config.h"), format!("#define FEATURES \"{}\"\n", self.features)).unwrap();
+        fs::write(source.join("rdkafka_int.h"), "#include \"../config.h\"\n").unwrap();
+        if !source.join("version.c").exists() {
+            fs::write(source.join("version.c"), SOURCE.replace("VERSION", &format!("\"{}\"", self.version))).unwrap();
+        }
+        fs::write(source.join("Makefile"), MAKEFILE).unwrap();
+        let mut make = Command::new("make");
+        make.args(["-C", "src", "librdkafka.a"]).current_dir(out);
+        make.env("MAKEFILES", binary::repository().join("cli/src/cargo/librdkafka.mk"));
+        make.env("XDG_CACHE_HOME", cache).env("CFLAGS", format!("-I{}", out.display()));
+        make.envs([
+            ("CARGO_PKG_NAME", self.package),
+            ("OPT_LEVEL", self.level),
+            ("DEBUG", "false"),
+            ("CC", self.compiler),
+        ]);
+        let output = make.output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let library = String::from_utf8_lossy(&fs::read(source.join("librdkafka.a")).unwrap()).into_owned();
+        let description = library.split_once("optimised>").and_then(|(before, _)| before.rsplit_once('<')).unwrap().1;
+        (format!("{description}optimised"), source.join("version.o").exists())
+    }
+}
+
+fn compiled(description: &str) -> (String, bool) {
+    (description.to_owned(), true)
+}
+
+fn cached(description: &str) -> (String, bool) {
+    (description.to_owned(), false)
+}
+
+fn entries(cache: &Path) -> Vec<PathBuf> {
+    let keys = fs::read_dir(cache.join("topology/librdkafka")).unwrap();
+    keys.flat_map(|key| fs::read_dir(key.unwrap().path()).unwrap()).map(|entry| entry.unwrap().path()).collect()
+}
+
+#[test]
+fn each_version_feature_set_and_profile_is_compiled_once() {
+    let cache = tempfile::Builder::new().prefix("a cache").tempdir().unwrap();
+    let builds = [
+        (PLAIN, "2.16 plain unoptimised"),
+        (Build { version: "2.17", ..PLAIN }, "2.17 plain unoptimised"),
+        (Build { features: "ssl", ..PLAIN }, "2.16 ssl unoptimised"),
+        (Build { compiler: "cc -fno-builtin", ..PLAIN }, "2.16 plain unoptimised"),
+        (Build { level: "3", ..PLAIN }, "2.16 plain optimised"),
+    ];
+    for expected in [compiled, cached] {
+        for (build, description) in builds {
+            assert_eq!(build.run(cache.path()), expected(description));
+        }
+    }
+}
+
+#[test]
+fn a_damaged_or_misplaced_library_is_compiled_again() {
+    let [cache, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    Build { features: "ssl", ..PLAIN }.run(other.path());
+    let foreign = entries(other.path()).remove(0);
+    let damages: [&dyn Fn(&Path); 3] = [
+        &|entry| fs::write(entry, &fs::read(entry).unwrap()[..100]).unwrap(),
+        &|entry| fs::write(entry, fs::read(&foreign).unwrap()).unwrap(),
+        &|entry| {
+            fs::remove_file(entry).unwrap();
+            fs::copy(&foreign, entry.with_file_name(foreign.file_name().unwrap())).unwrap();
+        },
+    ];
+    PLAIN.run(cache.path());
+    for damage in damages {
+        damage(&entries(cache.path())[0]);
+        assert_eq!(PLAIN.run(cache.path()), compiled("2.16 plain unoptimised"));
+        assert_eq!(PLAIN.run(cache.path()), cached("2.16 plain unoptimised"));
+        assert_eq!(entries(cache.path()).len(), 1);
+    }
+}
+
+#[test]
+fn objects_of_an_earlier_build_in_the_same_directory_are_not_cached() {
+    let [cache, out] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    Build { level: "3", ..PLAIN }.run_in(out.path(), cache.path());
+    PLAIN.run_in(out.path(), cache.path());
+    assert_eq!(PLAIN.run(cache.path()), cached("2.16 plain unoptimised"));
+}
+
+#[test]
+fn a_cache_that_cannot_be_written_does_not_fail_the_build() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    assert_eq!(PLAIN.run(file.path()), compiled("2.16 plain unoptimised"));
+}
+
+#[test]
+fn other_packages_are_not_affected() {
+    let cache = tempfile::tempdir().unwrap();
+    assert_eq!(Build { package: "other-sys", ..PLAIN }.run(cache.path()), compiled("2.16 plain optimised"));
+    assert_eq!(fs::read_dir(cache.path()).unwrap().count(), 0);
+}
