@@ -1,7 +1,7 @@
 //! `package`: an archive for any Linux and a `.deb`, each with the binary, completions, manual pages and licences.
 //!
 //! Both hold one tree, that of `/usr`: the archive can be unpacked into `/usr/local` or `~/.local`. Nothing but cargo is
-//! needed to make them.
+//! needed to make them. Each gets a file `NAME.sha256` in the format of `sha256sum --check`.
 //!
 //! * [`contents`]: the files of the tree.
 //! * [`needs`]: the Debian packages whose libraries the binary links.
@@ -10,9 +10,13 @@
 mod contents;
 mod needs;
 mod archive;
+#[cfg(test)]
+mod tests;
 
-use std::fs;
 use std::path::Path;
+use std::{fs, io};
+
+use sha2::{Digest as _, Sha256};
 
 use crate::shell;
 
@@ -28,16 +32,32 @@ pub(crate) fn run(profile: &str) -> Result<(), String> {
     let target = shell::target().join("package");
     fs::create_dir_all(&target).map_err(|error| format!("`{}` cannot be made: {error}", target.display()))?;
     let (version, machine) = (env!("CARGO_PKG_VERSION"), std::env::consts::ARCH);
-    let name = format!("topology-{version}-linux-{machine}");
-    write(&target.join(format!("{name}.tar.gz")), archive::tar_gz(&tree, &name))?;
+    let name = archive_name(version, machine);
+    write(&target, &format!("{name}.tar.gz"), archive::tar_gz(&tree, &name))?;
     let architecture = needs::debian_architecture(machine)?;
     let control = needs::control(&tree, version, architecture);
-    write(&target.join(format!("topology_{version}_{architecture}.deb")), archive::deb(&tree, &control))
+    write(&target, &format!("topology_{version}_{architecture}.deb"), archive::deb(&tree, &control))
 }
 
-fn write(path: &Path, bytes: std::io::Result<Vec<u8>>) -> Result<(), String> {
-    let written = bytes.and_then(|bytes| fs::write(path, &bytes).map(|()| bytes.len()));
-    let length = written.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))?;
-    println!("{} ({:.1} MB)", path.display(), length as f64 / 1e6);
+/// The name of the archive without its extension, and of the only directory in it.
+///
+/// The `cargo binstall` metadata in `cli/Cargo.toml` and the release workflow depend on it.
+fn archive_name(version: &str, machine: &str) -> String {
+    format!("topology-{version}-linux-{machine}")
+}
+
+/// Writes a package and its checksum file.
+fn write(directory: &Path, name: &str, bytes: io::Result<Vec<u8>>) -> Result<(), String> {
+    let unwritable = |path: &Path, error: io::Error| format!("`{}` cannot be written: {error}", path.display());
+    let (package, checksum) = (directory.join(name), directory.join(format!("{name}.sha256")));
+    let bytes = bytes.map_err(|error| unwritable(&package, error))?;
+    fs::write(&package, &bytes).map_err(|error| unwritable(&package, error))?;
+    fs::write(&checksum, checksum_line(name, &bytes)).map_err(|error| unwritable(&checksum, error))?;
+    println!("{} ({:.1} MB)\n{}", package.display(), bytes.len() as f64 / 1e6, checksum.display());
     Ok(())
+}
+
+/// The line that `sha256sum` prints for a file with this name and content.
+fn checksum_line(name: &str, bytes: &[u8]) -> String {
+    format!("{:x}  {name}\n", Sha256::digest(bytes))
 }

@@ -20,6 +20,9 @@ impl File {
     }
 }
 
+/// The path of the binary in the tree.
+pub(super) const PROGRAM: &str = "bin/topology";
+
 /// Where each shell looks for completions.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "share/bash-completion/completions/topology"),
@@ -30,7 +33,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// Everything that is installed: the binary, and what it says of itself.
 pub(super) fn tree(binary: &Path) -> Result<Vec<File>, String> {
     let program = read(binary)?;
-    let mut files = vec![File { path: "bin/topology".to_owned(), is_program: true, bytes: program }];
+    let mut files = vec![File { path: PROGRAM.to_owned(), is_program: true, bytes: program }];
     for (shell, path) in COMPLETIONS {
         let script = shell::output(Command::new(binary).args(["completions", shell]))?;
         files.push(File::text(path.to_owned(), script.into_bytes()));
