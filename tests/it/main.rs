@@ -39,6 +39,7 @@ mod throttles;
 mod tutorial;
 mod up;
 mod users;
+mod workflows;
 
 use std::path::Path;
 

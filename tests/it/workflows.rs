@@ -1,0 +1,220 @@
+//! Checks the GitHub workflows: this repository's release workflow, and the workflow that `topology new` writes.
+//!
+//! The shell scripts of their steps run here as they do on a runner, with local files for URLs. Steps that use an
+//! action are only linted.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_yaml::Value;
+use tempfile::TempDir;
+use topology_tests::binary::{self, Outcome};
+
+use crate::folder::{committed, folder, git, write};
+
+const RELEASE: &str = ".github/workflows/release.yml";
+const PROJECT: &str = "shop/.github/workflows/ci.yml";
+const RESOLVE: &str = "resolve the version of topology";
+const INSTALL: &str = "install topology";
+
+/// `new` writes one file for both ways to install the tool; repository variables choose between them.
+#[test]
+fn actionlint_accepts_the_release_workflow_and_that_of_a_new_project() {
+    let project = new_project();
+    for workflow in [binary::repository().join(RELEASE), project.path().join(PROJECT)] {
+        run(Command::new("actionlint").arg("-no-color").arg(workflow)).expect_code(0);
+    }
+}
+
+#[test]
+fn a_release_needs_the_tag_of_the_workspace_version() {
+    let job = Job::read(&binary::repository().join(RELEASE), "version");
+    let script = job.script("check that the tag is the version of the workspace");
+    let check = |tag: &str| run(bash(script).current_dir(binary::repository()).env("GITHUB_REF_NAME", tag));
+    check(concat!("v", env!("CARGO_PKG_VERSION"))).expect_code(0);
+    assert_fails(&check("v0.0.1"), "the tag is v0.0.1, but Cargo.toml has the version");
+}
+
+#[test]
+fn an_archive_from_curl_is_installed_if_its_checksum_matches() {
+    let archive = Archive::new();
+    // The repository does not exist: the archive takes precedence.
+    let mut runner = Runner::new(&[
+        ("TOPOLOGY_ARCHIVE_URL", &archive.url),
+        ("TOPOLOGY_ARCHIVE_SHA256", &archive.checksum),
+        ("TOPOLOGY_REPOSITORY", "missing"),
+    ]);
+    runner.resolve();
+    let installed = runner.step(INSTALL).expect_code(0);
+    assert_eq!(installed.stdout, format!("topology {}\n", env!("CARGO_PKG_VERSION")));
+    assert!(runner.installation().join("bin/topology").exists());
+}
+
+#[test]
+fn an_archive_from_curl_is_not_unpacked_if_its_checksum_differs() {
+    let archive = Archive::new();
+    let wrong = "0".repeat(64);
+    let mut runner = Runner::new(&[("TOPOLOGY_ARCHIVE_URL", &archive.url), ("TOPOLOGY_ARCHIVE_SHA256", &wrong)]);
+    runner.resolve();
+    assert_fails(&runner.step(INSTALL), "does not have the checksum TOPOLOGY_ARCHIVE_SHA256");
+    assert!(!runner.installation().exists());
+}
+
+#[test]
+fn the_cache_key_of_an_archive_depends_on_its_url_and_checksum() {
+    let key = |url: &str, digit: &str| {
+        let checksum = digit.repeat(64);
+        Runner::new(&[("TOPOLOGY_ARCHIVE_URL", url), ("TOPOLOGY_ARCHIVE_SHA256", &checksum)]).resolve()
+    };
+    let first = key("file:///one.tar.gz", "a");
+    assert_eq!(first, key("file:///one.tar.gz", "a"));
+    assert_ne!(first, key("file:///two.tar.gz", "a"));
+    assert_ne!(first, key("file:///one.tar.gz", "b"));
+}
+
+#[test]
+fn the_install_job_names_a_missing_variable() {
+    assert_fails(&Runner::new(&[]).step(RESOLVE), "TOPOLOGY_ARCHIVE_SHA256, or TOPOLOGY_REPOSITORY");
+    let without_checksum = Runner::new(&[("TOPOLOGY_ARCHIVE_URL", "file:///one.tar.gz")]);
+    assert_fails(&without_checksum.step(RESOLVE), "set the repository variable TOPOLOGY_ARCHIVE_SHA256");
+}
+
+#[test]
+fn without_an_archive_a_git_revision_is_built_and_is_the_cache_key() {
+    let manifest = "[package]\nname = \"topology-cli\"\nversion = \"1.0.0\"\nedition = \"2024\"\n\n\
+                    [[bin]]\nname = \"topology\"\npath = \"main.rs\"\n";
+    let source = folder(&[("Cargo.toml", manifest), ("main.rs", "fn main() { println!(\"tagged\"); }\n")]);
+    committed(source.path());
+    git(source.path(), &["-c", "tag.gpgsign=false", "tag", "--annotate", "--message", "first", "v1"]);
+    let url = format!("file://{}", source.path().display());
+    let at = |revision: &str| Runner::new(&[("TOPOLOGY_REPOSITORY", &url), ("TOPOLOGY_REVISION", revision)]);
+    let key = at("").resolve();
+
+    write(source.path(), "main.rs", "fn main() { println!(\"later\"); }\n");
+    git(source.path(), &["commit", "--quiet", "--all", "--message", "later"]);
+    assert_ne!(at("").resolve(), key);
+    assert_fails(&at("v2").step(RESOLVE), "cannot fetch v2");
+
+    let mut pinned = at("v1");
+    assert_eq!(pinned.resolve(), key);
+    assert_eq!(pinned.step(INSTALL).expect_code(0).stdout, "tagged\n");
+}
+
+/// A job of a workflow.
+struct Job(Value);
+
+impl Job {
+    fn read(workflow: &Path, name: &str) -> Self {
+        let text = fs::read_to_string(workflow).expect("the workflow exists");
+        let workflow: Value = serde_yaml::from_str(&text).expect("the workflow is YAML");
+        Self(workflow["jobs"][name].clone())
+    }
+
+    fn script(&self, name: &str) -> &str {
+        let steps = self.0["steps"].as_sequence().expect("the job has steps");
+        let step = steps.iter().find(|step| step["name"].as_str() == Some(name)).expect("the job has the step");
+        step["run"].as_str().expect("the step is a script")
+    }
+
+    /// The job's `env` in a repository with these variables. A variable that is not set expands to an empty string.
+    fn environment(&self, variables: &[(&str, &str)]) -> BTreeMap<String, String> {
+        let mut environment: BTreeMap<String, String> =
+            serde_yaml::from_value(self.0["env"].clone()).expect("the job has an environment");
+        for value in environment.values_mut() {
+            let variable = variables.iter().find(|(name, _)| *value == format!("${{{{ vars.{name} }}}}"));
+            *value = variable.map(|(_, text)| (*text).to_owned()).unwrap_or_default();
+        }
+        environment
+    }
+}
+
+/// A fresh machine that runs the job `install` of a new project.
+struct Runner {
+    home: TempDir,
+    job: Job,
+    environment: BTreeMap<String, String>,
+}
+
+impl Runner {
+    fn new(variables: &[(&str, &str)]) -> Self {
+        let home = new_project();
+        let job = Job::read(&home.path().join(PROJECT), "install");
+        Self { environment: job.environment(variables), home, job }
+    }
+
+    /// Runs the first step, passes its variables on to later steps, and returns its cache key.
+    fn resolve(&mut self) -> String {
+        self.step(RESOLVE).expect_code(0);
+        let exported = fs::read_to_string(self.home.path().join("env")).unwrap_or_default();
+        let pairs = exported.lines().filter_map(|line| line.split_once('='));
+        self.environment.extend(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let output = fs::read_to_string(self.home.path().join("output")).expect("the step has an output");
+        output.trim_end().strip_prefix("key=").expect("the output is the key").to_owned()
+    }
+
+    fn step(&self, name: &str) -> Outcome {
+        let home = self.home.path();
+        // The toolchain comes first, because the proxies of rustup do not work with another home directory.
+        let toolchain = Path::new(env!("CARGO")).parent().expect("cargo is in a directory");
+        let path = format!("{}:{}", toolchain.display(), std::env::var("PATH").expect("there is a PATH"));
+        let mut command = bash(self.job.script(name));
+        command.current_dir(home).env_clear().envs(&self.environment).env("PATH", path).env("HOME", home);
+        command.env("RUNNER_TEMP", home).env("RUNNER_OS", "Linux").env("RUNNER_ARCH", "X64");
+        run(command.env("GITHUB_ENV", home.join("env")).env("GITHUB_OUTPUT", home.join("output")))
+    }
+
+    /// The directory that the job caches.
+    fn installation(&self) -> PathBuf {
+        self.home.path().join("topology")
+    }
+}
+
+/// An archive with the layout of `cargo xtask package`. Its binary is a link to the one under test, which is too large
+/// to compress in a test.
+struct Archive {
+    _directory: TempDir,
+    url: String,
+    checksum: String,
+}
+
+impl Archive {
+    fn new() -> Self {
+        let directory = folder(&[]);
+        let script = "mkdir -p package/bin; ln -s \"$PROGRAM\" package/bin/topology; \
+                      tar czf package.tar.gz package; sha256sum package.tar.gz";
+        let program = binary::path().canonicalize().expect("the binary exists");
+        let packed = run(bash(script).current_dir(directory.path()).env("PROGRAM", program)).expect_code(0);
+        let url = format!("file://{}/package.tar.gz", directory.path().display());
+        Self { _directory: directory, url, checksum: packed.stdout[..64].to_owned() }
+    }
+}
+
+/// A directory that contains the new project `shop`.
+fn new_project() -> TempDir {
+    let directory = folder(&[]);
+    binary::run(directory.path(), &["new", "shop"]).expect_code(0);
+    directory
+}
+
+/// Bash with the options of `shell: bash`.
+fn bash(script: &str) -> Command {
+    let mut command = Command::new("bash");
+    command.args(["--noprofile", "--norc", "-eo", "pipefail", "-c", script]);
+    command
+}
+
+fn run(command: &mut Command) -> Outcome {
+    let output = command.output().unwrap_or_else(|error| panic!("{command:?} did not start: {error}"));
+    Outcome {
+        code: output.status.code().expect("no signal ends the program"),
+        stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+        stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+    }
+}
+
+#[track_caller]
+fn assert_fails(outcome: &Outcome, message: &str) {
+    assert!(outcome.code == 1 && outcome.stdout.contains(message), "{}", outcome.transcript());
+}
