@@ -7,11 +7,15 @@ use std::time::{Duration, Instant};
 
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
-use topology_tests::binary;
 use topology_tests::kafka::Kafka;
+
+use crate::cli;
 
 /// The scheduler's ticks a second, in which Linux counts processor time.
 const TICKS: f64 = 100.0;
+
+/// Starts a cluster, and returns it with its startup time in seconds.
+pub type Start = fn() -> (Contender, f64);
 
 /// A running cluster of three brokers.
 #[derive(Debug)]
@@ -47,17 +51,26 @@ impl Contender {
     ///
     /// If it does not start.
     pub fn embedded() -> (Self, f64) {
+        Self::served_by(cli::command().args(["cluster", "serve"]))
+    }
+
+    /// The embedded cluster in a program that takes `--ports` and `--data`; and its startup time in seconds.
+    ///
+    /// # Panics
+    ///
+    /// If it does not start.
+    pub fn served_by(server: &mut Command) -> (Self, f64) {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let held = [0; 3].map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("a port is free"));
         let ports = held.map(|listener| listener.local_addr().expect("it is bound").port());
         let began = Instant::now();
-        let process = Command::new(binary::repository().join("target/release/topology"))
-            .args(["cluster", "serve", "--ports", &ports.map(|port| port.to_string()).join(","), "--data"])
+        let process = server
+            .args(["--ports", &ports.map(|port| port.to_string()).join(","), "--data"])
             .arg(folder.path())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
-            .expect("the release build is there");
+            .expect("the server is built");
         let addresses = ports.map(|port| format!("127.0.0.1:{port}"));
         answers(&addresses);
         let seconds = began.elapsed().as_secs_f64();

@@ -22,8 +22,11 @@ impl Report {
         self.contender += 1;
     }
 
-    /// Prints a row a figure: ours, Kafka's, and Kafka's over ours.
+    /// Prints a row a figure: ours, Kafka's, and Kafka's over ours. Prints nothing if only one side has run.
     pub(crate) fn print(&self) {
+        if self.contender < 2 {
+            return;
+        }
         println!("\n{:<64} {:>12} {:>12} {:>8}", "", "embedded", "Kafka 4.3.1", "ratio");
         for (name, figures) in &self.rows {
             if let [ours, kafka] = figures[..] {

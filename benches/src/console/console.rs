@@ -3,13 +3,13 @@
 use std::fs::{self, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Instant, SystemTime};
 
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
+use topology_bench::cli;
 use topology_bench::contender::Contender;
-use topology_tests::binary::target;
 
 use crate::groups;
 
@@ -48,13 +48,13 @@ impl Console {
             .expect("a temporary folder is writable");
         write_day(&project.path().join(".topology/bench/lag"));
         let started = Instant::now();
-        let mut process = Command::new(Path::new(&target()).join("release/topology"))
+        let mut process = cli::command()
             .args(["console", "--env", "bench", "--port", "0"])
             .current_dir(project.path())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
-            .expect("the release build is there");
+            .expect("the binary starts");
         let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
         let address = lines.next().and_then(Result::ok).expect("it prints its address");
         Self { process, address, started, _project: project }

@@ -2,6 +2,8 @@
 //!
 //! It runs the released program for an environment of a manifest, and writes the history where a previous console would have
 //! saved it. There is no peer to run beside it: neither Kafbat UI nor AKHQ is on Maven Central.
+//!
+//! The argument `kafka` uses Apache Kafka instead of the embedded cluster. `memory` skips the CPU measurement and the browser.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod console;
@@ -26,25 +28,17 @@ const RENEWAL: Duration = Duration::from_secs(3);
 
 fn main() {
     let on_kafka = std::env::args().any(|argument| argument == "kafka");
+    let is_complete = !std::env::args().any(|argument| argument == "memory");
     let (cluster, _) = if on_kafka { Contender::kafka() } else { Contender::embedded() };
     groups::fill(&cluster);
     println!("\n{} topics and {} groups on {}", groups::TOPICS, groups::GROUPS, cluster.name);
-    let idle = share(&cluster, || sleep(WATCHED / 2));
+    let idle = is_complete.then(|| share(&cluster, || sleep(WATCHED / 2)));
     let console = Console::start(&cluster);
     let (_, bytes) = console.get("/");
     println!("  start to first page: {:.2} s", console.started.elapsed().as_secs_f64());
-    let watched = || {
-        let began = Instant::now();
-        while began.elapsed() < WATCHED {
-            console.get("/");
-            sleep(RENEWAL);
-        }
-    };
-    let before = processor_seconds(console.pid());
-    let busy = share(&cluster, watched);
-    let own = (processor_seconds(console.pid()) - before) / WATCHED.as_secs_f64();
-    println!("  CPU of the brokers: {:.2} % of a core for its polling (goal: 1 %)", (busy - idle) * 100.0);
-    println!("  its own CPU: {:.2} % of a core", own * 100.0);
+    if let Some(idle) = idle {
+        measure_polling(&cluster, &console, idle);
+    }
     // Records are written only now, so that the brokers' CPU time above is that of the polling alone.
     let (producer, began): (BaseProducer, _) =
         (cluster.client().create().expect("a client can be made"), Instant::now());
@@ -70,7 +64,25 @@ fn main() {
     }
     let (resident, peak) = (resident_megabytes(console.pid()), peak_megabytes(console.pid()));
     println!("  memory: {resident:.1} MB, at most {peak:.1} MB (goal: 100 MB)");
-    graph::measure(&console);
+    if is_complete {
+        graph::measure(&console);
+    }
+}
+
+/// Prints the CPU usage while a page is open. `idle` is the share of a core that the brokers use without a console.
+fn measure_polling(cluster: &Contender, console: &Console, idle: f64) {
+    let watched = || {
+        let began = Instant::now();
+        while began.elapsed() < WATCHED {
+            console.get("/");
+            sleep(RENEWAL);
+        }
+    };
+    let before = processor_seconds(console.pid());
+    let busy = share(cluster, watched);
+    let own = (processor_seconds(console.pid()) - before) / WATCHED.as_secs_f64();
+    println!("  CPU of the brokers: {:.2} % of a core for its polling (goal: 1 %)", (busy - idle) * 100.0);
+    println!("  its own CPU: {:.2} % of a core", own * 100.0);
 }
 
 /// The share of a core that the brokers use during `work`.

@@ -81,7 +81,9 @@ fn main() {
     }
     let is_wanted = |query: &&Query| words.is_empty() || words.iter().any(|word| word == query.name);
     let count = std::env::var("NEXMARK_EVENTS").map_or(DEFAULT_EVENTS, |count| count.parse().expect("it is a number"));
-    Project::build(medium);
+    let wanted: Vec<&str> =
+        WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).filter(is_wanted).map(|query| query.name).collect();
+    Project::build(&wanted, medium);
     let node = Node::start();
     let project = Project::apply(&node);
     events::write(&node, &project, count);

@@ -1,7 +1,7 @@
 //! Builds `examples/nexmark`, and runs its processors. Their cost includes their startup.
 
 use std::fs::{self, File};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use rdkafka::{Offset, TopicPartitionList};
 use rustix::process::{Pid, Signal, kill_process};
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
-use topology_tests::binary::{repository, target};
+use topology_bench::{cli, generated};
+use topology_tests::binary::repository;
 use topology_tests::{poll, ports, project};
 
 use crate::events::PARTITIONS;
@@ -30,7 +31,8 @@ pub(crate) struct Project {
 struct Process(Child);
 
 impl Project {
-    pub(crate) fn build(medium: Medium) {
+    /// Generates the code of the example, and builds the services of these queries.
+    pub(crate) fn build(queries: &[&str], medium: Medium) {
         project::copy(&repository().join("examples/nexmark"), &folder());
         for name in ON_DISK.iter().filter(|_| medium == Medium::Disk) {
             project::edit(
@@ -39,10 +41,8 @@ impl Project {
                 &format!("  {name}:\n    store: disk\n"),
             );
         }
-        if !folder().join("Cargo.lock").exists() {
-            project::lock(&folder());
-        }
-        succeed(topology().args(["build", "--release"]));
+        succeed(topology().arg("generate"));
+        generated::build(&folder(), queries);
     }
 
     pub(crate) fn apply(node: &Node) -> Self {
@@ -79,7 +79,7 @@ impl Project {
         let internal: Vec<&str> =
             topics.filter(|name| name.starts_with(&format!("{group}-")) && name.ends_with("-repartition")).collect();
 
-        let (log, mut command) = (node.folder().join(query.name), Command::new(release(query.name)));
+        let (log, mut command) = (node.folder().join(query.name), Command::new(generated::executable(query.name)));
         command.env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0").stderr(File::create(&log).expect("the folder is writable"));
         let state = tempfile::tempdir_in(node.folder()).expect("the folder is writable");
         if medium == Medium::Disk {
@@ -123,18 +123,14 @@ fn folder() -> PathBuf {
     repository().join("target/bench-nexmark")
 }
 
-fn release(program: &str) -> PathBuf {
-    Path::new(&target()).join("release").join(program)
-}
-
 fn topology() -> Command {
-    let mut command = Command::new(release("topology"));
-    command.arg("--quiet").current_dir(folder()).env("CARGO_TARGET_DIR", target()).stdout(Stdio::null());
+    let mut command = cli::command();
+    command.arg("--quiet").current_dir(folder()).stdout(Stdio::null());
     command
 }
 
 fn succeed(command: &mut Command) {
-    let output = command.output().expect("the release build exists");
+    let output = command.output().expect("the binary starts");
     assert!(output.status.success(), "{command:?} has failed: {}", String::from_utf8_lossy(&output.stderr));
 }
 

@@ -8,14 +8,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use topology_bench::cli;
 use topology_bench::contender::Contender;
 use topology_tests::{binary, kafka};
 
 /// What a cluster lacks of a manifest, as a plan lists it: a line for each topic and right.
 pub(crate) fn work(folder: &Path) -> String {
-    let program = Path::new(&binary::target()).join("release/topology");
-    let output = Command::new(program).args(["plan", "--format", "json"]).current_dir(folder).output();
-    let output = output.expect("the release build is there");
+    let output = cli::command().args(["plan", "--format", "json"]).current_dir(folder).output();
+    let output = output.expect("the binary starts");
     let plan: Value = serde_json::from_slice(&output.stdout).expect("a plan is JSON");
     plan["steps"].as_array().expect("a plan has steps").iter().fold(String::new(), |lines, step| {
         let text = |key: &str| step[key].as_str().unwrap_or_default();

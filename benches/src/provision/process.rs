@@ -2,11 +2,11 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use topology_tests::binary;
+use topology_bench::cli;
 
 /// How often a process is looked at: the system forgets its memory when it ends.
 const LOOK: Duration = Duration::from_millis(2);
@@ -18,7 +18,7 @@ pub(crate) struct Cost {
     pub(crate) megabytes: f64,
 }
 
-/// Runs the release build in a folder.
+/// Runs the binary in a folder.
 ///
 /// # Panics
 ///
@@ -26,10 +26,10 @@ pub(crate) struct Cost {
 pub(crate) fn topology(folder: &Path, words: &[&str]) -> Cost {
     let log = folder.join("said.log");
     let said = fs::File::create(&log).expect("the folder is writable");
-    let mut command = Command::new(Path::new(&binary::target()).join("release/topology"));
+    let mut command = cli::command();
     command.args(words).current_dir(folder).stdin(Stdio::null()).stdout(Stdio::null()).stderr(said);
     let began = Instant::now();
-    let mut process = command.spawn().expect("the release build is there");
+    let mut process = command.spawn().expect("the binary starts");
     let mut megabytes = 0.0;
     let status = loop {
         if let Some(status) = process.try_wait().expect("it is a child") {

@@ -1,10 +1,10 @@
 //! The registry of a cluster, as `topology registry serve`.
 
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
+use topology_bench::cli;
 use topology_bench::contender::Contender;
-use topology_tests::{binary, poll, ports};
+use topology_tests::{poll, ports};
 
 /// A registry that is ready; it ends with this value.
 pub(crate) struct Registry {
@@ -15,12 +15,12 @@ pub(crate) struct Registry {
 impl Registry {
     pub(crate) fn start(cluster: &Contender) -> Self {
         let address = ports::free_address();
-        let process = Command::new(Path::new(&binary::target()).join("release/topology"))
+        let process = cli::command()
             .args(["registry", "serve", "--bootstrap-servers", &cluster.servers, "--listen", &address.to_string()])
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
-            .expect("the release build is there");
+            .expect("the binary starts");
         let registry = Self { process, url: format!("http://{address}") };
         let ready = format!("{}/health/ready", registry.url);
         poll::until("the registry", 60, || ureq::get(&ready).call().map(drop).map_err(|error| error.to_string()));

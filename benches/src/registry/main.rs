@@ -3,6 +3,8 @@
 //! There is no peer to run beside it: Confluent's registry is not to be had from Maven Central as a whole, and its
 //! sizing guide names no throughput. The goals are printed with the figures, and with the load of the machine: where
 //! that is more than one or two, times are of a machine that does something else, and the processor time counts.
+//!
+//! Arguments name the jobs to run: `start`, `failover`, `lookups` and `registrations`. Without any, all run.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 #![expect(clippy::cast_precision_loss, reason = "figures are printed with three digits")]
 
@@ -25,18 +27,37 @@ const LARGE: usize = 100_000;
 const RUNS: usize = 5;
 
 fn main() {
-    for (count, seconds, megabytes) in [(10_000, 0.4, 30), (LARGE, 2.0, 150)] {
-        let cluster = Cluster::start();
-        log::fill(&cluster, count);
-        println!("\n{count} schemas of {} bytes in the log (load {})", log::mean_bytes(count), load_average());
-        start(&cluster, seconds, megabytes);
-        if count == LARGE {
-            lookups(&cluster);
-            registrations(&cluster);
-        } else {
+    let words: Vec<String> = std::env::args().skip(1).collect();
+    let is_wanted = |job: &str| words.is_empty() || words.iter().any(|word| word == job);
+    if is_wanted("start") || is_wanted("failover") {
+        let cluster = filled(10_000);
+        if is_wanted("start") {
+            start(&cluster, 0.4, 30);
+        }
+        if is_wanted("failover") {
             takeover::measure(&cluster);
         }
     }
+    if is_wanted("start") || is_wanted("lookups") || is_wanted("registrations") {
+        let cluster = filled(LARGE);
+        if is_wanted("start") {
+            start(&cluster, 2.0, 150);
+        }
+        if is_wanted("lookups") {
+            lookups(&cluster);
+        }
+        if is_wanted("registrations") {
+            registrations(&cluster);
+        }
+    }
+}
+
+/// Starts a cluster whose log has `count` schemas.
+fn filled(count: usize) -> Cluster {
+    let cluster = Cluster::start();
+    log::fill(&cluster, count);
+    println!("\n{count} schemas of {} bytes in the log (load {})", log::mean_bytes(count), load_average());
+    cluster
 }
 
 fn start(cluster: &Cluster, seconds: f64, megabytes: u32) {

@@ -1,11 +1,11 @@
-//! The release build of `topology` as a cluster of one broker and as a registry.
+//! The `topology` binary as a cluster of one broker and as a registry.
 
 use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
-use topology_tests::binary::target;
+use topology_bench::cli;
 use topology_tests::ports::free_address;
 
 use crate::connection::Connection;
@@ -66,7 +66,7 @@ pub(crate) fn load_average() -> String {
 impl Cluster {
     pub(crate) fn start() -> Self {
         let (folder, address) = (tempfile::tempdir().expect("a temporary folder can be made"), free_address());
-        let mut command = topology();
+        let mut command = cli::command();
         command.args(["cluster", "serve", "--ports", &address.port().to_string(), "--data"]).arg(folder.path());
         let cluster = Self { process: spawn(&mut command), servers: address.to_string(), _folder: folder };
         let deadline = Instant::now() + PATIENCE;
@@ -81,10 +81,10 @@ impl Registry {
     pub(crate) fn start(cluster: &Cluster, cores: Cores) -> Self {
         let address = free_address();
         let mut command = match cores {
-            Cores::All => topology(),
+            Cores::All => cli::command(),
             Cores::One(_) => {
                 let mut command = Command::new("taskset");
-                command.args(["-c", &cores.list()]).arg(topology().get_program());
+                command.args(["-c", &cores.list()]).arg(cli::command().get_program());
                 command
             }
         };
@@ -145,10 +145,6 @@ fn end(process: &mut Child) {
     drop(process.wait());
 }
 
-fn topology() -> Command {
-    Command::new(std::path::Path::new(&target()).join("release/topology"))
-}
-
 fn spawn(command: &mut Command) -> Child {
-    command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the release build is there")
+    command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary starts")
 }

@@ -15,6 +15,9 @@ use crate::job::{COMMANDS, HISTORY, OWNERS};
 use crate::records;
 use crate::side::{self, Peer, Service};
 
+/// The services that [`run`] starts.
+pub(crate) const SERVICES: [&str; 3] = ["account", "owner", "ledger"];
+
 const PATIENCE: Duration = Duration::from_secs(30);
 /// How much one transaction of the loop by hand takes.
 const INTERVAL: Duration = Duration::from_millis(100);

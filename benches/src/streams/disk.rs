@@ -7,13 +7,13 @@ use crate::job::MEMBERS;
 use crate::restore::{self, SESSION};
 use crate::side::{self, Service};
 
-const JOBS: [&str; 4] = ["disk-table", "disk-windows", "disk-dedupe", "disk-join"];
+pub(crate) const SERVICES: [&str; 4] = ["disk-table", "disk-windows", "disk-dedupe", "disk-join"];
 
 pub(crate) fn run(node: &Node, has_peer: bool) {
     println!("\n10 million keys on disk                     k/s   CPU s/M     MB | after kill -9: ready     MB");
     let state = node.folder().join("disk");
     let environment = [("TOPOLOGY_STATE_DIR", state.as_path())];
-    for job in JOBS {
+    for job in SERVICES {
         let service = Service::start_with(node, job, &environment);
         let filling = service.cost(MEMBERS);
         service.kill();

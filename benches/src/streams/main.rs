@@ -1,8 +1,8 @@
 //! Generated stream processors beside Kafka Streams: the same jobs with the same records on one broker of Apache Kafka.
 //!
-//! Words name the jobs to run, or `stages`, `latency`, `restore` and `disk`; without any, all are run. A service is counted from when it
-//! has joined its group, Kafka Streams from its first record, each until everything is committed. A job counts only if both have
-//! written the same. `--alone` runs the jobs without Kafka Streams.
+//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `restore`, `disk` and `aggregates`. Without any, all run.
+//! Only the services of these jobs are built. A service is measured from when it has joined its group, Kafka Streams from its first
+//! record, each until everything is committed. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod accounts;
@@ -26,13 +26,16 @@ const AGGREGATES: &str = "aggregates";
 const STAGES: &str = "stages";
 const ALONE: &str = "--alone";
 
+/// The service whose latency is measured.
+const RELAY: &str = "relay";
+
 /// How often each side of a job runs.
 const ROUNDS: u32 = 3;
 
 fn main() {
     let (alone, words): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|word| word == ALONE);
     let is_wanted = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
-    side::build();
+    side::build(&services(is_wanted));
     if is_wanted(STAGES) {
         side::measure_stages();
     }
@@ -70,6 +73,24 @@ fn main() {
     if is_wanted(AGGREGATES) {
         accounts::run(&node);
     }
+}
+
+/// The services that the wanted jobs run.
+fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
+    let others: [(&str, &[&'static str]); 5] = [
+        (STAGES, &[STAGES]),
+        (LATENCY, &[RELAY]),
+        (RESTORE, &[restore::NAME]),
+        (DISK, &disk::SERVICES),
+        (AGGREGATES, &accounts::SERVICES),
+    ];
+    let mut names: Vec<&'static str> = Job::ALL.iter().map(|job| job.name).filter(|name| is_wanted(name)).collect();
+    for (job, used) in others {
+        if is_wanted(job) {
+            names.extend_from_slice(used);
+        }
+    }
+    names
 }
 
 /// Prints a row for the service, and one for Kafka Streams with each guarantee: each the median of its rounds, taken in turn.
@@ -133,9 +154,9 @@ fn latency(node: &Node) {
     println!("\nexactly once, 1,000 records/s              p50     p99");
     let print =
         |name: &str, found: latency::Latency| println!("{name:<40} {:>3.0} ms {:>4.0} ms", found.median, found.high);
-    let service = Service::start(node, "relay");
+    let service = Service::start(node, RELAY);
     side::ready(&service);
-    print("relay", latency::measure(node, "ticks", "told"));
+    print(RELAY, latency::measure(node, "ticks", "told"));
     drop(service);
     // It would read the ticks of the service as well.
     let input = "peer-ticks";

@@ -9,7 +9,8 @@ use topology_bench::node::Node;
 use crate::job::MEMBERS;
 use crate::side::{self, Application, Peer, Service};
 
-const NAME: &str = "members";
+/// The service and its input topic.
+pub(crate) const NAME: &str = "members";
 
 /// A little more than the session timeouts of both sides. Until then, a restart would wait for the member that was killed.
 pub(crate) const SESSION: Duration = Duration::from_secs(12);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
+use topology_bench::{cli, generated};
 use topology_tests::binary::{repository, target};
 use topology_tests::kafka::distribution;
 use topology_tests::{jars, poll, ports};
@@ -17,8 +18,8 @@ use crate::job::REKEYED;
 /// How long one run may take.
 const PATIENCE: Duration = Duration::from_mins(10);
 
-/// Writes and builds the services of `streams/topology.yaml`.
-pub(crate) fn build() {
+/// Generates the code of `streams/topology.yaml`, and builds the services with these names.
+pub(crate) fn build(names: &[&str]) {
     let folder = folder();
     let services = folder.join("services");
     if services.exists() {
@@ -32,7 +33,7 @@ pub(crate) fn build() {
     topology(&["generate"]);
     fs::copy(repository().join("benches/streams/stages.rs"), folder.join("services/stages/src/main.rs"))
         .expect("the service was generated");
-    topology(&["build", "--release"]);
+    generated::build(&folder, names);
 }
 
 /// Makes the topics of the services, and compiles `Jobs.java`.
@@ -53,17 +54,17 @@ pub(crate) fn reset(node: &Node, name: &str) {
     topology(&["processors", "reset", name, "--yes", "--bootstrap-servers", &node.server]);
 }
 
-/// Runs the release build of `topology` where the services are.
+/// Runs `topology` in the project directory.
 fn topology(words: &[&str]) {
-    let mut command = Command::new(Path::new(&target()).join("release/topology"));
-    command.args(words).arg("--quiet").current_dir(folder()).env("CARGO_TARGET_DIR", target());
+    let mut command = cli::command();
+    command.args(words).arg("--quiet").current_dir(folder());
     command.stdout(Stdio::null());
-    assert!(command.status().expect("the release build is there").success(), "`topology {}` ends well", words[0]);
+    assert!(command.status().expect("the binary starts").success(), "`topology {}` ends well", words[0]);
 }
 
 /// Runs the service that says what one more stage costs.
 pub(crate) fn measure_stages() {
-    let measured = Command::new(Path::new(&target()).join("release/stages")).status();
+    let measured = Command::new(generated::executable("stages")).status();
     assert!(measured.expect("the service is built").success(), "all records are done with");
 }
 
@@ -87,7 +88,7 @@ impl Service {
 
     pub(crate) fn start_with(node: &Node, name: &str, environment: &[(&str, &Path)]) -> Self {
         let address = ports::free_address().to_string();
-        let mut command = Command::new(Path::new(&target()).join("release").join(name));
+        let mut command = Command::new(generated::executable(name));
         command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_HTTP_LISTEN", &address);
         command.envs(environment.iter().copied());
         let log = fs::File::create(node.folder().join(name)).expect("a temporary folder is writable");

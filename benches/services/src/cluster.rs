@@ -1,7 +1,6 @@
 //! A cluster with a registry, the shop's topics and schemas, and what the benchmark asks of it.
 
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use codec::{Event, Record};
@@ -11,8 +10,9 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::metadata::MetadataTopic;
 use serde_json::json;
 use shop_events::{Order, Payment};
+use topology_bench::cli;
 use topology_bench::contender::Contender;
-use topology_tests::{binary, poll, ports};
+use topology_tests::{poll, ports};
 
 /// How long one question may take.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -28,12 +28,13 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new(contender: Contender) -> Self {
         let address = ports::free_address();
-        let registry = Command::new(Path::new(&binary::target()).join("release/topology"))
+        // A debug build suffices: a service looks up each schema once.
+        let registry = cli::command()
             .args(["registry", "serve", "--bootstrap-servers", &contender.servers, "--listen", &address.to_string()])
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
-            .expect("the release build is there");
+            .expect("the binary starts");
         let client = contender.client().create().expect("a client can be made");
         let cluster = Self { contender, registry, registry_url: format!("http://{address}"), client };
         cluster.create("orders", 12);

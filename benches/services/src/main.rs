@@ -1,8 +1,8 @@
 //! Generated services beside the same work by hand on rdkafka: the same librdkafka, events, codec, framing and settings, on
 //! the embedded cluster and on Apache Kafka, in turns.
 //!
-//! The binary is all of it: with a role in its environment it is a service or its peer, else it starts clusters and runs
-//! them. Words name the works to run, or `embedded` for that cluster alone; without any, all run on both.
+//! With a role in its environment, this binary is a service or its peer. Otherwise it starts the clusters and runs both sides.
+//! Arguments name the workloads and the clusters (`embedded`, `kafka`); the default is all of each.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod by_hand;
@@ -12,9 +12,9 @@ mod generated;
 mod race;
 mod senders;
 
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
-use topology_bench::contender::Contender;
+use topology_bench::contender::{Contender, Start};
 
 use cluster::Cluster;
 use race::Work;
@@ -34,12 +34,13 @@ fn main() -> ExitCode {
     let is_wanted = |name: &str| {
         !Work::ALL.iter().any(|work| words.contains(&work.name().to_owned())) || words.contains(&name.to_owned())
     };
-    let starts = if words.iter().any(|word| word == "embedded") {
-        &[Contender::embedded as fn() -> (Contender, f64)][..]
-    } else {
-        &[Contender::embedded, Contender::kafka]
-    };
-    for start in starts {
+    let clusters: [(&str, Start); 2] = [("embedded", embedded), ("kafka", Contender::kafka)];
+    let is_named = |name: &str| words.iter().any(|word| word == name);
+    let has_selection = clusters.iter().any(|(name, _)| is_named(name));
+    for (name, start) in clusters {
+        if has_selection && !is_named(name) {
+            continue;
+        }
         let cluster = Cluster::new(start().0);
         println!("\n{}: {} records each, medians of {} pairs", cluster.name(), events::COUNT, race::PAIRS);
         println!("{}", race::HEADER);
@@ -48,4 +49,10 @@ fn main() -> ExitCode {
         }
     }
     ExitCode::SUCCESS
+}
+
+/// Starts the optimised embedded cluster that is built beside this binary.
+fn embedded() -> (Contender, f64) {
+    let server = std::env::current_exe().expect("this binary has a path").with_file_name("embedded-cluster");
+    Contender::served_by(&mut Command::new(server))
 }

@@ -5,7 +5,7 @@
 //! The minimum says what the code costs, the median what one gets; the ratios are the point, for absolute times are
 //! the machine's.
 //!
-//! Run with `cargo run --release --package topology-bench`.
+//! Run with `cargo xtask bench codec`.
 
 mod orders;
 mod oracle;

@@ -5,7 +5,7 @@
 
 mod java;
 mod texts;
-#[path = "../timing.rs"]
+#[path = "../../codec/src/timing.rs"]
 mod timing;
 
 use std::hint::black_box;
