@@ -1,73 +1,76 @@
-//! The figures of the README: each benchmark prints ours, and the peer's from the same run where there is one.
+//! Runs the benchmarks of `docs/reference/benchmarks.md`, and builds only what the selected jobs need.
 //!
-//! * `lint`: `lint`, the language server and `plan` on 10,000 topics: time and peak memory.
-//! * `codec`: encode and decode of the example's order against `apache-avro`.
-//! * `broker`: the embedded cluster beside Apache Kafka.
-//! * `schema`: schemas read, written and compared, beside `apache-avro` and Java's Avro; `lint --against` of 5,000.
-//! * `services`: generated services beside the same work by hand on rdkafka.
-//! * `send`: awaited sends with many calls in flight, beside rdkafka's `FutureProducer`; a part of `services`.
-//! * `streams`: generated stream processors beside Kafka Streams.
-//! * `aggregates`: accounts that decide about commands, beside Axon and the same by hand; a part of `streams`.
-//! * `nexmark-disk`: five Nexmark queries with their state on disk, beside Flink with `RocksDB`.
-//! * `disk`: state stores on disk with ten million keys; a part of `streams`.
-//! * `nexmark`: the queries of `examples/nexmark` beside Flink SQL.
-//! * `registry`: the registry's start, memory, lookups and registrations.
-//! * `console`: the console beside 10,000 topics and 1,000 groups; with `kafka` on Apache Kafka.
-//! * `provision`: a large cluster planned, applied and imported, beside the same one resource at a time; with `kafka` on Apache Kafka.
-//! * `up`: the phases of a cold and a warm start, and the time from a saved edit to the service running again.
+//! * [`selection`]: the names and jobs on the command line.
+//! * [`build`]: the CLI and the drivers in `benches`.
+//! * [`lint`], [`keystroke`], [`plan`], [`against`] and [`up`]: the benchmarks that need no driver.
+//! * [`measure`]: the time and memory of a whole process.
 
+mod selection;
+mod build;
 mod lint;
 mod keystroke;
-mod against;
-mod measure;
 mod plan;
+mod against;
 mod up;
+mod measure;
+
+use std::path::Path;
+use std::process::Command;
 
 use crate::shell;
+use selection::Selection;
 
 pub(crate) use measure::child as measured_child;
 
-const ALL: [&str; 11] =
-    ["lint", "codec", "broker", "services", "streams", "nexmark", "schema", "registry", "console", "provision", "up"];
-/// What can be run alone of them.
-const PARTS: [(&str, &str); 4] =
-    [("send", "services"), ("aggregates", "streams"), ("disk", "streams"), ("nexmark-disk", "nexmark")];
+/// Runs the benchmarks and jobs that the words name, or all if there are none.
+pub(crate) fn run(words: &[&str]) -> Result<(), String> {
+    let selections = selection::parse(words)?;
+    // A mistake in the variable is reported before the first build.
+    build::given_cli()?;
+    selections.iter().try_for_each(run_one)
+}
 
-pub(crate) fn run(names: &[&str]) -> Result<(), String> {
-    let is_known = |name: &str| ALL.contains(&name) || PARTS.iter().any(|(part, _)| *part == name);
-    if let Some(other) = names.iter().find(|name| !is_known(name)) {
-        return Err(format!(
-            "no benchmark `{other}`; there are {}, send, aggregates, disk and nexmark-disk",
-            ALL.join(", ")
-        ));
+fn run_one(selection: &Selection<'_>) -> Result<(), String> {
+    match selection.name {
+        "lint" => run_lint(selection),
+        "schema" => run_schema(selection),
+        "up" => up::run(&build::measured_cli()?),
+        "codec" => drive(selection, None),
+        "services" | "streams" | "nexmark" => drive(selection, Some(&build::debug_cli()?)),
+        _ => drive(selection, Some(&build::measured_cli()?)),
     }
-    let names = if names.is_empty() { &ALL[..] } else { names };
-    let cli = ["build", "--release", "--package", "topology-cli"];
-    shell::step("release build", shell::cargo().args(cli))?;
-    for name in names {
-        match *name {
-            "lint" => {
-                lint::run()?;
-                plan::run()?;
-            }
-            "codec" | "broker" | "services" | "streams" | "nexmark" | "registry" | "console" | "provision" => {
-                program(name, &[])?;
-            }
-            "send" => program("services", &["--", "send"])?,
-            "nexmark-disk" => program("nexmark", &["--", "--disk"])?,
-            "aggregates" | "disk" => program("streams", &["--", name])?,
-            "schema" => {
-                program(name, &[])?;
-                against::run()?;
-            }
-            _ => up::run()?,
-        }
+}
+
+fn run_lint(selection: &Selection<'_>) -> Result<(), String> {
+    let topology = build::measured_cli()?;
+    if selection.includes("manifest") {
+        lint::run(&topology)?;
+    }
+    if selection.includes("lsp") {
+        lint::run_lsp(&topology)?;
+    }
+    if selection.includes("plan") {
+        plan::run(&topology)?;
     }
     Ok(())
 }
 
-/// A benchmark that is a program of its own.
-fn program(name: &str, arguments: &[&str]) -> Result<(), String> {
-    let words = ["run", "--quiet", "--release", "--package", "topology-bench", "--bin", name];
-    shell::step(name, shell::cargo().args(words).args(arguments))
+fn run_schema(selection: &Selection<'_>) -> Result<(), String> {
+    if selection.includes("engine") {
+        drive(selection, None)?;
+    }
+    if selection.includes("against") {
+        against::run(&build::measured_cli()?)?;
+    }
+    Ok(())
+}
+
+/// Builds and runs the driver of a benchmark. `topology` is the CLI that the driver starts, if it needs one.
+fn drive(selection: &Selection<'_>, topology: Option<&Path>) -> Result<(), String> {
+    let mut driver = Command::new(build::driver(selection.name)?);
+    driver.args(&selection.jobs).current_dir(shell::root());
+    if let Some(topology) = topology {
+        driver.env(build::CLI_VARIABLE, topology);
+    }
+    shell::step(selection.name, &mut driver)
 }

@@ -11,7 +11,7 @@ use crate::shell;
 const SUBJECTS: usize = 5_000;
 const CHANGED: usize = 10;
 
-pub(super) fn run() -> Result<(), String> {
+pub(super) fn run(topology: &Path) -> Result<(), String> {
     let folder = shell::target().join("bench-against");
     let unwritable = |error: std::io::Error| format!("{}: {error}", folder.display());
     if folder.exists() {
@@ -31,10 +31,9 @@ pub(super) fn run() -> Result<(), String> {
         let added = r#",{"name":"note","type":["null","string"],"default":null}"#;
         fs::write(file(&folder, subject), schema(subject, added)).map_err(unwritable)?;
     }
-    let topology = shell::target().join("release/topology");
     let manifest = manifest.to_string_lossy().into_owned();
-    let alone = measure::median(5, &topology, &["lint", "--manifest", &manifest, "--quiet"])?;
-    let cost = measure::median(5, &topology, &["lint", "--manifest", &manifest, "--quiet", "--against", "HEAD"])?;
+    let alone = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet"])?;
+    let cost = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet", "--against", "HEAD"])?;
     println!("\nlint --against HEAD, {SUBJECTS} subjects of which {CHANGED} have changed, median of 5:");
     println!(
         "  {:.3} s wall, {:.3} s processor, {:.0} MB at the peak; without --against {:.3} s wall",

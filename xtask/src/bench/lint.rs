@@ -28,12 +28,12 @@ schemas:
   order: { file: order.avsc }
 "#;
 
-pub(super) fn run() -> Result<(), String> {
-    let topology = shell::target().join("release/topology");
+/// Measures `lint` as a whole process.
+pub(super) fn run(topology: &Path) -> Result<(), String> {
     println!("\nlint of a manifest with three environments, whole process, median of 7:");
     for (topics, goal) in [(10_000, "0.4 s, 100 MB"), (100_000, "ten times that")] {
         let manifest = project(topics)?;
-        let cost = measure::median(7, &topology, &["lint", "--manifest", &manifest.to_string_lossy(), "--quiet"])?;
+        let cost = measure::median(7, topology, &["lint", "--manifest", &manifest.to_string_lossy(), "--quiet"])?;
         println!(
             "  {topics} topics, {} services, {} files: {:.3} s wall, {:.3} s CPU, {:.0} MB (goal: {goal})",
             topics / 10,
@@ -43,10 +43,15 @@ pub(super) fn run() -> Result<(), String> {
             cost.peak_megabytes
         );
     }
+    Ok(())
+}
+
+/// Measures the language server.
+pub(super) fn run_lsp(topology: &Path) -> Result<(), String> {
     println!("\nkeystroke to diagnostics, median:");
     for (topics, goal) in [(1_000, 30), (10_000, 300)] {
         let manifest = project(topics)?;
-        let took = keystroke::run(&topology, &manifest, &manifest.with_file_name("teams/team-0.yaml"))?;
+        let took = keystroke::run(topology, &manifest, &manifest.with_file_name("teams/team-0.yaml"))?;
         println!("  {topics} topics: {:.1} ms (goal: {goal} ms)", took.as_secs_f64() * 1e3);
     }
     Ok(())

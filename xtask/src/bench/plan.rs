@@ -20,35 +20,32 @@ const READ: usize = 19;
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The embedded cluster and its registry, which stop when this is dropped.
-struct Servers {
+struct Servers<'a> {
+    topology: &'a Path,
     data: PathBuf,
     registry: Option<Child>,
 }
 
-pub(super) fn run() -> Result<(), String> {
+pub(super) fn run(topology: &Path) -> Result<(), String> {
     let folder = shell::target().join("bench-plan");
     write_project(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let mut servers = Servers { data: folder.join("cluster"), registry: None };
+    let mut servers = Servers { topology, data: folder.join("cluster"), registry: None };
     let brokers = servers.start_cluster()?;
     let url = servers.start_registry(&brokers)?;
     let manifest = folder.join("topology.yaml");
     let target = ["--manifest", &manifest.to_string_lossy(), "--bootstrap-servers", &brokers, "--registry-url", &url];
-    shell::output(Command::new(program()).args(["apply", "--yes", "--quiet"]).args(target))?;
-    let cost = measure::median(5, &program(), &[&["plan", "--detailed-exitcode"], &target[..]].concat())?;
+    shell::output(Command::new(topology).args(["apply", "--yes", "--quiet"]).args(target))?;
+    let cost = measure::median(5, topology, &[&["plan", "--detailed-exitcode"], &target[..]].concat())?;
     println!("\nplan of {TOPICS} topics, {ACLS} ACLs and {SUBJECTS} subjects, whole process, median of 5:");
     println!("  {:.3} s wall, {:.3} s CPU, {:.0} MB peak", cost.wall_seconds, cost.cpu_seconds, cost.peak_megabytes);
     println!("  goal: 2 s and 150 MB");
     Ok(())
 }
 
-fn program() -> PathBuf {
-    shell::target().join("release/topology")
-}
-
-impl Servers {
+impl Servers<'_> {
     /// Returns the bootstrap servers.
     fn start_cluster(&self) -> Result<String, String> {
-        let mut command = Command::new(program());
+        let mut command = Command::new(self.topology);
         command.args(["cluster", "up", "--detach", "--ephemeral", "--port", "0", "--data"]).arg(&self.data);
         command.args(["--config", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"]);
         command.args(["--config", "super.users=User:ANONYMOUS"]);
@@ -59,7 +56,7 @@ impl Servers {
     fn start_registry(&mut self, brokers: &str) -> Result<String, String> {
         let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
         let address = free.map_err(|error| error.to_string())?.to_string();
-        let mut command = Command::new(program());
+        let mut command = Command::new(self.topology);
         command.args(["registry", "serve", "--bootstrap-servers", brokers, "--listen", &address]);
         self.registry = Some(command.stderr(Stdio::null()).spawn().map_err(|error| error.to_string())?);
         let deadline = Instant::now() + START_TIMEOUT;
@@ -73,12 +70,12 @@ impl Servers {
     }
 }
 
-impl Drop for Servers {
+impl Drop for Servers<'_> {
     fn drop(&mut self) {
         if let Some(registry) = &mut self.registry {
             drop(registry.kill().and_then(|()| registry.wait()));
         }
-        drop(shell::output(Command::new(program()).args(["cluster", "down", "--purge", "--data"]).arg(&self.data)));
+        drop(shell::output(Command::new(self.topology).args(["cluster", "down", "--purge", "--data"]).arg(&self.data)));
     }
 }
 

@@ -16,7 +16,7 @@ use crate::shell;
 /// What `up` says at the end of each phase.
 const PHASES: [&str; 6] = ["Generated", "Cluster", "Topics", "Built", "Services", "Up"];
 
-pub(super) fn run() -> Result<(), String> {
+pub(super) fn run(topology: &Path) -> Result<(), String> {
     let shop = shell::root().join("target/bench-shop");
     let failed = |error: std::io::Error| format!("{}: {error}", shop.display());
     if shop.exists() {
@@ -31,10 +31,10 @@ pub(super) fn run() -> Result<(), String> {
     }
     for (name, edits) in [("cold", false), ("warm", true)] {
         println!("\nup, {name}:");
-        let mut child = up(&shop)?;
+        let mut child = up(topology, &shop)?;
         print_phases(&mut child)?;
         if edits {
-            edit(&shop)?;
+            edit(topology, &shop)?;
         }
         let pid = i32::try_from(child.id()).map_err(|error| error.to_string())?;
         kill(Pid::from_raw(pid), Signal::SIGINT).map_err(|error| error.to_string())?;
@@ -45,16 +45,16 @@ pub(super) fn run() -> Result<(), String> {
     Ok(())
 }
 
-fn up(shop: &Path) -> Result<Child, String> {
-    let mut command = topology(shop, "up");
+fn up(topology: &Path, shop: &Path) -> Result<Child, String> {
+    let mut command = up_command(topology, shop);
     command.env("TOPOLOGY_ANY_PORT", "1").stderr(Stdio::piped()).stdout(Stdio::null());
     command.spawn().map_err(|error| error.to_string())
 }
 
-fn topology(shop: &Path, verb: &str) -> Command {
-    let mut command = Command::new(shell::target().join("release/topology"));
+fn up_command(topology: &Path, shop: &Path) -> Command {
+    let mut command = Command::new(topology);
     // Of its own, so that a cold start finds nothing.
-    command.arg(verb).current_dir(shop).env("NO_COLOR", "1").env("CARGO_TARGET_DIR", shop.join("target"));
+    command.arg("up").current_dir(shop).env("NO_COLOR", "1").env("CARGO_TARGET_DIR", shop.join("target"));
     command
 }
 
@@ -75,7 +75,7 @@ fn print_phases(child: &mut Child) -> Result<(), String> {
 }
 
 /// Saves an edit of an expression and runs `up` again, which returns when the service runs.
-fn edit(shop: &Path) -> Result<(), String> {
+fn edit(topology: &Path, shop: &Path) -> Result<(), String> {
     let manifest = shop.join("topology.yaml");
     for amount in ["1.0", "2.0", "3.0"] {
         let text =
@@ -83,7 +83,7 @@ fn edit(shop: &Path) -> Result<(), String> {
         fs::write(&manifest, text.replace("amount > 0.0", &format!("amount > {amount}")))
             .map_err(|error| error.to_string())?;
         let began = Instant::now();
-        shell::output(&mut topology(shop, "up"))?;
+        shell::output(&mut up_command(topology, shop))?;
         println!(
             "  from a saved edit to the service running again: {:.1} s (goal: 5 s)",
             began.elapsed().as_secs_f64()

@@ -1,0 +1,147 @@
+//! Parses the words after `cargo xtask bench`: names of benchmarks, each followed by any of its jobs.
+//!
+//! The jobs are listed here as well as in the drivers, so that a mistake is reported before anything is built.
+
+/// Each benchmark with its jobs and options, in the order of a complete run.
+const BENCHMARKS: [(&str, &[&str]); 11] = [
+    ("lint", &["manifest", "lsp", "plan"]),
+    ("codec", &[]),
+    ("broker", &["embedded", "kafka"]),
+    ("services", &["produce", "process", "consume", "batch", "send", "embedded", "kafka"]),
+    ("streams", STREAMS),
+    ("nexmark", NEXMARK),
+    ("schema", &["engine", "against"]),
+    ("registry", &["start", "failover", "lookups", "registrations"]),
+    ("console", &["memory", "kafka"]),
+    ("provision", &["kafka"]),
+    ("up", &[]),
+];
+
+const STREAMS: &[&str] = &[
+    "filter",
+    "filter-exactly",
+    "join",
+    "tumbling",
+    "rekeyed",
+    "wordcount",
+    "stages",
+    "latency",
+    "restore",
+    "disk",
+    "aggregates",
+    "--alone",
+];
+
+const NEXMARK: &[&str] = &[
+    "q0", "q1", "q2", "q3", "q4", "q5", "q6", "q7", "q8", "q9", "q11", "q15", "q16", "q17", "q18", "q19", "q20",
+    "--disk",
+];
+
+/// Each shorthand with the benchmark and the job that it stands for.
+const SHORTHANDS: [(&str, &str, &str); 5] = [
+    ("plan", "lint", "plan"),
+    ("send", "services", "send"),
+    ("aggregates", "streams", "aggregates"),
+    ("disk", "streams", "disk"),
+    ("nexmark-disk", "nexmark", "--disk"),
+];
+
+/// One benchmark to run.
+#[derive(Debug)]
+pub(super) struct Selection<'a> {
+    pub(super) name: &'a str,
+    /// The jobs and options that follow the name. Without a job, all run.
+    pub(super) jobs: Vec<&'a str>,
+}
+
+impl Selection<'_> {
+    /// Whether a job runs, for a benchmark without options.
+    pub(super) fn includes(&self, job: &str) -> bool {
+        self.jobs.is_empty() || self.jobs.contains(&job)
+    }
+}
+
+/// Returns the benchmarks that the words select, or all if there are none. A job of the preceding benchmark wins over a shorthand.
+pub(super) fn parse<'a>(words: &[&'a str]) -> Result<Vec<Selection<'a>>, String> {
+    if words.is_empty() {
+        return Ok(BENCHMARKS.iter().map(|&(name, _)| Selection { name, jobs: Vec::new() }).collect());
+    }
+    let mut selections: Vec<Selection<'a>> = Vec::new();
+    for &word in words {
+        match selections.last_mut() {
+            Some(last) if jobs_of(last.name).contains(&word) => last.jobs.push(word),
+            last => {
+                let preceding = last.map(|selection| selection.name);
+                selections.push(benchmark(word).ok_or_else(|| unknown(word, preceding))?);
+            }
+        }
+    }
+    Ok(selections)
+}
+
+fn benchmark(word: &str) -> Option<Selection<'_>> {
+    if BENCHMARKS.iter().any(|&(name, _)| name == word) {
+        return Some(Selection { name: word, jobs: Vec::new() });
+    }
+    let &(_, name, job) = SHORTHANDS.iter().find(|&&(shorthand, ..)| shorthand == word)?;
+    Some(Selection { name, jobs: vec![job] })
+}
+
+fn jobs_of(benchmark: &str) -> &'static [&'static str] {
+    BENCHMARKS.iter().find(|&&(name, _)| name == benchmark).map(|&(_, jobs)| jobs).unwrap_or_default()
+}
+
+fn unknown(word: &str, preceding: Option<&str>) -> String {
+    let names = BENCHMARKS.map(|(name, _)| name).join(", ");
+    let shorthands = SHORTHANDS.map(|(shorthand, ..)| shorthand).join(", ");
+    let help = format!("  help: the benchmarks are {names}; the shorthands are {shorthands}");
+    let Some(name) = preceding else { return format!("no benchmark `{word}`\n{help}") };
+    let jobs = match jobs_of(name) {
+        [] => format!("`{name}` has no jobs"),
+        jobs => format!("`{name}` takes {}", jobs.join(", ")),
+    };
+    format!("`{word}` is neither a job of `{name}` nor a benchmark\n  help: {jobs}\n{help}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{BENCHMARKS, parse};
+
+    /// The selections of a command line, separated by semicolons.
+    fn selected(line: &str) -> Result<String, String> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let selections = parse(&words)?;
+        let texts: Vec<String> = selections.iter().map(|one| format!("{}({})", one.name, one.jobs.join(" "))).collect();
+        Ok(texts.join("; "))
+    }
+
+    #[test]
+    fn no_words_select_every_benchmark() {
+        assert_eq!(parse(&[]).unwrap().len(), BENCHMARKS.len());
+    }
+
+    #[test]
+    fn jobs_belong_to_the_preceding_benchmark() {
+        for (line, expected) in [
+            ("lint codec", "lint(); codec()"),
+            ("streams tumbling --alone nexmark q5", "streams(tumbling --alone); nexmark(q5)"),
+            ("services send", "services(send)"),
+            ("send embedded broker embedded", "services(send embedded); broker(embedded)"),
+            ("nexmark-disk q11 disk", "nexmark(--disk q11); streams(disk)"),
+        ] {
+            assert_eq!(selected(line).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn an_unknown_word_is_an_error_that_lists_the_choices() {
+        for (line, expected) in [
+            ("tumbling", "no benchmark `tumbling`"),
+            ("streams q5", "`streams` takes filter, "),
+            ("codec encode", "`codec` has no jobs"),
+        ] {
+            let message = selected(line).unwrap_err();
+            assert!(message.contains(expected), "{message}");
+        }
+    }
+}
