@@ -1,7 +1,9 @@
 //! Speeds up the start of Apache Kafka with a class data sharing archive, which holds its classes already parsed and verified.
 //!
-//! The first cluster lists the classes that it loads, and the archive is created when it stops. A JVM ignores an archive that does
-//! not match its version or class path. `cargo xtask test` names the file; benchmarks do not, and measure an ordinary JVM.
+//! The first cluster, normally that of [`kafka::prepare`], lists the classes that it loads, and the archive is created when it
+//! stops. A JVM ignores an archive that does not match its version or class path.
+//!
+//! `cargo xtask test` names the file; benchmarks do not, and measure an ordinary JVM.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +11,7 @@ use std::process::Command;
 
 use launch::distribution::Distribution;
 
-use crate::kafka;
+use crate::{file_lock, kafka};
 
 /// The JVM option that uses the archive or, while there is none, writes the list of loaded classes.
 pub(crate) fn option(distribution: &Distribution, list: &Path) -> Option<String> {
@@ -23,7 +25,11 @@ pub(crate) fn option(distribution: &Distribution, list: &Path) -> Option<String>
 
 /// Creates the archive from the list of a node that has stopped, unless it exists. After a failure, nodes start without it.
 pub(crate) fn create(list: &Path) {
-    let Some(archive) = path().filter(|archive| list.exists() && !archive.exists()) else { return };
+    let Some(archive) = path().filter(|_| list.exists()) else { return };
+    let _lock = file_lock::acquire("class-archive");
+    if archive.exists() {
+        return;
+    }
     let Some(Ok(directory)) = archive.parent().map(tempfile::tempdir_in) else { return };
     let (distribution, partial) = (kafka::distribution(), directory.path().join("partial"));
     let mut java = Command::new(&distribution.java.program);
@@ -35,6 +41,7 @@ pub(crate) fn create(list: &Path) {
     }
 }
 
-fn path() -> Option<PathBuf> {
+/// The location of the archive, if one is to be used.
+pub(crate) fn path() -> Option<PathBuf> {
     std::env::var_os("TOPOLOGY_TEST_CLASS_ARCHIVE").map(PathBuf::from)
 }

@@ -5,6 +5,10 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::binary::{repository, target};
+use crate::file_lock;
+
+/// The lock for all downloads: two Maven processes must not write to one local repository or output directory.
+pub(crate) const MAVEN_LOCK: &str = "maven";
 
 /// The folder with what `tests/java/pom.xml` names, fetched once and again when that file changes.
 ///
@@ -34,6 +38,7 @@ pub fn fetch(pom: &str, folder: &str) -> PathBuf {
     let (pom, folder) = (repository().join(pom), PathBuf::from(target()).join(folder));
     let wanted = std::fs::read_to_string(&pom).expect("the repository has it");
     let complete = folder.join("complete");
+    let _lock = file_lock::acquire(MAVEN_LOCK);
     if std::fs::read_to_string(&complete).ok().as_ref() != Some(&wanted) {
         let output = Command::new("mvn")
             .args(["-B", "-q", "-ntp", "dependency:copy-dependencies", "-DincludeScope=runtime", "-f"])

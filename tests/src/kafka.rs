@@ -1,6 +1,11 @@
 //! Apache Kafka 4.3.1: its jars, and one or three combined nodes that end with the value that holds them.
+//!
+//! A node takes 15 to 20 CPU seconds to start, so a test that needs no special settings and stops no node uses [`Kafka::shared`]
+//! or [`Kafka::shared_exclusively`].
 
-use std::fs;
+mod shared;
+
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
@@ -12,7 +17,8 @@ use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use tempfile::TempDir;
 
-use crate::{class_archive, poll, ports};
+pub use self::shared::{SharedCluster, prepare};
+use crate::{class_archive, file_lock, jars, poll, ports};
 
 /// The version that the embedded cluster is compared with.
 const VERSION: &str = "4.3.1";
@@ -81,14 +87,23 @@ const SINGLE: &[(&str, &str)] = &[
     ("transaction.state.log.replication.factor", "1"),
 ];
 
-/// Running nodes.
+/// A running cluster.
 #[derive(Debug)]
 pub struct Kafka {
-    distribution: Distribution,
-    nodes: Vec<Child>,
-    configs: Vec<PathBuf>,
     addresses: Vec<String>,
     sasl_addresses: Vec<String>,
+    /// None if another process runs the cluster.
+    nodes: Option<Nodes>,
+    /// The lock of [`Kafka::shared_exclusively`].
+    _lock: Option<File>,
+}
+
+/// The processes of a cluster, which are killed when this is dropped.
+#[derive(Debug)]
+struct Nodes {
+    distribution: Distribution,
+    processes: Vec<Child>,
+    configs: Vec<PathBuf>,
     _folder: TempDir,
 }
 
@@ -153,16 +168,10 @@ impl Kafka {
             let status = format.status().expect("java starts");
             assert!(status.success(), "{}", fs::read_to_string(&log).unwrap_or_default());
         }
-        let nodes = configs.iter().map(|config| node(&distribution, config)).collect();
+        let processes = configs.iter().map(|config| node(&distribution, config)).collect();
         let addresses = |ports: &[u16]| ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        let kafka = Self {
-            distribution,
-            nodes,
-            addresses: addresses(clients),
-            sasl_addresses: addresses(sasl),
-            configs,
-            _folder: folder,
-        };
+        let nodes = Some(Nodes { distribution, processes, configs, _folder: folder });
+        let kafka = Self { addresses: addresses(clients), sasl_addresses: addresses(sasl), nodes, _lock: None };
         kafka.wait();
         kafka
     }
@@ -171,11 +180,12 @@ impl Kafka {
     ///
     /// # Panics
     ///
-    /// If the node does not run.
+    /// If the node does not run, or the cluster is shared.
     pub fn kill(&mut self, index: usize) {
-        self.nodes[index].kill().expect("the node can be killed");
-        self.nodes[index].wait().expect("the node ends");
-        self.nodes[index] = node(&self.distribution, &self.configs[index]);
+        let nodes = self.nodes.as_mut().expect("a test kills only the nodes of its own cluster");
+        nodes.processes[index].kill().expect("the node can be killed");
+        nodes.processes[index].wait().expect("the node ends");
+        nodes.processes[index] = node(&nodes.distribution, &nodes.configs[index]);
     }
 
     /// The brokers' addresses, in the order of their ids.
@@ -188,9 +198,9 @@ impl Kafka {
         &self.sasl_addresses
     }
 
-    /// The nodes' processes.
+    /// The nodes' processes; none for a cluster that another process runs.
     pub fn pids(&self) -> Vec<u32> {
-        self.nodes.iter().map(Child::id).collect()
+        self.nodes.iter().flat_map(|nodes| &nodes.processes).map(Child::id).collect()
     }
 
     /// Waits until every broker answers and knows all of them.
@@ -213,9 +223,9 @@ impl Kafka {
     }
 }
 
-impl Drop for Kafka {
+impl Drop for Nodes {
     fn drop(&mut self) {
-        for node in &mut self.nodes {
+        for node in &mut self.processes {
             // Nothing of it is kept, so nothing needs to be closed in order.
             drop(node.kill());
             drop(node.wait());
@@ -239,13 +249,15 @@ fn find(version: &str) -> Distribution {
     let runtime = runtime.expect("a runtime can be made");
     let version = version.parse().expect("it is a version");
     let run = RunId::new().expect("a run has an id");
+    // A download replaces the cached directory, which another process may have just started to use.
+    let _lock = file_lock::acquire(jars::MAVEN_LOCK);
     let found = runtime.block_on(Distribution::find(&version, &run, &|_| {}));
     found.unwrap_or_else(|error| panic!("Apache Kafka {version} is needed: {error}"))
 }
 
 /// Java with Kafka on its class path, and everything that it says in `log`.
 fn java(distribution: &Distribution, log: &Path) -> Command {
-    let out = fs::File::create(log).expect("a temporary folder is writable");
+    let out = File::create(log).expect("a temporary folder is writable");
     let mut command = Command::new(&distribution.java.program);
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path()]);
     command.args(class_archive::option(distribution, &log.with_extension("classes")));

@@ -24,6 +24,7 @@ pub mod browser;
 mod class_archive;
 pub mod deployed;
 pub mod fields;
+mod file_lock;
 pub mod jars;
 pub mod kafka;
 pub mod owners;

@@ -1,0 +1,148 @@
+//! Clusters that the program `shared-kafka` runs for many test processes.
+//!
+//! Tests with a prefix of their own use a cluster at the same time. The others have names such as `orders` compiled into their
+//! services or recorded in their snapshots; they take turns, and each starts without the topics of the one before.
+
+use std::time::Duration;
+use std::{env, fs};
+
+use rdkafka::admin::{AdminClient, AdminOptions};
+use rdkafka::client::DefaultClientContext;
+use rdkafka::config::ClientConfig;
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::metadata::MetadataTopic;
+use rdkafka::producer::{BaseProducer, Producer as _};
+use rdkafka::topic_partition_list::TopicPartitionList;
+
+use super::{Kafka, NEWEST, PATIENCE, distribution, find};
+use crate::{class_archive, file_lock, jars, poll};
+
+/// The topic prefixes of the tests that use [`Kafka::shared`]. `_` covers Kafka's internal topics and the logs of registries.
+const RESERVED_PREFIXES: [&str; 3] = ["_", "rust-", "scribes-"];
+/// The prefix of the topics in which `topology apply` records ownership.
+const OWNERSHIP_PREFIX: &str = "__topology";
+/// Tests that kill services use short sessions.
+const SETTINGS: [(&str, &str); 1] = [("group.min.session.timeout.ms", "1000")];
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// One of the shared clusters.
+#[derive(Clone, Copy, Debug)]
+pub enum SharedCluster {
+    /// One node: `kafka=single` in `tests/tiers.txt`.
+    Single,
+    /// Three nodes, for tests that need replicas: `kafka=cluster`.
+    Replicated,
+}
+
+impl SharedCluster {
+    /// Starts the cluster. Returns it with the `NAME=VALUE` of the variable through which other processes find it.
+    pub fn serve(self) -> (Kafka, String) {
+        let kafka = self.start();
+        kafka.start_coordinators();
+        let variable = format!("{}={};{}", self.variable(), kafka.addresses.join(","), kafka.sasl_addresses.join(","));
+        (kafka, variable)
+    }
+
+    fn start(self) -> Kafka {
+        match self {
+            Self::Single => Kafka::single(&SETTINGS),
+            Self::Replicated => Kafka::start_with(&SETTINGS),
+        }
+    }
+
+    fn variable(self) -> &'static str {
+        match self {
+            Self::Single => "TOPOLOGY_TEST_KAFKA_SINGLE",
+            Self::Replicated => "TOPOLOGY_TEST_KAFKA_CLUSTER",
+        }
+    }
+}
+
+impl Kafka {
+    /// Connects to a shared cluster, or starts one like it if its variable is not set.
+    ///
+    /// The test must apply no manifest, and its topics must have one of the `RESERVED_PREFIXES`.
+    ///
+    /// # Panics
+    ///
+    /// If the variable is malformed, or Kafka does not start.
+    pub fn shared(cluster: SharedCluster) -> Self {
+        let Ok(value) = env::var(cluster.variable()) else { return cluster.start() };
+        let (plain, sasl) = value.split_once(';').expect("the variable has the value that `shared-kafka` printed");
+        let list = |addresses: &str| addresses.split(',').map(str::to_owned).collect();
+        Self { addresses: list(plain), sasl_addresses: list(sasl), nodes: None, _lock: None }
+    }
+
+    /// Like [`shared`](Self::shared), with exclusive use of all topic names without a reserved prefix. None of those topics exists.
+    ///
+    /// Give the test a `lock` in `tests/tiers.txt`, so that it does not occupy a slot of the runner while it waits here.
+    pub fn shared_exclusively(cluster: SharedCluster) -> Self {
+        let kafka = Self::shared(cluster);
+        if kafka.nodes.is_some() {
+            return kafka;
+        }
+        let lock = file_lock::acquire(&cluster.variable().to_lowercase());
+        kafka.delete_unreserved_topics();
+        Self { _lock: Some(lock), ..kafka }
+    }
+
+    /// Deletes all topics without a reserved prefix, and the ownership records. Kafka deletes their committed offsets too.
+    ///
+    /// # Panics
+    ///
+    /// If the cluster does not delete them in time.
+    pub fn delete_unreserved_topics(&self) {
+        let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be created");
+        let options = AdminOptions::new().operation_timeout(Some(REQUEST_TIMEOUT));
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime can be created");
+        let is_unreserved = |topic: &&str| {
+            topic.starts_with(OWNERSHIP_PREFIX) || !RESERVED_PREFIXES.iter().any(|prefix| topic.starts_with(prefix))
+        };
+        poll::until("the topics are deleted", PATIENCE, || {
+            let metadata = admin.inner().fetch_metadata(None, REQUEST_TIMEOUT).map_err(|error| error.to_string())?;
+            let topics: Vec<&str> = metadata.topics().iter().map(MetadataTopic::name).filter(is_unreserved).collect();
+            if topics.is_empty() {
+                return Ok(());
+            }
+            // Only the next metadata response shows that the broker has applied the deletion.
+            let results = runtime.block_on(admin.delete_topics(&topics, &options));
+            Err(format!("{results:?}"))
+        });
+    }
+
+    /// Makes the brokers create their internal topics, and load the classes that write logs and coordinate clients.
+    fn start_coordinators(&self) {
+        let (mut config, timeout) = (self.client(), Duration::from_secs(PATIENCE));
+        let producer: BaseProducer =
+            config.set("transactional.id", "warm-up").create().expect("a client can be created");
+        producer.init_transactions(timeout).expect("the transaction coordinator starts");
+        let consumer: BaseConsumer =
+            self.client().set("group.id", "warm-up").create().expect("a client can be created");
+        poll::until("the group coordinator starts", PATIENCE, || {
+            let mut partitions = TopicPartitionList::new();
+            partitions.add_partition("__transaction_state", 0);
+            consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(|error| error.to_string())
+        });
+    }
+
+    fn client(&self) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", self.addresses.join(","));
+        config
+    }
+}
+
+/// Downloads the Kafka distributions and Java libraries of the `interop` tier, and creates the class archive if
+/// `TOPOLOGY_TEST_CLASS_ARCHIVE` names one.
+pub fn prepare() {
+    distribution();
+    find(NEWEST);
+    jars::folder();
+    jars::strimzi();
+    if let Some(archive) = class_archive::path() {
+        // An earlier run may have had another version of Java or Kafka.
+        drop(fs::remove_file(archive));
+        // The archive is created when the node stops.
+        drop(SharedCluster::Single.serve());
+    }
+}
