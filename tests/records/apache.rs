@@ -5,7 +5,7 @@ use std::time::Duration;
 use rdkafka::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use serde_json::{Value, json};
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::console::Console;
@@ -13,7 +13,7 @@ use crate::site::Site;
 
 #[test]
 fn records_and_positions_on_apache_kafka() {
-    let kafka = Kafka::start();
+    let kafka = Kafka::shared_exclusively(SharedCluster::Replicated);
     let site = Site::apache(&kafka);
     site.run(&["topic", "produce", "orders", "--sample", "10", "--partition", "1"]).expect_code(0);
     // Brokers compress the notes with zstd.

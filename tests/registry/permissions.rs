@@ -1,6 +1,6 @@
 //! `plan`, `apply` and `drift` with limited ACLs, on Apache Kafka.
 
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::permissions::{self, Listeners};
 
 fn listeners(kafka: &Kafka) -> Listeners<'_> {
@@ -18,7 +18,8 @@ fn limited_principals_on_apache_kafka() {
 
 #[test]
 fn first_acls_and_validation_on_apache_kafka() {
-    let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "true")]);
+    // The shared cluster has `allow.everyone.if.no.acl.found=true`, and these ACLs cover only the topic `fares`.
+    let kafka = Kafka::shared_exclusively(SharedCluster::Single);
     permissions::the_first_acl_closes_a_resource(listeners(&kafka));
     permissions::the_brokers_validate_the_plan(listeners(&kafka));
 }

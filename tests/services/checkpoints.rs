@@ -14,12 +14,13 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::counts::{BY_CUSTOMER, CUSTOMERS};
+use crate::gaps;
 use crate::process::{ROLE, Service};
-use crate::{clusters, gaps};
 
 const GROUP: &str = "counters";
 const CHANGELOG: &str = "counters-orders-changelog";
@@ -127,7 +128,7 @@ fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
 
 /// The rules that depend on what a broker does to offsets, topic ids and log start offsets.
 pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
-    let cluster = clusters::apache();
+    let cluster = Kafka::shared_exclusively(SharedCluster::Single);
     let claims: [fn(&dyn Servers); 5] = [
         deleted_offsets_are_recovered,
         a_truncated_changelog_stops_the_service_until_a_replay,
@@ -137,9 +138,7 @@ pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
     ];
     for claim in claims {
         claim(&cluster);
-        for topic in admin::topics(&cluster).iter().filter(|topic| !topic.starts_with("__")) {
-            admin::delete(&cluster, topic);
-        }
+        cluster.delete_unreserved_topics();
     }
 }
 

@@ -13,6 +13,7 @@ use runtime::format::{Long, Nothing, Nullable, Utf8};
 use runtime::stream::aggregate::Count;
 use runtime::stream::{Part, State, Store, Table};
 use runtime::{HandlerError, Output, Processor, ServiceInfo, Topic};
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
@@ -126,14 +127,23 @@ pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
     assert!(!log.contains("stopped standby replicas"), "{log}");
 }
 
-/// Half of the system is in Java here.
 pub(crate) fn counts_come_through_kills_on_apache_kafka() {
-    let mut cluster = clusters::apache();
-    make_topics(&cluster);
-    interchange::write_rates(&cluster);
-    let (told, said) = survive("Apache Kafka", &mut cluster, ("counter on standby", 5), 4, kill_one);
+    survive_beside_java(&mut clusters::apache(), kill_one);
+}
+
+/// The same without broker kills, which need a cluster of their own.
+pub(crate) fn kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka() {
+    let mut kafka = Kafka::shared_exclusively(SharedCluster::Single);
+    survive_beside_java(&mut kafka, |round, _, counters, random| kill_instance(round, counters, random));
+}
+
+/// Half of the system is in Java here.
+fn survive_beside_java(kafka: &mut Kafka, hurt: impl Fn(usize, &mut Kafka, &mut Fleet, &mut Rng)) {
+    make_topics(kafka);
+    interchange::write_rates(kafka);
+    let (told, said) = survive("Apache Kafka", kafka, ("counter on standby", 5), 4, hurt);
     assert!(said.contains("restored state from a standby replica and "), "no instance has followed another: {said}");
-    interchange::joins_what_we_have_written(&cluster, &told);
+    interchange::joins_what_we_have_written(kafka, &told);
 }
 
 pub(crate) fn make_topics(cluster: &dyn Servers) {
@@ -147,11 +157,20 @@ pub(crate) fn make_topics(cluster: &dyn Servers) {
 
 /// Kills a broker or an instance, or restarts one.
 fn kill_one(number: usize, cluster: &mut impl Mortal, counters: &mut Fleet, random: &mut Rng) {
-    match number % 4 {
-        3 => cluster.kill(random.usize(..3)),
+    if number % 4 == 3 {
+        cluster.kill(random.usize(..3));
+    } else {
+        kill_instance(number, counters, random);
+    }
+}
+
+/// Kills an instance, or restarts one.
+fn kill_instance(number: usize, counters: &mut Fleet, random: &mut Rng) {
+    if number % 4 == 2 {
         // What it has kept comes back from files, and the rest from the changelog.
-        2 => counters.restart(random.usize(..counters.count())),
-        _ => counters.kill(random.usize(..counters.count())),
+        counters.restart(random.usize(..counters.count()));
+    } else {
+        counters.kill(random.usize(..counters.count()));
     }
 }
 

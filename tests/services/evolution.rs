@@ -15,7 +15,7 @@ use rdkafka::config::ClientConfig;
 use rdkafka::message::{Message as _, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::binary::{self, Outcome};
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
 use crate::admin::{self, Servers};
@@ -183,7 +183,7 @@ fn checksum(visitors: &[u32]) -> Option<usize> {
 /// Instances of both versions take partitions from each other. `TOPOLOGY_TEST_KILLS` makes the run longer.
 pub(crate) fn a_rolling_upgrade_converts_state() {
     let ([old, new], kills) = (versions(), number("TOPOLOGY_TEST_KILLS", 6));
-    let (kafka, mut visits) = (Kafka::single(&[("group.min.session.timeout.ms", "1000")]), Visits::new());
+    let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
     old.apply(&kafka);
     let mut fleet = Fleet::start_program(&old.program("tracker"), 3, &kafka);
     visits.write(&kafka, 4000);

@@ -151,6 +151,10 @@ const CLAIMS: &[Claim] = &[
     ),
     ("counts_come_through_kills_on_apache_kafka", counts::counts_come_through_kills_on_apache_kafka),
     (
+        "kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka",
+        counts::kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka,
+    ),
+    (
         "accounts_come_through_kills_on_the_embedded_cluster",
         accounts::accounts_come_through_kills_on_the_embedded_cluster,
     ),

@@ -14,13 +14,13 @@ use runtime::{
     BatchHandler, Consumer, Context, FailureTopics, HandlerError, Message, OnError, Output, Processor, ServiceInfo,
     Then, Topic,
 };
+use topology_tests::kafka::{Kafka, SharedCluster};
 
 use crate::admin::{self, Servers};
-use crate::clusters;
 use crate::process::Service;
 
-const NOTES: Topic<Utf8, Utf8> = Topic::new("notes");
-const LENGTHS: Topic<Utf8, Utf8> = Topic::new("lengths");
+const NOTES: Topic<Utf8, Utf8> = Topic::new("scribes-notes");
+const LENGTHS: Topic<Utf8, Utf8> = Topic::new("scribes-lengths");
 const CHANGELOG: &str = "scribes-texts-changelog";
 const DEAD_LETTERS: &str = "scribes-dead-letters";
 const GROUP: &str = "scribes";
@@ -89,7 +89,7 @@ pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
 }
 
 pub(crate) fn refusals_fail_only_their_records_on_apache_kafka() {
-    let cluster = clusters::apache();
+    let cluster = Kafka::shared(SharedCluster::Single);
     refused_timestamps(&cluster, &["stateful", "at least once"]);
     state_that_outgrows_its_changelog_fails_only_its_record(&cluster);
 }
@@ -109,10 +109,10 @@ fn refused_timestamps(cluster: &dyn Servers, kinds: &[&str]) {
         create_topics(cluster, &TIMESTAMP_LIMITS);
         write(cluster, (0..300).map(note));
         let scribe = Service::start("scribe", cluster, &[(KIND, kind)]);
-        admin::wait_done(cluster, GROUP, "notes");
+        admin::wait_done(cluster, GROUP, NOTES.name());
         let said = scribe.end_well();
         assert_eq!(dead_offsets(cluster), bad.map(|(offset, _)| offset), "{kind}: {said}");
-        let (mut written, mut lengths) = (admin::committed_records(cluster, "lengths"), BTreeMap::new());
+        let (mut written, mut lengths) = (admin::committed_records(cluster, LENGTHS.name()), BTreeMap::new());
         let output = |(key, note, _): &(String, String, i64)| {
             let length = lengths.entry(key.clone()).or_insert(0);
             *length += note.len();
@@ -133,17 +133,17 @@ pub(crate) fn state_that_outgrows_its_changelog_fails_only_its_record(cluster: &
         |key: &str, bytes| (key.to_owned(), std::iter::repeat_with(fastrand::alphanumeric).take(bytes).collect(), 0);
     write(cluster, (0..13).map(|_| note("home", 100_000)).chain([note("other", 1)]));
     let scribe = Service::start("scribe", cluster, &[(KIND, "stateful")]);
-    admin::wait_done(cluster, GROUP, "notes");
+    admin::wait_done(cluster, GROUP, NOTES.name());
     assert_eq!(dead_offsets(cluster), [10, 11, 12], "{}", scribe.said());
     scribe.wait_for("the state of key `home` would have 1100008 bytes", 3);
 
     // Only the broker knows this limit, and the state of one key is above it already.
     admin::limit(cluster, CHANGELOG, "20000");
     write(cluster, [note("home", 1), note("other", 15_000), note("other", 15_000), note("other", 2)]);
-    admin::wait_done(cluster, GROUP, "notes");
+    admin::wait_done(cluster, GROUP, NOTES.name());
     let said = scribe.end_well();
     assert_eq!(dead_offsets(cluster), [10, 11, 12, 14, 16], "{said}");
-    assert_eq!(admin::committed_records(cluster, "lengths")[9..], ["1000000", "1", "15001", "15003"], "{said}");
+    assert_eq!(admin::committed_records(cluster, LENGTHS.name())[9..], ["1000000", "1", "15001", "15003"], "{said}");
     delete_topics(cluster);
 }
 
@@ -156,16 +156,16 @@ pub(crate) fn a_record_too_large_for_the_dead_letters_loses_only_its_value() {
         let producer: BaseProducer = config.set("compression.type", "lz4").create().expect("a client can be made");
         for note in ["x".repeat(3_000_000), "next".to_owned()] {
             producer
-                .send(BaseRecord::to("notes").key("ada").payload(&note))
+                .send(BaseRecord::to(NOTES.name()).key("ada").payload(&note))
                 .map_err(|(error, _)| error)
                 .expect("there is room");
             producer.flush(Duration::from_secs(30)).expect("the cluster takes it");
         }
         let scribe = Service::start("scribe", &cluster, &[(KIND, kind)]);
-        admin::wait_done(&cluster, GROUP, "notes");
+        admin::wait_done(&cluster, GROUP, NOTES.name());
         let said = scribe.end_well();
         assert!(said.contains("dead-lettered without its value"), "{kind}: {said}");
-        assert_eq!((dead_offsets(&cluster), admin::committed_records(&cluster, "lengths").len()), (vec![0], 1));
+        assert_eq!((dead_offsets(&cluster), admin::committed_records(&cluster, LENGTHS.name()).len()), (vec![0], 1));
         delete_topics(&cluster);
     }
 }
@@ -179,18 +179,18 @@ pub(crate) fn a_refusal_that_stops_a_service_names_its_record() {
         let mut scribe = Service::start("scribe", &cluster, &[(KIND, kind)]);
         assert_eq!(scribe.wait_end(), 1);
         scribe.wait_for(
-            "error: record at notes[0] offset 2 with key `bob`: topic `lengths` did not accept the record",
+            "error: record at scribes-notes[0] offset 2 with key `bob`: topic `scribes-lengths` did not accept the record",
             1,
         );
-        scribe.wait_for("`topology offsets skip scribe notes:0:2`", 1);
-        assert_eq!(admin::committed(&cluster, GROUP, "notes", 0), Some(2), "{kind}: {}", scribe.said());
+        scribe.wait_for("`topology offsets skip scribe scribes-notes:0:2`", 1);
+        assert_eq!(admin::committed(&cluster, GROUP, NOTES.name(), 0), Some(2), "{kind}: {}", scribe.said());
         delete_topics(&cluster);
     }
 }
 
 fn create_topics(cluster: &dyn Servers, of_sink: &[(&str, &str)]) {
-    admin::create(cluster, "notes", 1, &[("message.timestamp.after.max.ms", "86400000")]);
-    admin::create(cluster, "lengths", 1, of_sink);
+    admin::create(cluster, NOTES.name(), 1, &[("message.timestamp.after.max.ms", "86400000")]);
+    admin::create(cluster, LENGTHS.name(), 1, of_sink);
     admin::create(
         cluster,
         CHANGELOG,
@@ -202,7 +202,7 @@ fn create_topics(cluster: &dyn Servers, of_sink: &[(&str, &str)]) {
 
 /// Deletes the topics, and with them the offsets of the group.
 fn delete_topics(cluster: &dyn Servers) {
-    for topic in ["notes", "lengths", CHANGELOG, DEAD_LETTERS] {
+    for topic in [NOTES.name(), LENGTHS.name(), CHANGELOG, DEAD_LETTERS] {
         admin::delete(cluster, topic);
     }
 }
@@ -214,7 +214,9 @@ fn write(cluster: &dyn Servers, notes: impl IntoIterator<Item = (String, String,
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_millis();
     for (key, note, shift) in notes {
         let timestamp = i64::try_from(now).expect("it fits") + shift;
-        producer.send(BaseRecord::to("notes").key(&key).payload(&note).timestamp(timestamp)).expect("there is room");
+        producer
+            .send(BaseRecord::to(NOTES.name()).key(&key).payload(&note).timestamp(timestamp))
+            .expect("there is room");
     }
     producer.flush(Duration::from_secs(30)).expect("the cluster takes them");
 }

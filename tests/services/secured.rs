@@ -17,7 +17,7 @@ pub(crate) fn services_work_over_tls_with_scram() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let (authority, keystore) = (folder.path().join("authority.pem"), folder.path().join("keystore.pem"));
     make_certificate(&authority, &keystore);
-    let kafka = Kafka::start_with(&[
+    let kafka = Kafka::single(&[
         ("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL:SASL_SSL"),
         ("listener.name.sasl.ssl.keystore.type", "PEM"),
         ("listener.name.sasl.ssl.keystore.location", keystore.to_str().expect("it is text")),
@@ -65,7 +65,7 @@ fn make_certificate(authority: &Path, keystore: &Path) {
 fn add_user(kafka: &Kafka) {
     let distribution = distribution();
     let mut tool = Command::new(&distribution.java.program);
-    tool.args(["-cp", &distribution.class_path(), "kafka.admin.ConfigCommand"]);
+    tool.args(["-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path(), "kafka.admin.ConfigCommand"]);
     tool.args(["--bootstrap-server", &kafka.addresses()[0], "--alter", "--entity-type", "users"]);
     tool.args(["--entity-name", "alice", "--add-config", &format!("SCRAM-SHA-512=[password={PASSWORD}]")]);
     let output = tool.output().expect("java starts");

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
 use super::{GROUP, Version, Visits, cluster, versions};
@@ -35,7 +35,7 @@ fn wait_until_stopped(cluster: &dyn Servers, version: &Version, arguments: &[&st
 /// From 4 to 8 to 24 partitions, with state in two schemas. `TOPOLOGY_TEST_KILLS` makes the run longer.
 pub(crate) fn state_follows_its_keys_into_added_partitions() {
     let ([old, new], kills) = (versions(), number("TOPOLOGY_TEST_KILLS", 3));
-    let (kafka, mut visits) = (Kafka::single(&[("group.min.session.timeout.ms", "1000")]), Visits::new());
+    let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
     old.apply(&kafka);
     let mut fleet = Fleet::start_program(&old.program("tracker"), 2, &kafka);
     let refused = |version: &Version| {

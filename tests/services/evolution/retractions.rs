@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{binary, poll, ports, project};
 
 use super::{OPTIONAL_FIELD, Version, Visits};
@@ -32,6 +32,7 @@ impl Servers for WithRegistry {
 fn start_registry(cluster: &dyn Servers) -> (&'static str, Service) {
     let (address, mut serve) = (ports::free_address().to_string(), Command::new(binary::path()));
     serve.args(["registry", "serve", "--bootstrap-servers", &cluster.servers(), "--listen", &address]);
+    serve.args(["--topic", "_schemas_retractions"]);
     let process = Service::start_command(&mut serve, cluster, &[]);
     poll::until("the registry is ready", 60, || {
         ureq::get(format!("http://{address}/subjects")).call().map_err(|error| format!("{error}: {}", process.said()))
@@ -48,7 +49,7 @@ pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows() {
         fs::copy(Path::new(&binary::target()).join("debug/ranker"), version.program("ranker")).expect("it was built");
         version
     });
-    let (kafka, mut visits) = (Kafka::single(&[("group.min.session.timeout.ms", "1000")]), Visits::new());
+    let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
     let (registry, _process) = start_registry(&kafka);
     let provision = |version: &Version, words: &[&str]| {
         let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", &*kafka.servers()), (REGISTRY, registry)];

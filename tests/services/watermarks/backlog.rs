@@ -1,6 +1,6 @@
 //! Processes a day of backlog on Apache Kafka, with three instances that are killed meanwhile.
 
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use super::batch::{HOUR, Input, SECOND};
@@ -10,7 +10,7 @@ use crate::fleet::Fleet;
 
 pub(crate) fn a_day_of_backlog_has_the_results_of_a_batch() {
     let project = Project::shared();
-    let kafka = Kafka::single(&[("group.min.session.timeout.ms", "1000")]);
+    let kafka = Kafka::shared_exclusively(SharedCluster::Single);
     project.apply(&kafka);
     let input = Input::draw(24 * HOUR, SECOND, 400).closed();
     write(&producer(&kafka), &input);

@@ -5,7 +5,7 @@ use std::os::unix::fs::FileExt as _;
 use std::sync::OnceLock;
 
 use fastrand::Rng;
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
 use super::batch::{HOUR, Input, SECOND};
@@ -31,7 +31,7 @@ fn on_disk() -> &'static Project {
 /// Three instances share a state directory. `TOPOLOGY_TEST_KILLS` makes the run longer.
 pub(crate) fn state_on_disk_survives_kills_and_damage() {
     let (project, kills) = (on_disk(), number("TOPOLOGY_TEST_KILLS", 4));
-    let kafka = Kafka::single(&[("group.min.session.timeout.ms", "1000")]);
+    let kafka = Kafka::shared_exclusively(SharedCluster::Single);
     project.apply(&kafka);
     let hours = 2 * i64::try_from(kills).expect("there are not so many");
     let input = Input::draw(hours * HOUR, SECOND, 4000).closed();
