@@ -4,8 +4,7 @@ pub(crate) mod partitions;
 pub(crate) mod retractions;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -19,6 +18,7 @@ use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
 use crate::admin::{self, Servers};
+use crate::executables::build;
 use crate::fleet::{Fleet, SESSION};
 use crate::kills::number;
 use crate::process::Service;
@@ -35,8 +35,12 @@ struct Version(PathBuf);
 /// The old and the new version.
 fn versions() -> &'static [Version; 2] {
     static BUILT: OnceLock<[Version; 2]> = OnceLock::new();
-    BUILT
-        .get_or_init(|| [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| Version::of(name, fields).build()))
+    BUILT.get_or_init(|| {
+        [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
+            let make = || build(Version::of(name, fields).0, &["tracker", "counter", "ballot"]);
+            Version(project::once(&format!("services-evolution-{name}"), make))
+        })
+    })
 }
 
 impl Version {
@@ -44,14 +48,6 @@ impl Version {
         let folder = project::fixture("evolution", &format!("services-evolution-{name}"));
         project::edit(&folder.join("tally.avsc"), "[", fields);
         Self(folder)
-    }
-
-    fn build(self) -> Self {
-        self.run(&["build"]).expect_code(0);
-        for name in ["tracker", "counter", "ballot"] {
-            fs::copy(Path::new(&binary::target()).join("debug").join(name), self.program(name)).expect("it was built");
-        }
-        self
     }
 
     fn program(&self, name: &str) -> PathBuf {

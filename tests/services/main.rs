@@ -15,6 +15,7 @@ mod counts;
 mod embedding;
 mod ends;
 mod evolution;
+mod executables;
 mod failures;
 mod fleet;
 mod flow_settings;

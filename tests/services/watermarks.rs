@@ -17,7 +17,7 @@ pub(crate) mod standalone;
 pub(crate) mod upgrade;
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -29,6 +29,7 @@ use topology_tests::{poll, project};
 
 use self::batch::{CLOSING_CUSTOMER, Input, MINUTE, Order, Row};
 use crate::admin::{self, Servers};
+use crate::executables::build;
 use crate::process::Service;
 
 const GROUP: &str = "sales-tally";
@@ -47,13 +48,16 @@ impl Project {
     /// The one that all claims share; built on first use.
     fn shared() -> &'static Self {
         static SHARED: OnceLock<Project> = OnceLock::new();
-        SHARED.get_or_init(|| Self::build(project::fixture("watermarks", "services-watermarks")))
+        SHARED.get_or_init(|| {
+            let name = "services-watermarks";
+            let services = ["tally", "points", "large-sales"];
+            Self::at(project::once(name, || build(project::fixture("watermarks", name), &services)), "tally")
+        })
     }
 
-    fn build(folder: PathBuf) -> Self {
-        let project = Self { folder, program: Path::new(&binary::target()).join("debug/tally") };
-        project.run(&["build"]).expect_code(0);
-        project
+    /// The project that [`build`] has built in `folder`.
+    fn at(folder: PathBuf, processor: &str) -> Self {
+        Self { program: folder.join(processor), folder }
     }
 
     fn run(&self, words: &[&str]) -> Outcome {

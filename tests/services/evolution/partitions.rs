@@ -21,7 +21,7 @@ fn with_partitions(name: &str, count: u32) -> Version {
     // `plan` refuses to leave records of the old count to the processor that a test does not run.
     let idle = if name == "live" { "  tracker:\n" } else { "  counter:\n" };
     project::edit(&version.0.join("topology.yaml"), idle, &format!("{idle}    start: latest\n"));
-    fs::copy(versions()[1].program("tracker"), version.program("tracker")).expect("the folder is writable");
+    fs::hard_link(versions()[1].program("tracker"), version.program("tracker")).expect("the folder is writable");
     version
 }
 
@@ -176,10 +176,13 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     });
     assert_eq!(admin::committed(&cluster, "site-counter", "visits", 4), None);
     fleet.stop();
+    // The command builds the services, and runs one from the target directory.
+    let lock = project::build_lock();
     let moved = poll::until("the instance has left the group", 120, || {
         let outcome = run(&grown, &["processors", "repartition", "counter"]);
         if outcome.code == 0 { Ok(outcome.stdout) } else { Err(outcome.transcript()) }
     });
+    drop(lock);
     assert!(moved.contains("site-counter-totals-changelog  4 -> 12"), "{moved}");
     let reset = run(&grown, &["processors", "reset", "counter", "--dry-run"]);
     assert!(reset.code == 3 && reset.transcript().contains("would split the state"), "{}", reset.transcript());

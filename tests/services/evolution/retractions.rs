@@ -1,8 +1,6 @@
 //! Changes the schema of rows that an aggregation retracts and a foreign-key join reads.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use topology_tests::kafka::{Kafka, SharedCluster};
@@ -10,6 +8,7 @@ use topology_tests::{binary, poll, ports, project};
 
 use super::{OPTIONAL_FIELD, Version, Visits};
 use crate::admin::{self, Servers};
+use crate::executables::build;
 use crate::fleet::Fleet;
 use crate::process::Service;
 
@@ -43,11 +42,9 @@ fn start_registry(cluster: &dyn Servers) -> (&'static str, Service) {
 /// Instances of both versions exchange rows. Most rows do not change afterwards, and must still follow the rows that they refer to.
 pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows() {
     let [old, new] = [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
-        let version = Version(project::fixture("retractions", &format!("services-retractions-{name}")));
-        project::edit(&version.0.join("tally.avsc"), "[", fields);
-        version.run(&["build"]).expect_code(0);
-        fs::copy(Path::new(&binary::target()).join("debug/ranker"), version.program("ranker")).expect("it was built");
-        version
+        let folder = project::fixture("retractions", &format!("services-retractions-{name}"));
+        project::edit(&folder.join("tally.avsc"), "[", fields);
+        Version(build(folder, &["ranker"]))
     });
     let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
     let (registry, _process) = start_registry(&kafka);

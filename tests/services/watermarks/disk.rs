@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use fastrand::Rng;
@@ -11,21 +12,28 @@ use topology_tests::{poll, project};
 use super::batch::{HOUR, Input, SECOND};
 use super::{GROUP, Project, expect_results, producer, write};
 use crate::admin;
+use crate::executables::build;
 use crate::fleet::Fleet;
 use crate::kills::number;
+
+const COPY: &str = "services-watermarks-disk";
+const PROCESSOR: &str = "tally-on-disk";
 
 /// A copy of the fixture with only that processor, under a name of its own.
 fn on_disk() -> &'static Project {
     static SHARED: OnceLock<Project> = OnceLock::new();
-    SHARED.get_or_init(|| {
-        let folder = project::fixture("watermarks", "services-watermarks-disk");
-        let path = folder.join("topology.yaml");
-        project::edit(&path, "  tally:\n", &format!("  tally-on-disk:\n    store: disk\n    group: {GROUP}\n"));
-        let manifest = fs::read_to_string(&path).expect("the manifest can be read");
-        fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
-        let project = Project::build(folder);
-        Project { program: project.program.with_file_name("tally-on-disk"), ..project }
-    })
+    SHARED.get_or_init(|| Project::at(project::once(COPY, build_on_disk), PROCESSOR))
+}
+
+fn build_on_disk() -> PathBuf {
+    let folder = project::fixture("watermarks", COPY);
+    let path = folder.join("topology.yaml");
+    // With other package names, this build does not invalidate that of the original.
+    project::edit(&path, "topology: sales\n", "topology: stored\n");
+    project::edit(&path, "  tally:\n", &format!("  {PROCESSOR}:\n    store: disk\n    group: {GROUP}\n"));
+    let manifest = fs::read_to_string(&path).expect("the manifest can be read");
+    fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
+    build(folder, &[PROCESSOR])
 }
 
 /// Three instances share a state directory. `TOPOLOGY_TEST_KILLS` makes the run longer.

@@ -1,11 +1,15 @@
 //! Runs the tests in the fixture's manifest: on declared partitions, on one, and as a backlog.
 
 use serde_json::Value;
+use topology_tests::project;
 
 use super::Project;
 
 pub(crate) fn tests_of_the_manifest_run_on_real_partitions() {
-    let outcome = Project::shared().run(&["test", "--format", "json"]).expect_code(1);
+    let fixture = Project::shared();
+    // `test` builds the services, and runs them from the target directory.
+    let _lock = project::build_lock();
+    let outcome = fixture.run(&["test", "--format", "json"]).expect_code(1);
     let document: Value = serde_json::from_str(&outcome.stdout).expect("it is JSON");
     let tests = document["tests"].as_array().expect("it lists tests");
     let names = |is_meant: fn(&Value) -> bool| -> Vec<&Value> {
@@ -15,7 +19,7 @@ pub(crate) fn tests_of_the_manifest_run_on_real_partitions() {
     let warned = names(|test| test["warnings"][0]["code"] == "test::needs-one-partition");
     assert_eq!(warned, ["one partition is taken for granted"], "{document:#}");
 
-    let told = Project::shared().run(&["test", "taken for granted"]).expect_code(0).stderr;
+    let told = fixture.run(&["test", "taken for granted"]).expect_code(0).stderr;
     for part in ["passes only if every topic has one partition", "`partitions: declared`", "1 passed"] {
         assert!(told.contains(part), "{part}: {told}");
     }

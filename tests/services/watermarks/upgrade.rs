@@ -22,6 +22,7 @@ use topology_tests::{binary, poll, project};
 use super::batch::{HOUR, Input, MINUTE, Order, SECOND, START};
 use super::{GROUP, Project, REPARTITION_TOPICS, expect_results, late_records, metric, producer, write};
 use crate::admin;
+use crate::executables::build;
 use crate::fleet::SESSION;
 use crate::process::Service;
 
@@ -97,7 +98,7 @@ fn record() {
     // The release does not know all keys of the tests, which come last.
     let manifest = fs::read_to_string(&path).expect("the manifest can be read");
     fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
-    let project = Project::build(copy);
+    let project = Project::at(build(copy, &["tally"]), "tally");
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let cluster = cluster(folder.path());
     project.apply(&cluster);
