@@ -270,7 +270,7 @@ pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
 }
 
 pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
-    let cluster = admin::cluster();
+    let cluster = admin::cluster_with(&[("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200")]);
     for topic in ["account-commands", "account-events"] {
         admin::create(&cluster, topic, 1, &[]);
     }
@@ -281,7 +281,7 @@ pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
     deposit();
 
     // The transaction of a dead producer, which stays open until the broker aborts it.
-    let timeout = Duration::from_secs(8);
+    let timeout = Duration::from_secs(10);
     let mut config = config(&cluster);
     config.set("transactional.id", "dead").set("transaction.timeout.ms", timeout.as_millis().to_string());
     let dead: BaseProducer = config.create().expect("a client can be created");

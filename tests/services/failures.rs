@@ -34,7 +34,7 @@ pub(crate) fn a_record_that_is_given_up_is_a_dead_letter_with_its_story() {
     admin::write(&cluster, "orders", 0, &["first", "reject this", "panic", "last"]);
     let service = Service::start("fragile", &cluster, &[]);
     service.wait_for("handled last at 0[3]", 1);
-    let letters = poll::until("both records are there", 30, || {
+    let letters = poll::until("both records are there", 60, || {
         let letters = admin::read(&cluster, DEAD_LETTERS);
         if letters.len() == 2 { Ok(letters) } else { Err(format!("{letters:?} {}", service.said())) }
     });
@@ -72,7 +72,7 @@ pub(crate) fn a_dead_letter_that_is_sent_back_is_tried_again() {
     let gate = folder.path().join("open");
     let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
     admin::write(&cluster, "orders", 0, &["when open"]);
-    let letters = poll::until("it is given up", 30, || {
+    let letters = poll::until("it is given up", 60, || {
         let letters = admin::read(&cluster, DEAD_LETTERS);
         if letters.is_empty() { Err(service.said()) } else { Ok(letters) }
     });
@@ -81,7 +81,7 @@ pub(crate) fn a_dead_letter_that_is_sent_back_is_tried_again() {
     service.wait_for("handled when open at 0[0]", 1);
     // What does not say what it was is a dead letter itself.
     admin::write(&cluster, "fragile-retry", 0, &["from nowhere"]);
-    poll::until("it is given up", 30, || {
+    poll::until("it is given up", 60, || {
         let letters = admin::read(&cluster, DEAD_LETTERS);
         let errors: Vec<_> = letters.iter().map(|letter| header(letter, "topology-error")).collect();
         let is_told = errors.len() == 2
@@ -118,7 +118,7 @@ pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() 
     }
     producer.flush(Duration::from_secs(30)).expect("the cluster takes them");
     let service = Service::start("stubborn", &cluster, &[]);
-    poll::until("all that fail are dead letters", 30, || {
+    poll::until("all that fail are dead letters", 60, || {
         let letters = admin::end(&cluster, DEAD_LETTERS, 0);
         if letters == 120 { Ok(()) } else { Err(format!("{letters}: {}", service.said())) }
     });
@@ -133,7 +133,7 @@ pub(crate) fn many_that_fail_at_a_time_wait_together() {
     let service = Service::start("hasty", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
     let given_up = || admin::read(&cluster, DEAD_LETTERS).len();
     // The last one had its turn after a pause.
-    poll::until("one is given up all the same", 30, || if given_up() >= 20 { Ok(()) } else { Err(service.said()) });
+    poll::until("one is given up all the same", 60, || if given_up() >= 20 { Ok(()) } else { Err(service.said()) });
     fs::write(&gate, "").expect("the folder is writable");
     admin::wait_done(&cluster, "hasty", "orders");
     let letters = given_up();

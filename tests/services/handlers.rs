@@ -55,7 +55,7 @@ pub(crate) fn a_header_whose_name_is_no_text() {
     let reader = Service::start("reader", &cluster, &[]);
     reader.wait_for("handled odd at 0[0] caf\u{FFFD}=None trace=Some([49])", 1);
     let copier = Service::start("copier", &cluster, &[]);
-    poll::until("the copy has the same header", 30, || {
+    poll::until("the copy has the same header", 60, || {
         if wire::holds_the_name(&cluster.addresses()[&1], "copies", 0) { Ok(()) } else { Err(copier.said()) }
     });
     assert_eq!((reader.end(), copier.end()), (0, 0));

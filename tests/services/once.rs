@@ -11,6 +11,7 @@ use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
+use crate::fleet::SESSION;
 use crate::load::Load;
 use crate::process::Service;
 use crate::roles::GATE;
@@ -42,7 +43,8 @@ pub(crate) fn an_output_is_seen_while_the_next_record_is_in_work() {
 }
 
 pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() {
-    let cluster = admin::cluster();
+    // Each start waits until the session of the killed copier has expired.
+    let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);
     let values: Vec<String> = (0..RECORDS).map(|number| format!("order-{number}")).collect();
@@ -51,7 +53,7 @@ pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() 
     }
     let mut copied = 0;
     for kill in 0..KILLS {
-        let copier = Service::start("copier once", &cluster, &[]);
+        let copier = Service::start("copier once", &cluster, &SESSION);
         // Killed as soon as it has done something, at a moment that nobody has chosen.
         copied = poll::until("it goes on", 60, || {
             let now = admin::committed_records(&cluster, "copies").len();
@@ -60,7 +62,7 @@ pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() 
         std::thread::sleep(Duration::from_millis(13 * kill as u64));
         drop(copier);
     }
-    let copier = Service::start("copier once", &cluster, &[]);
+    let copier = Service::start("copier once", &cluster, &SESSION);
     poll::until("everything is copied", 60, || {
         let now = admin::committed_records(&cluster, "copies").len();
         if now >= RECORDS { Ok(()) } else { Err(format!("{now} {}", copier.said())) }

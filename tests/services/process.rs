@@ -161,6 +161,8 @@ impl Service {
         let status = poll::until("the service ends", 60, || {
             self.child.try_wait().map_err(|error| error.to_string())?.ok_or_else(|| self.said())
         });
+        // The caller may inspect the output next, and the threads that collect it can lag behind.
+        self.last_words();
         status.code().unwrap_or_else(|| -status.signal().unwrap_or(1))
     }
 }

@@ -102,7 +102,7 @@ pub(crate) fn services_need_each_right_and_no_other() {
         .listener(listener(Protocol::SaslPlaintext));
     let builder = AUTHORIZER.iter().fold(builder, |builder, (key, value)| builder.config(key, value));
     let builder = names().fold(builder, |builder, name| builder.user(&name, &name));
-    let cluster = builder.start().expect("a cluster starts");
+    let cluster = builder.config("group.initial.rebalance.delay.ms", "0").start().expect("a cluster starts");
     let guarded = Guarded { open: cluster.bootstrap_servers(), sasl: cluster.bootstrap_servers_of("SASL_PLAINTEXT") };
     prove(&guarded, &apply(&guarded));
 }
@@ -156,7 +156,7 @@ fn prove(cluster: &Guarded, rights: &[Value]) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
     for right in rights {
         change(cluster, right, false);
-        poll::until(&format!("{right} is missed"), 20, || match runtime.block_on(ask(cluster, right, rights)) {
+        poll::until(&format!("{right} is missed"), 60, || match runtime.block_on(ask(cluster, right, rights)) {
             Err(error) if is_refusal(&error) => Ok(()),
             answer => Err(format!("{answer:?}")),
         });

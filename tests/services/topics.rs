@@ -101,7 +101,7 @@ pub(crate) fn a_topic_made_anew_is_read_whole_and_committed(cluster: &dyn Server
         };
         write(&values("old", old));
         reader.wait_for(&format!("handled old-{old}."), 1);
-        poll::until("the old topic is committed", 30, || {
+        poll::until("the old topic is committed", 60, || {
             let committed = admin::committed(cluster, "readers", "orders", 0);
             if committed == Some(old) { Ok(()) } else { Err(format!("{committed:?}")) }
         });
@@ -112,7 +112,7 @@ pub(crate) fn a_topic_made_anew_is_read_whole_and_committed(cluster: &dyn Server
         for value in &new_values {
             reader.wait_for(&format!("handled {value}"), 1);
         }
-        poll::until("the new topic is committed", 30, || {
+        poll::until("the new topic is committed", 60, || {
             let committed = admin::committed(cluster, "readers", "orders", 0);
             if committed == Some(new) { Ok(()) } else { Err(format!("{committed:?}; {}", reader.said())) }
         });

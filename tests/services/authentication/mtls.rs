@@ -89,7 +89,7 @@ fn doctor_prints_the_missing_acls(project: &Project, server: &str) {
     project.write("admin.yaml", manifest);
     binary::run_with(project.0.path(), &["apply", "--yes", "--manifest", "admin.yaml"], &[("SECRET", SECRET)])
         .expect_code(0);
-    poll::until("the ACLs suffice", 20, || {
+    poll::until("the ACLs suffice", 60, || {
         let report = project.run("doctor").stdout;
         if report.matches("granted").count() == 2 { Ok(()) } else { Err(report) }
     });

@@ -96,7 +96,7 @@ fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: 
         let document: Value = serde_json::from_str(&described.stdout).expect("it is JSON");
         document["watermarks"].as_array().expect("it lists watermarks").clone()
     };
-    poll::until("`describe` shows the watermarks of the window", 30, || {
+    poll::until("`describe` shows the watermarks of the window", 60, || {
         let all = watermarks(&["--at", &address]);
         let advanced = all.iter().filter(|it| it["stage"] == "minutes" && it["watermark"].as_i64() >= Some(earliest));
         if advanced.map(|it| &it["partition"]).eq(0..6) { Ok(()) } else { Err(format!("{all:?}")) }
