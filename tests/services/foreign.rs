@@ -12,7 +12,6 @@ use crate::process::Service;
 /// As the W3C's recommendation has it: version, trace, parent, flags.
 const TRACE: &str = "traceparent=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
-/// `cargo xtask test` leaves this out, and says so, where kcat is not installed and nothing is CI.
 pub(crate) fn kcat_finds_the_traceparent_that_it_wrote() {
     let cluster = admin::cluster();
     for topic in ["orders", "copies", "invoices"] {

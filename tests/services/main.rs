@@ -1,7 +1,7 @@
 //! Services on the runtime, each a process of its own, on embedded clusters that do what real ones do to them.
 //!
 //! This binary is both sides: with the name of a role in its environment it is a service, else it runs the claims. Those with
-//! kills are short, and some are left out, unless `TOPOLOGY_TEST_KILLS` says how many kills there shall be: see `kills`.
+//! kills are short unless `TOPOLOGY_TEST_KILLS` says how many kills there shall be: see `kills`.
 
 mod accounts;
 mod admin;
@@ -65,15 +65,16 @@ const CLAIMS: &[Claim] = &[
     ("embedding::a_backlog_does_not_starve_the_application", embedding::a_backlog_does_not_starve_the_application),
     ("embedding::failures_reach_the_application", embedding::failures_reach_the_application),
     ("embedding::an_outbox_relays_inside_an_application", embedding::an_outbox_relays_inside_an_application),
-    (
-        "traces::one_trace_follows_a_record_through_every_service",
-        traces::one_trace_follows_a_record_through_every_service,
-    ),
-    (
-        "traces::an_embedded_service_joins_the_trace_of_its_application",
-        traces::an_embedded_service_joins_the_trace_of_its_application,
-    ),
-    ("traces::a_failing_collector_never_blocks_records", traces::a_failing_collector_never_blocks_records),
+    ("traces::one_trace_follows_a_record_through_every_service", || {
+        traces::one_trace_follows_a_record_through_every_service(&traces::Receiver::start());
+    }),
+    ("traces::an_embedded_service_joins_the_trace_of_its_application", || {
+        traces::an_embedded_service_joins_the_trace_of_its_application(&traces::Receiver::start());
+    }),
+    ("traces::a_failing_collector_never_blocks_records", || {
+        traces::a_failing_collector_never_blocks_records(&traces::Receiver::start());
+    }),
+    ("traces::spans_pass_through_jaeger", traces::spans_pass_through_jaeger),
     ("tokens::state_and_commands_need_the_token", tokens::state_and_commands_need_the_token),
     ("a_reader_that_was_fenced_ends", ends::a_reader_that_was_fenced_ends),
     (
@@ -439,10 +440,6 @@ const CLAIMS: &[Claim] = &[
         evolution::partitions::state_without_a_recorded_partition_count_cannot_grow,
     ),
     ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
-];
-
-/// What takes minutes, and differs from the claims above only in the cluster.
-const LONG_CLAIMS: &[Claim] = &[
     ("topics_change_under_services_on_apache_kafka", topics::topics_change_under_services_on_apache_kafka),
     ("group_protocol::operations_work_on_the_newest_kafka", group_protocol::operations_work_on_the_newest_kafka),
     (
@@ -455,8 +452,7 @@ fn main() -> ExitCode {
     if let Ok(role) = std::env::var(process::ROLE) {
         return roles::run(&role);
     }
-    let long = if std::env::var_os("TOPOLOGY_TEST_KILLS").is_some() { LONG_CLAIMS } else { &[] };
-    let trials = CLAIMS.iter().chain(long).map(|(name, claim)| {
+    let trials = CLAIMS.iter().map(|(name, claim)| {
         Trial::test(*name, move || {
             std::panic::catch_unwind(claim).map_err(|panic| {
                 let text = panic.downcast_ref::<String>().cloned();

@@ -12,7 +12,8 @@ use rdkafka::message::{Headers as _, Message as _};
 
 use crate::process::Service;
 use crate::{accounts, admin, counts};
-use receiver::{Receiver, attribute, is_child};
+pub(crate) use receiver::Receiver;
+use receiver::{attribute, is_child};
 
 const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
@@ -44,8 +45,15 @@ web: request
   web: look up
   web: process orders";
 
-pub(crate) fn one_trace_follows_a_record_through_every_service() {
-    let (cluster, receiver) = (admin::cluster(), Receiver::start());
+/// The other tests of this module, with a real collector between the services and the receiver.
+pub(crate) fn spans_pass_through_jaeger() {
+    one_trace_follows_a_record_through_every_service(&Receiver::behind_jaeger());
+    an_embedded_service_joins_the_trace_of_its_application(&Receiver::behind_jaeger());
+    a_failing_collector_never_blocks_records(&Receiver::behind_jaeger());
+}
+
+pub(crate) fn one_trace_follows_a_record_through_every_service(receiver: &Receiver) {
+    let cluster = admin::cluster();
     let state = tempfile::tempdir().expect("a temporary directory can be created");
     counts::make_topics(&cluster);
     for topic in ["retry", "dead-letters"] {
@@ -77,7 +85,7 @@ pub(crate) fn one_trace_follows_a_record_through_every_service() {
         ("\ncheckout: send orders (refused, 0 events)".to_owned(), 1),
     ];
     assert_eq!(receiver.trees(), BTreeMap::from(expected));
-    follows_the_conventions(&receiver);
+    follows_the_conventions(receiver);
     let dead_letters = admin::committed_messages(&cluster, "dead-letters");
     let names: Vec<&str> = dead_letters[0].headers().expect("it has headers").iter().map(|header| header.key).collect();
     assert_eq!((&names[..2], names.len()), (&["traceparent", "topology-topic"][..], 10));
@@ -103,8 +111,8 @@ fn follows_the_conventions(receiver: &Receiver) {
 }
 
 /// The request sends a record to a batch handler and a flow, a command to another process, and a record through an outbox.
-pub(crate) fn an_embedded_service_joins_the_trace_of_its_application() {
-    let (cluster, receiver) = (admin::cluster(), Receiver::start());
+pub(crate) fn an_embedded_service_joins_the_trace_of_its_application(receiver: &Receiver) {
+    let cluster = admin::cluster();
     accounts::make_topics(&cluster);
     admin::create(&cluster, "copies", 3, &[]);
     let account = Service::start("account", &cluster, &[(ENDPOINT, &receiver.url), ("OTEL_SERVICE_NAME", "ledger")]);
@@ -119,8 +127,8 @@ pub(crate) fn an_embedded_service_joins_the_trace_of_its_application() {
     assert_eq!(named("process orders").links[0].span_id, named("send orders").span_id);
 }
 
-pub(crate) fn a_failing_collector_never_blocks_records() {
-    let (cluster, receiver) = (admin::cluster(), Receiver::start());
+pub(crate) fn a_failing_collector_never_blocks_records(receiver: &Receiver) {
+    let cluster = admin::cluster();
     for topic in ["orders", "copies"] {
         admin::create(&cluster, topic, 2, &[]);
     }

@@ -1,6 +1,4 @@
 //! An OTLP/HTTP receiver that decodes requests with the official Protobuf definitions.
-//!
-//! If `TOPOLOGY_TEST_JAEGER` names a Jaeger binary, services export to Jaeger, which forwards what it accepts.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -16,7 +14,7 @@ use tokio::runtime::Runtime;
 use super::jaeger::Jaeger;
 
 /// Listens until it is dropped.
-pub(super) struct Receiver {
+pub(crate) struct Receiver {
     pub(super) url: String,
     spans: Arc<Mutex<Vec<Span>>>,
     _jaeger: Option<Jaeger>,
@@ -24,7 +22,7 @@ pub(super) struct Receiver {
 }
 
 impl Receiver {
-    pub(super) fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let (runtime, spans) = (Runtime::new().expect("a runtime can be built"), Arc::<Mutex<Vec<Span>>>::default());
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).expect("a port is free");
         let (url, received) = (format!("http://{}", listener.local_addr().expect("it is bound")), Arc::clone(&spans));
@@ -38,9 +36,16 @@ impl Receiver {
             }
         };
         runtime.spawn(axum::serve(listener, Router::new().route("/v1/traces", routing::post(receive))).into_future());
-        let jaeger = std::env::var_os("TOPOLOGY_TEST_JAEGER").map(|program| Jaeger::start(&program, &url));
-        let url = jaeger.as_ref().map_or(url, |jaeger| format!("http://{}", jaeger.address));
-        Self { url, spans, _jaeger: jaeger, _runtime: runtime }
+        Self { url, spans, _jaeger: None, _runtime: runtime }
+    }
+
+    /// A receiver whose URL is that of Jaeger, which forwards what it accepts.
+    pub(super) fn behind_jaeger() -> Self {
+        let program = std::env::var_os("TOPOLOGY_TEST_JAEGER");
+        let program = program.expect("TOPOLOGY_TEST_JAEGER names a Jaeger binary; `cargo xtask test soak` sets it");
+        let receiver = Self::start();
+        let jaeger = Jaeger::start(&program, &receiver.url);
+        Self { url: format!("http://{}", jaeger.address), _jaeger: Some(jaeger), ..receiver }
     }
 
     /// The received spans, each with the attributes of its resource.
