@@ -11,7 +11,7 @@ use topology_tests::{poll, project};
 
 use super::batch::{HOUR, Input, SECOND};
 use super::{GROUP, Project, expect_results, producer, write};
-use crate::admin;
+use crate::admin::{self, Servers};
 use crate::executables::build;
 use crate::fleet::Fleet;
 use crate::kills::number;
@@ -36,22 +36,29 @@ fn build_on_disk() -> PathBuf {
     build(folder, &[PROCESSOR])
 }
 
+pub(crate) fn state_on_disk_survives_kills_and_damage_on_the_embedded_cluster() {
+    survive(on_disk(), &admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]));
+}
+
+pub(crate) fn state_on_disk_survives_kills_and_damage_on_apache_kafka() {
+    survive(on_disk(), &Kafka::shared_exclusively(SharedCluster::Single));
+}
+
 /// Three instances share a state directory. `TOPOLOGY_TEST_KILLS` makes the run longer.
-pub(crate) fn state_on_disk_survives_kills_and_damage() {
-    let (project, kills) = (on_disk(), number("TOPOLOGY_TEST_KILLS", 4));
-    let kafka = Kafka::shared_exclusively(SharedCluster::Single);
-    project.apply(&kafka);
+fn survive(project: &Project, cluster: &dyn Servers) {
+    let kills = number("TOPOLOGY_TEST_KILLS", 4);
+    project.apply(cluster);
     let hours = 2 * i64::try_from(kills).expect("there are not so many");
     let input = Input::draw(hours * HOUR, SECOND, 4000).closed();
-    write(&producer(&kafka), &input);
+    write(&producer(cluster), &input);
 
-    let mut fleet = Fleet::start_program(&project.program, 3, &kafka);
+    let mut fleet = Fleet::start_program(&project.program, 3, cluster);
     let mut random = Rng::with_seed(number("TOPOLOGY_TEST_SEED", 7) as u64);
-    let progress = || admin::end(&kafka, "paid", 0);
+    let progress = || admin::end(cluster, "paid", 0);
     for kill in 0..kills {
         let before = progress();
         poll::until("the join emits more results", 120, || {
-            let has_advanced = progress() > before + 200 || admin::is_done(&kafka, GROUP, "payments").is_ok();
+            let has_advanced = progress() > before + 200 || admin::is_done(cluster, GROUP, "payments").is_ok();
             if has_advanced { Ok(()) } else { Err(fleet.last_words()) }
         });
         if kill % 2 == 1 {
@@ -60,7 +67,7 @@ pub(crate) fn state_on_disk_survives_kills_and_damage() {
         fleet.kill(random.usize(..fleet.count()));
     }
 
-    expect_results(&kafka, &input, || fleet.last_words());
+    expect_results(cluster, &input, || fleet.last_words());
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
     let log = fleet.end();
     assert!(log.contains("restored state from a checkpoint on disk and "), "{log}");
