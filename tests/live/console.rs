@@ -10,6 +10,7 @@ use topology_tests::browser::{Browser, package};
 use topology_tests::{binary, poll};
 
 pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
+use crate::audit::nothing_is_lost;
 use crate::story::Story;
 
 /// The pages that every system has.
@@ -63,6 +64,8 @@ const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
     .observe(document.querySelector('.picture'), { subtree: true, childList: true, characterData: true, attributes: true });";
 
 pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
+    // The pages need payments to show.
+    nothing_is_lost(story);
     let (console, mut browser) = (&address(story), Browser::start());
     let pages = [&COMMON_PAGES[..], &SHOP_PAGES, &ACTION_PAGES].concat();
     are_sound(&mut browser, console, &pages, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
@@ -83,10 +86,8 @@ pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
         let page = page.map_err(|error| error.to_string())?;
         if page.contains(&format!("<dt>Controller</dt><dd>{controller} ")) { Ok(()) } else { Err(page) }
     });
-    if Browser::is_there() {
-        let pages = [&COMMON_PAGES[..], &["/topics/orders", "/topics/orders/config", "/groups/shop-billing"]].concat();
-        are_sound(&mut Browser::start(), &console, &pages, |_| Vec::new());
-    }
+    let pages = [&COMMON_PAGES[..], &["/topics/orders", "/topics/orders/config", "/groups/shop-billing"]].concat();
+    are_sound(&mut Browser::start(), &console, &pages, |_| Vec::new());
 }
 
 /// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.

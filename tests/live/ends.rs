@@ -26,6 +26,7 @@ pub(crate) fn up_continues_where_it_was(story: &mut Story) {
     let mut up = started(&shop, &[]);
     let said = up.lines().len();
     up.wait_for("billing  | ", said, 30);
+    up.wait_for("invoice to ", said, 60);
     story.put_up(up);
     nothing_is_lost(story);
     let mut up = story.take_up();
@@ -66,7 +67,7 @@ pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(story: &mut Story) {
     let shop = story.shop();
     for phase in ["Checked", "Generated", "Ready cluster", "Ready registry", "Cluster", "Built", "Topics"] {
         let mut up = Up::start(&shop, &[]);
-        let seen = up.wait_for(phase, 0, 300);
+        let seen = up.wait_for(phase, 0, COLD);
         let running = processes(&status(&shop));
         up.interrupt();
         let code = up.wait_end(60);

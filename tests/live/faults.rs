@@ -3,14 +3,14 @@
 use topology_tests::poll;
 use topology_tests::project::edit;
 
-use crate::audit::{nothing_is_lost, python};
+use crate::audit::nothing_is_lost;
+use crate::clients::{produce_order, produce_poison};
 use crate::story::Story;
 
 pub(crate) fn poison_records_are_given_up_and_counted(story: &mut Story) {
     let metrics = story.http("billing") + "/metrics";
     let before = failed(&metrics);
-    let written = python(story, "poison.py", &["payments"]);
-    assert_eq!(written["unsent"], 0, "{written}");
+    produce_poison(story);
     poll::until("three poison records are counted", 30, || {
         let now = failed(&metrics);
         if now - before >= 3.0 { Ok(()) } else { Err(format!("{now} failed, {before} before")) }
@@ -36,13 +36,13 @@ pub(crate) fn an_expression_that_panics_costs_one_record(story: &mut Story) {
     assert_ne!(text, panics, "the manifest has the filter");
     std::fs::write(&manifest, panics).expect("the manifest is writable");
     story.run(&["up"]).expect_code(0);
-    python(story, "order.py", &["panics-1"]);
-    python(story, "order.py", &["python-2"]);
+    produce_order(story, "panics-1");
+    produce_order(story, "passes-1");
     let shop = story.shop();
     poll::until("the processor says which record its expression panicked on, and goes on", 60, || {
         let revenue = topology_tests::binary::run(&shop, &["logs", "revenue", "-n", "100000"]).stdout;
         let billing = topology_tests::binary::run(&shop, &["logs", "billing", "-n", "100000"]).stdout;
-        if revenue.contains("told to") && billing.contains("python-2") {
+        if revenue.contains("told to") && billing.contains("passes-1") {
             Ok(())
         } else {
             Err(revenue.lines().rev().take(5).collect::<Vec<_>>().join("\n"))
@@ -51,12 +51,12 @@ pub(crate) fn an_expression_that_panics_costs_one_record(story: &mut Story) {
     std::fs::write(&manifest, text).expect("the manifest is writable");
     story.run(&["up"]).expect_code(0);
     // The record that the expression refused is handled by nobody again: it was skipped and committed. Hand it in anew.
-    python(story, "order.py", &["panics-1"]);
+    produce_order(story, "panics-1");
     nothing_is_lost(story);
 }
 
 pub(crate) fn a_broker_stopped_while_orders_flow_loses_nothing(story: &mut Story) {
-    let before = nothing_is_lost(story)["orders"].as_u64();
+    let before = nothing_is_lost(story);
     story.run(&["cluster", "fault", "stop", "2"]).expect_code(0);
     let status = story.run(&["cluster", "status"]).expect_code(0);
     assert!(status.stdout.contains("stopped"), "{}", status.transcript());
@@ -65,24 +65,24 @@ pub(crate) fn a_broker_stopped_while_orders_flow_loses_nothing(story: &mut Story
 }
 
 pub(crate) fn a_cluster_killed_while_orders_flow_loses_nothing(story: &mut Story) {
-    let before = nothing_is_lost(story)["orders"].as_u64();
+    let before = nothing_is_lost(story);
     story.kill("cluster");
     orders_flow_again(story, before);
 }
 
 /// Orders flow, none is missing, and there are twenty more than before.
-pub(crate) fn orders_flow_again(story: &mut Story, before: Option<u64>) {
+pub(crate) fn orders_flow_again(story: &mut Story, before: usize) {
     poll::until("orders flow again", 60, || {
-        let now = nothing_is_lost(story)["orders"].as_u64();
-        if now > before.map(|count| count + 20) { Ok(()) } else { Err(format!("{now:?} after {before:?}")) }
+        let now = nothing_is_lost(story);
+        if now > before + 20 { Ok(()) } else { Err(format!("{now} after {before}")) }
     });
 }
 
 pub(crate) fn a_registry_that_is_killed_comes_back_with_its_ids(story: &mut Story) {
-    let before = python(story, "order.py", &["registry-1"]);
+    let before = produce_order(story, "registry-1");
     story.kill("registry");
-    let after = python(story, "order.py", &["registry-2"]);
-    assert_eq!(before["id"], after["id"]);
+    let after = produce_order(story, "registry-2");
+    assert_eq!(before, after);
     nothing_is_lost(story);
 }
 

@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::Value;
 use topology_tests::{binary, kafka, poll};
 
-use crate::audit::{nothing_is_lost, python};
+use crate::audit::{nothing_is_lost, python, python_finds_nothing_lost};
 use crate::story::{Story, pid_in, process};
 
 const PROCESSES: [&str; 8] = ["billing", "board", "checkout", "cluster", "console", "registry", "report", "revenue"];
@@ -54,6 +54,10 @@ pub(crate) fn status_shows_every_process_ready_and_the_lag(story: &mut Story) {
 
 pub(crate) fn logs_follow_one_service(story: &mut Story) {
     story.up();
+    poll::until("billing has logged more than five lines", 60, || {
+        let log = story.run(&["logs", "billing", "-n", "6"]).stdout;
+        if log.lines().count() > 5 { Ok(()) } else { Err(log) }
+    });
     let outcome = story.run(&["logs", "billing", "-n", "5"]).expect_code(0);
     assert_eq!(outcome.stdout.lines().count(), 5, "{}", outcome.transcript());
     let unknown = story.run(&["logs", "biling"]).expect_code(2);
@@ -102,5 +106,5 @@ pub(crate) fn a_second_client_library_exchanges_records(story: &mut Story) {
         if log.contains("python-1") { Ok(()) } else { Err(log.lines().rev().take(3).collect()) }
     });
     // And back: the audit decodes our records with the unmodified Avro deserializer.
-    nothing_is_lost(story);
+    python_finds_nothing_lost(story);
 }

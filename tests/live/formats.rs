@@ -6,7 +6,7 @@ use topology_tests::{binary, poll};
 
 use crate::audit::python;
 use crate::faults::failed;
-use crate::story::{Story, started};
+use crate::story::{PARCELS, Story, started};
 
 pub(crate) fn records_of_every_format_come_and_go(story: &mut Story) {
     goes_through(story.parcels(), &["first"]);
@@ -61,7 +61,7 @@ pub(crate) fn services_read_older_records(story: &mut Story) {
 }
 
 pub(crate) fn records_of_every_format_pass_apache_kafka(_: &mut Story) {
-    let folder = example("parcels", "live-parcels-kafka");
+    let folder = example("parcels", PARCELS);
     let mut parcels = Story::of(folder.clone(), started(&folder, &["--env", "kafka"]));
     goes_through(&mut parcels, &["first"]);
     let mut up = parcels.take_up();

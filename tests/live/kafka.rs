@@ -6,22 +6,23 @@ use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
 use topology_tests::{binary, owners, project, renames, stakes, users};
 
-use crate::audit::nothing_is_lost;
+use crate::audit::{nothing_is_lost, python_finds_nothing_lost};
 use crate::console::the_console_shows_it;
 use crate::faults::orders_flow_again;
 use crate::replicas::replicas_come_and_go;
-use crate::story::{Story, started_with_console};
+use crate::story::{SHOP, Story, started_with_console};
 
 pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Story) {
-    let shop = project::shop("live-kafka");
+    let shop = project::shop(SHOP);
     let up = started_with_console(&shop, &["--env", "kafka"]);
     let mut story = Story::of(shop.clone(), up);
     the_console_shows_it(&mut story, "node");
     replicas_come_and_go(&mut story, "kafka");
-    let before = nothing_is_lost(&mut story)["orders"].as_u64();
+    let before = nothing_is_lost(&mut story);
     a_run_is_remembered_and_undone(&shop);
     story.kill("broker-2");
     orders_flow_again(&mut story, before);
+    python_finds_nothing_lost(&mut story);
     let mut up = story.take_up();
     up.end_well();
     binary::run(&shop, &["down", "--purge", "--env", "kafka"]).expect_code(0);
@@ -41,7 +42,7 @@ fn a_run_is_remembered_and_undone(shop: &Path) {
 }
 
 pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Story) {
-    let shop = project::shop("live-legacy");
+    let shop = project::shop(SHOP);
     // Only where the manifest decides about rights does `up` give brokers an authorizer.
     edit(&shop.join("topology.yaml"), "\ntopics:\n", "\naccess: {}\ntopics:\n");
     let mut up = started_with_console(&shop, &["--env", "legacy"]);

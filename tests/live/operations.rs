@@ -10,7 +10,8 @@ use serde_json::Value;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 
-use crate::audit::{nothing_is_lost, python};
+use crate::audit::nothing_is_lost;
+use crate::clients::produce_poison;
 use crate::story::{Story, phase_in, pid_in, send};
 
 pub(crate) fn a_service_has_more_instances_until_the_next_up(story: &mut Story) {
@@ -106,8 +107,7 @@ pub(crate) fn a_record_that_stops_a_service_is_skipped_and_the_service_goes_on(s
     let text = std::fs::read_to_string(&manifest).expect("the manifest is there");
     edit(&manifest, "retry_topics: [1m, 10m], then: dead_letter }", "then: stop }");
     story.run(&["up"]).expect_code(0);
-    let written = python(story, "poison.py", &["payments"]);
-    assert_eq!(written["unsent"], 0, "{written}");
+    produce_poison(story);
     let is_down = |status: &Value| ["exited", "crash-looping", "waiting"].contains(&phase_in(status, "billing"));
     story.status_until("a record has stopped billing", 60, is_down);
     let poison = story.run(&[
@@ -138,8 +138,7 @@ pub(crate) fn a_record_that_stops_a_service_is_skipped_and_the_service_goes_on(s
 
 pub(crate) fn dead_letters_go_back_to_the_service_that_gave_them_up(story: &mut Story) {
     story.up();
-    let written = python(story, "poison.py", &["payments"]);
-    assert_eq!(written["unsent"], 0, "{written}");
+    produce_poison(story);
     let letters = letters_until(story, 3);
     assert!(letters.iter().all(|letter| letter["kind"] == "poison" && letter["replayed"] == false), "{letters:#?}");
 

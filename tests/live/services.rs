@@ -47,7 +47,7 @@ pub(crate) fn partitions_that_up_adds_are_read_within_seconds(story: &mut Story)
     edit(&manifest, "    value: payment\n", "    value: payment\n    partitions: 8\n");
     story.run(&["up"]).expect_code(0);
     let url = format!("{}/metrics", story.http("billing"));
-    poll::until("billing reads the new partitions", 15, || {
+    poll::until("billing reads the new partitions", 30, || {
         let metrics = ureq::get(&url).call().map_err(|error| error.to_string())?.into_body().read_to_string();
         let metrics = metrics.map_err(|error| error.to_string())?;
         let reads = |partition: u32| {

@@ -13,6 +13,12 @@ use topology_tests::{poll, project};
 /// How long a cold build of the services and the start of the cluster may take, in seconds.
 pub(crate) const COLD: u64 = 900;
 
+/// The directory of every story about the shop. A build in another directory would first clean the shop's packages.
+pub(crate) const SHOP: &str = "live-shop";
+
+/// The directory of every story about the parcel service, for the same reason.
+pub(crate) const PARCELS: &str = "live-parcels";
+
 /// The state of the story.
 #[derive(Debug, Default)]
 pub(crate) struct Story {
@@ -29,7 +35,7 @@ impl Story {
 
     /// The copy of the shop; made on first use.
     pub(crate) fn shop(&mut self) -> PathBuf {
-        self.shop.get_or_insert_with(|| project::shop("live-shop")).clone()
+        self.shop.get_or_insert_with(|| project::shop(SHOP)).clone()
     }
 
     /// The running system; started if a claim runs alone or an earlier one stopped it.
@@ -53,7 +59,7 @@ impl Story {
     /// The story of the parcel service, whose system runs; started on first use.
     pub(crate) fn parcels(&mut self) -> &mut Story {
         self.parcels.get_or_insert_with(|| {
-            let folder = project::example("parcels", "live-parcels");
+            let folder = project::example("parcels", PARCELS);
             let up = started(&folder, &[]);
             Box::new(Self::of(folder, up))
         })
@@ -91,6 +97,12 @@ impl Story {
             let status = status(&shop);
             if claim(&status) { Ok(status) } else { Err(format!("{status:#}")) }
         })
+    }
+
+    /// An address of the running system, by its name in the status.
+    pub(crate) fn endpoint(&mut self, name: &str) -> String {
+        let status = self.status_until("the endpoints are known", 60, |status| status["endpoints"].is_object());
+        status["endpoints"][name].as_str().expect("the system has this endpoint").to_owned()
     }
 
     /// The process id of a running process.

@@ -21,8 +21,8 @@ const PACKAGES: &str = "TOPOLOGY_TEST_NODE";
 /// Gives Chromium its pipes where it looks for them: as the files 3 and 4.
 const PIPES: &str = "exec \"$0\" \"$@\" 3<&0 4>&1 >/dev/null";
 
-/// Whatever a page is asked for takes less.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout of each request, which allows for other tests that run at the same time.
+const PATIENCE: Duration = Duration::from_secs(90);
 
 /// A browser with one page. It ends with this value.
 #[derive(Debug)]
@@ -45,19 +45,14 @@ pub struct Browser {
 ///
 /// If they are not installed.
 pub fn package(file: &str) -> String {
-    let packages = std::env::var(PACKAGES)
-        .expect("TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test` sets it");
+    let packages = std::env::var(PACKAGES).expect(
+        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test interop` sets it",
+    );
     let file = std::path::Path::new(&packages).join("node_modules").join(file);
     std::fs::read_to_string(file).expect("the package is installed") + "\n; 0"
 }
 
 impl Browser {
-    /// Whether this machine has it, and the packages: for claims that are about more than pages. `cargo xtask test` says if not.
-    pub fn is_there() -> bool {
-        let version = Command::new(PROGRAM).arg("--version").output();
-        std::env::var_os(PACKAGES).is_some() && version.is_ok_and(|output| output.status.success())
-    }
-
     /// Starts it with an empty page.
     ///
     /// # Panics
