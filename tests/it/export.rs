@@ -134,12 +134,15 @@ fn printed(command: &mut Command) -> (String, String) {
     (stdout, stderr)
 }
 
-/// `cargo xtask test` fetches the schemas of Kubernetes, Compose and KEDA.
+fn node_modules() -> PathBuf {
+    let packages = std::env::var("TOPOLOGY_TEST_NODE").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_NODE");
+    Path::new(&packages).join("node_modules")
+}
+
+/// `cargo xtask test interop` fetches the schemas of Kubernetes, Compose and KEDA.
 #[test]
 fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
-    let (Ok(python), Ok(node)) = (std::env::var("TOPOLOGY_TEST_PYTHON"), std::env::var("TOPOLOGY_TEST_NODE")) else {
-        return;
-    };
+    let python = std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_PYTHON");
     let (secured, written) = (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("it can be made"));
     let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
     let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
@@ -154,9 +157,8 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
     let (others, checked) = printed(Command::new(python).arg(tests.join("python/exports.py")).arg(written.path()));
     let list = written.path().join("others.json");
     fs::write(&list, others).expect("a temporary folder is writable");
-    let packages = Path::new(&node).join("node_modules");
     let (keda, _) =
-        printed(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", packages));
+        printed(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", node_modules()));
     let mut java = Command::new("java");
     java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
     let (strimzi, _) = printed(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
@@ -195,20 +197,31 @@ fn systemd_finds_nothing_against_the_units() {
     assert!(files.len() == 6 && !complaints.contains("shop"), "{files:?}: {complaints}");
 }
 
-/// The makers of AsyncAPI publish a schema, which `cargo xtask test` fetches.
+/// The AsyncAPI documents of the examples, each with the name of its example.
+fn asyncapi_documents() -> [(&'static str, serde_json::Value); 5] {
+    ["shop", "parcels", "warehouse", "bank", "../tests/fixtures/exports"].map(|example| {
+        let text = exported(&repository().join("examples").join(example), &["asyncapi", "--format", "json"]);
+        (example, serde_json::from_str(&text).expect("it is JSON"))
+    })
+}
+
 #[test]
 fn an_asyncapi_document_is_one() {
-    let specification = std::env::var("TOPOLOGY_TEST_NODE").ok().map(|packages| {
-        let file = Path::new(&packages).join("node_modules/@asyncapi/specs/schemas/3.0.0.json");
-        let text = fs::read(file).expect("the package is installed");
-        jsonschema::validator_for(&serde_json::from_slice(&text).expect("it is JSON")).expect("it is a schema")
-    });
-    for example in ["shop", "parcels", "warehouse", "bank", "../tests/fixtures/exports"] {
-        let text = exported(&repository().join("examples").join(example), &["asyncapi", "--format", "json"]);
-        let document = serde_json::from_str(&text).expect("it is JSON");
-        let errors = specification.iter().flat_map(|specification| specification.iter_errors(&document));
+    for (example, document) in asyncapi_documents() {
+        assert!(document["asyncapi"].is_string(), "{example}: {document}");
+    }
+    insta::assert_snapshot!("export_asyncapi", exported(&repository().join("examples/parcels"), &["asyncapi"]));
+}
+
+/// AsyncAPI publishes its schema as an npm package, which `cargo xtask test interop` fetches.
+#[test]
+fn asyncapi_documents_match_the_published_schema() {
+    let text = fs::read(node_modules().join("@asyncapi/specs/schemas/3.0.0.json")).expect("the package is installed");
+    let specification =
+        jsonschema::validator_for(&serde_json::from_slice(&text).expect("it is JSON")).expect("it is a schema");
+    for (example, document) in asyncapi_documents() {
+        let errors = specification.iter_errors(&document);
         let errors: Vec<String> = errors.map(|error| format!("{}: {error}", error.instance_path())).collect();
         assert!(errors.is_empty(), "{example}: {errors:#?}");
     }
-    insta::assert_snapshot!("export_asyncapi", exported(&repository().join("examples/parcels"), &["asyncapi"]));
 }

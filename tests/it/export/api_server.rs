@@ -1,6 +1,6 @@
 //! Submits exports to a real Kubernetes API server with the CRDs of Strimzi and KEDA, and loads them with Docker Compose.
 //!
-//! No controller runs, so nothing is scheduled. `cargo xtask test long` installs the programs, and names their directory in
+//! No controller runs, so nothing is scheduled. `cargo xtask test soak` installs the programs, and names their directory in
 //! `TOPOLOGY_TEST_KUBERNETES`.
 
 use std::fs;
@@ -27,7 +27,8 @@ struct ApiServer {
 
 #[test]
 fn an_api_server_and_compose_accept_every_export() {
-    let Some(tools) = std::env::var_os("TOPOLOGY_TEST_KUBERNETES") else { return };
+    let tools =
+        std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
     let server = ApiServer::start(tools.into());
     server.install_crds();
     let secured =
