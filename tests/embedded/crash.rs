@@ -1,4 +1,4 @@
-//! `kill -9`, a hundred times, while an idempotent and a transactional producer write.
+//! `kill -9`, twice or a hundred times, while an idempotent and a transactional producer write.
 //!
 //! After every kill the same folder is served again on the same ports. At the end nothing that was acknowledged may be
 //! missing, nothing may be there twice, and a reader of committed records may see no record of an aborted transaction.
@@ -31,6 +31,11 @@ const PARTITIONS: i32 = 3;
 const RECORDS: usize = 5;
 /// How long a client may take to come through a restart.
 const PATIENCE: Duration = Duration::from_mins(1);
+
+#[test]
+fn two_kills_lose_nothing_and_double_nothing() {
+    survive(0..2);
+}
 
 #[test]
 fn a_hundred_kills_lose_nothing_and_double_nothing() {

@@ -18,7 +18,8 @@ use topology_tests::binary;
 use topology_tests::owners::Team;
 use topology_tests::stakes::ANCIENT;
 
-const SEEDS: &str = "0..4";
+/// The default number of seeds. At least one of these sequences deletes records.
+const SEEDS: u64 = 4;
 const STEPS: usize = 14;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -53,7 +54,7 @@ struct World<'a> {
 
 #[test]
 fn no_record_disappears_unless_a_plan_said_so() {
-    let seeds = std::env::var("TOPOLOGY_SEQUENCES").unwrap_or_else(|_| SEEDS.to_owned());
+    let seeds = std::env::var("TOPOLOGY_SEQUENCES").unwrap_or_else(|_| format!("0..{SEEDS}"));
     let (first, end) = seeds.split_once("..").expect("seeds are a range");
     let [first, end] = [first, end].map(|seed| seed.parse::<u64>().expect("a seed is a number"));
     let mut losses = 0;
@@ -64,7 +65,7 @@ fn no_record_disappears_unless_a_plan_said_so() {
             running.into_iter().map(|thread| thread.join().expect("the sequence holds")).sum::<usize>()
         });
     }
-    assert!(losses > 0 || seeds != SEEDS, "no sequence deleted a record, so nothing was checked");
+    assert!(losses > 0 || first > 0 || end < SEEDS, "no sequence deleted a record, so nothing was checked");
 }
 
 /// Returns how many records were deleted as announced.

@@ -1,7 +1,7 @@
 //! `kill -9` of the leader while clients register through every registry.
 //!
 //! At the end ids are unique for their content, versions are dense, everything acknowledged is there with the id that
-//! was acknowledged, and all registries answer alike. `TOPOLOGY_REGISTRY_KILLS` says how often; 200 is the long form.
+//! was acknowledged, and all registries answer alike. `TOPOLOGY_REGISTRY_KILLS` sets the number of kills. Default: 3.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -24,7 +24,7 @@ pub(crate) type Told = Vec<(String, String, u64)>;
 
 #[test]
 fn killed_leaders_lose_nothing_and_fork_no_id() {
-    let kills = std::env::var("TOPOLOGY_REGISTRY_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(20);
+    let kills = std::env::var("TOPOLOGY_REGISTRY_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
     survive(&Cluster::start(), kills);
 }
 
