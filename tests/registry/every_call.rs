@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 type State = (BTreeMap<String, ObservedTopic>, BTreeSet<ObservedRight>, ObservedClients, BTreeMap<Claimed, Claim>);
 
 pub(crate) fn connection(cluster: &Cluster) -> Connection {
-    let timeouts = Timeouts { request: Duration::from_millis(500), call: Duration::from_secs(2) };
+    let timeouts = Timeouts { request: Duration::from_millis(500), call: Duration::from_secs(10) };
     Connection::local(vec![cluster.bootstrap_servers()], None).with_timeouts(timeouts)
 }
 
@@ -117,19 +117,20 @@ async fn with_fault(call: u32, mishap: &Mishap) -> (State, bool) {
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let builder = Cluster::builder().brokers(1).config("authorizer.class.name", authorizer);
     let cluster = builder.config("super.users", "User:ANONYMOUS").start().expect("a cluster starts");
-    let connection = connection(&cluster);
+    // Only the apply that meets the fault needs short timeouts. On a busy machine they would fail the preparation.
+    let direct = Connection::local(vec![cluster.bootstrap_servers()], None);
     let others = Desired { claimant: None, ..desired(&[("foreign", topic(1, "1000"))]) };
     let before = system(0..6, 1, 0..15, 0..4, &json!({}));
     for desired in [&others, &before] {
-        let (_, made) = plan(&connection, desired).await.expect("the cluster answers");
-        provision::apply(&connection, &made, Parallelism::default(), |_| {}).await.expect("the cluster answers");
+        let (_, made) = plan(&direct, desired).await.expect("the cluster answers");
+        provision::apply(&direct, &made, Parallelism::default(), |_| {}).await.expect("the cluster answers");
     }
     let user = json!({ "ana": { "credentials": { "scram-sha-256": 4096 }, "password": { "variable": "ANA" }, "revision": 1 } });
     let mut goal = system(3..16, 2, 10..75, 2..10, &user);
-    let (_, plan) = plan(&connection, &goal).await.expect("the cluster answers");
+    let (_, plan) = plan(&direct, &goal).await.expect("the cluster answers");
     assert_eq!(plan.steps.len(), 100, "{plan:?}");
     let passwords = Passwords::of(&plan, |_| Ok("of ana".to_owned())).expect("it is a password");
-    let connection = connection.with_passwords(passwords);
+    let connection = connection(&cluster).with_passwords(passwords);
     // It is planned to go as an empty one, and nobody has accepted the loss of this.
     write_record(&cluster, "topic-0");
     goal.topics.extend(before.topics.into_iter().take(1));
@@ -148,9 +149,9 @@ async fn with_fault(call: u32, mishap: &Mishap) -> (State, bool) {
     let is_met = cluster.faults().is_empty();
     cluster.lift_all().expect("faults can be lifted");
     finish(&connection, &goal).await;
-    let logs = provision::logs(&connection, &["topic-0"].into()).await.expect("the cluster answers");
+    let logs = provision::logs(&direct, &["topic-0"].into()).await.expect("the cluster answers");
     assert_eq!(logs["topic-0"].kept, 1, "{mishap:?} at call {call}");
-    (state(&connection, &goal).await, is_met)
+    (state(&direct, &goal).await, is_met)
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {

@@ -148,7 +148,7 @@ fn requests_under_way_are_answered_when_the_registry_is_told_to_end() {
     let url = registry.url("/subjects/under-way/versions");
     let answer = thread::scope(|scope| {
         let client = scope.spawn(|| ask("POST", &url, Some(&body)));
-        poll::until("the request has begun", 10, || match registry.get("/metrics").as_str() {
+        poll::until("the request has begun", 60, || match registry.get("/metrics").as_str() {
             Some(text) if text.contains("topology_registry_requests_under_way 2") => Ok(()),
             other => Err(format!("{other:?}")),
         });

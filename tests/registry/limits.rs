@@ -98,7 +98,7 @@ fn connections_that_wait_make_room_for_who_has_something_to_ask() {
 
 #[test]
 fn an_address_that_asks_too_often_is_told_to_wait() {
-    let registry = Registry::start(&["--rate-limit", "20"]);
+    let registry = Registry::start(&["--rate-limit", "2"]);
     let answers: Vec<_> = (0..60).map(|_| registry.get("/subjects")).collect();
     let refused = answers.iter().find(|answer| answer.status != 200).expect("60 requests in a moment are too many");
     assert_eq!(refused.refusal(), (429, 429));

@@ -163,11 +163,11 @@ pub fn unreadable_resources_are_not_reported_as_unchanged(listeners: Listeners<'
     bank.says("alice", "plan --destroy", 0, &["whether they exist: rates", "on the cluster to list"]);
 
     // Describe without Read on the ownership records is found at once, rather than by the timeout of 20 seconds.
-    let began = Instant::now();
-    bank.says("bob", "plan", 0, &["not authorized to read topic __topology_claims"]);
-    bank.says("bob", "drift", 3, &["not authorized to read topic __topology_claims"]);
-    bank.says("bob", "runs", 3, &["not authorized to read topic __topology_claims"]);
-    assert!(began.elapsed() < Duration::from_secs(19), "{:?}", began.elapsed());
+    for (command, code) in [("plan", 0), ("drift", 3), ("runs", 3)] {
+        let began = Instant::now();
+        bank.says("bob", command, code, &["not authorized to read topic __topology_claims"]);
+        assert!(began.elapsed() < Duration::from_secs(19), "{command}: {:?}", began.elapsed());
+    }
     viewers.says("admin", "destroy --yes", 0, &[]);
 }
 

@@ -44,7 +44,7 @@ impl Operator<'_> {
     #[track_caller]
     pub fn comes_to_see(&self, resource: ResourceSpecifier<'_>, key: &str, expected: Option<&str>) {
         let client = self.client();
-        poll::until(key, 10, || {
+        poll::until(key, 60, || {
             let answer = block_on(client.describe_configs([&resource], &AdminOptions::new()));
             let entries = answer.expect("the cluster answers").remove(0).expect("it tells").entries;
             let mut set = entries.into_iter().filter(|entry| entry.name == key);

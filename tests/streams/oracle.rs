@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use serde_json::{Value, json};
 use topology_tests::binary::repository;
@@ -10,12 +10,10 @@ use topology_tests::jars;
 
 use crate::records::{Given, Written};
 
-/// The one that tests share for as long as any of them runs.
-static SHARED: Mutex<Weak<Oracle>> = Mutex::new(Weak::new());
-
+/// The JVM exits when its input is closed, which happens when the test process ends.
 pub(crate) struct Oracle {
-    process: Mutex<Child>,
-    pipes: Mutex<Option<Pipes>>,
+    _process: Child,
+    pipes: Mutex<Pipes>,
 }
 
 struct Pipes {
@@ -24,13 +22,10 @@ struct Pipes {
 }
 
 impl Oracle {
-    pub(crate) fn shared() -> Arc<Self> {
-        let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
-        shared.upgrade().unwrap_or_else(|| {
-            let oracle = Arc::new(Self::start());
-            *shared = Arc::downgrade(&oracle);
-            oracle
-        })
+    /// The oracle of this process. It outlives each test, so that tests which run one after another start only one JVM.
+    pub(crate) fn shared() -> &'static Self {
+        static SHARED: OnceLock<Oracle> = OnceLock::new();
+        SHARED.get_or_init(Self::start)
     }
 
     fn start() -> Self {
@@ -45,7 +40,7 @@ impl Oracle {
             .expect("the tests need Java 17");
         let questions = process.stdin.take().expect("it was asked for");
         let answers = BufReader::new(process.stdout.take().expect("it was asked for"));
-        Self { process: Mutex::new(process), pipes: Mutex::new(Some(Pipes { questions, answers })) }
+        Self { _process: process, pipes: Mutex::new(Pipes { questions, answers }) }
     }
 
     /// What Kafka Streams writes for these records. `topology` names one of `tests/java/StreamsOracle.java` and has its
@@ -55,7 +50,7 @@ impl Oracle {
         question["records"] =
             records.iter().map(|record| json!([record.topic, record.key, record.value, record.time])).collect();
         let mut pipes = self.pipes.lock().unwrap_or_else(PoisonError::into_inner);
-        let answer = pipes.as_mut().expect("it is open").ask(&question);
+        let answer = pipes.ask(&question);
         let answer: Value = serde_json::from_str(&answer).expect("the oracle answers in JSON");
         let rows = answer.as_array().unwrap_or_else(|| panic!("{question}\nis refused: {answer}"));
         let text = |value: &Value| value.as_str().map(str::to_owned);
@@ -65,14 +60,6 @@ impl Oracle {
             time: row[2].as_i64().expect("every record has a time"),
         };
         rows.iter().map(row).collect()
-    }
-}
-
-impl Drop for Oracle {
-    /// It ends when its input does.
-    fn drop(&mut self) {
-        self.pipes.get_mut().unwrap_or_else(PoisonError::into_inner).take();
-        self.process.get_mut().unwrap_or_else(PoisonError::into_inner).wait().ok();
     }
 }
 

@@ -18,9 +18,9 @@ fn folder() -> Folder {
     Folder { _folder: folder, environment }
 }
 
-/// A listener on a port below those of outgoing connections, with room above it.
+/// A listener on a port below those of outgoing connections and of other tests' servers, with room above it.
 fn taken() -> (TcpListener, u16) {
-    let listener = (14_000..19_000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).unwrap();
+    let listener = (10_000..11_000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).unwrap();
     let port = listener.local_addr().unwrap().port();
     (listener, port)
 }
