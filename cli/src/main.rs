@@ -49,14 +49,14 @@ mod command;
 use std::process::ExitCode;
 
 use export::shell;
+use mimalloc::MiMalloc;
 use operate::failure::{self, FailureKind};
 use operate::interrupt;
-use tikv_jemallocator::Jemalloc;
 
-/// Metadata responses for thousands of topics are large. jemalloc returns their memory to the system; glibc's allocator
+/// Metadata responses for thousands of topics are large. mimalloc returns their memory to the system; glibc's allocator
 /// would hold it for as long as a console runs.
 #[global_allocator]
-static ALLOCATOR: Jemalloc = Jemalloc;
+static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
     let cli = args::Cli::from_process();

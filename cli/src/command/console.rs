@@ -19,7 +19,6 @@ use operate::monitor::{self, LagHistory};
 use provision::observed::ObservedTopic;
 use provision::{BrokerFollower, ClusterLiveness, Follower, Layout};
 use serde_json::Value;
-use tikv_jemalloc_ctl::{Access as _, AsName as _};
 use tokio::runtime::{Builder, Runtime};
 use topology::Topology;
 
@@ -91,12 +90,10 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
     }
 }
 
-/// Makes the allocator return freed memory at once. By default it waits ten seconds, by which time the next poll has
-/// allocated again: 25 MB with 10,000 topics. The first setting applies to future threads, the second to this one.
+/// Makes the allocator return freed memory at once. By default it returns it during a later allocation, so an idle
+/// console would keep the memory of its last poll.
 fn release_memory_eagerly() {
-    for setting in ["arenas.dirty_decay_ms\0", "arena.0.dirty_decay_ms\0"] {
-        setting.name().write(0_isize).unwrap_or_default();
-    }
+    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 0);
 }
 
 /// The runtime that owns the cluster connections for the lifetime of the process. It has one thread, because responses
