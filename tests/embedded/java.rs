@@ -12,6 +12,7 @@ pub(crate) fn command() -> Command {
     let distribution = distribution();
     let mut command = Command::new(&distribution.java.program);
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.apache.logging.log4j.level=OFF"]);
+    command.args(topology_tests::kafka::class_archive_option());
     command.args(["-cp", &distribution.class_path()]).stdin(Stdio::null());
     command
 }

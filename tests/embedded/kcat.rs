@@ -7,7 +7,7 @@ use broker::Cluster;
 
 use crate::java::Run;
 
-/// Runs kcat. `cargo xtask test` leaves this test out, and says so, where it is not installed and nothing is CI.
+/// Runs kcat.
 fn kcat(arguments: &[&str], input: &str) -> Run {
     let mut process = Command::new("kcat")
         .args(arguments)

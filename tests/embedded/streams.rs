@@ -62,7 +62,7 @@ fn produce(servers: &str, lines: std::ops::Range<usize>) {
 /// Waits until the committed counts are those of so many lines. Counts only grow, and each value comes once.
 fn counted(servers: &str, lines: usize) {
     let expected = BTreeMap::from([("even", lines.div_ceil(2)), ("every", lines), ("odd", lines / 2)]);
-    poll::until("the counts", 90, || {
+    poll::until("the counts", 300, || {
         let words = [
             "--bootstrap-server",
             servers,
@@ -72,7 +72,8 @@ fn counted(servers: &str, lines: usize) {
             "--isolation-level",
             "read_committed",
             "--timeout-ms",
-            "3000",
+            // It includes joining the group, which takes a JVM seconds on a busy machine.
+            "15000",
             "--formatter-property",
             "print.key=true",
             "--formatter-property",

@@ -5,6 +5,7 @@
 mod folder;
 
 mod acls;
+mod checkouts;
 mod cluster;
 mod commands;
 mod composition;
@@ -17,6 +18,7 @@ mod generate;
 mod hostile;
 mod import;
 mod languages;
+mod librdkafka;
 mod lint;
 mod manifest_schema;
 mod manual;

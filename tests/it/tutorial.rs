@@ -52,7 +52,7 @@ impl Session {
         match words.as_slice() {
             ["cd", name] => {
                 self.directory.push(name);
-                project::lock(&self.directory);
+                project::share_dependencies(&self.directory, project::RuntimeFeatures::Own);
             }
             ["rm", path] => fs::remove_file(self.directory.join(path)).expect("the file exists"),
             ["topology", "up"] => self.up = Some(Up::start(&self.directory, &[])),

@@ -120,6 +120,7 @@ pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(story: &mut Story) {
 pub(crate) fn tests_of_services_pass(story: &mut Story) {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--package", "billing", "--package", "board", "--package", "checkout"]);
+    cargo.args(["--package", topology_tests::project::FEATURES_PACKAGE]);
     let output =
         cargo.current_dir(story.shop()).env("CARGO_TARGET_DIR", binary::target()).output().expect("cargo starts");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

@@ -239,7 +239,8 @@ fn new_records_come_by_themselves(site: &Site, console: &Console) {
     site.run(&["topic", "produce", "notes", "--key", "later", "a later one"]).expect_code(0);
     poll::until("the new record is there", 10, || {
         let page = live();
-        if page.find("a later one") < page.find("&lt;script&gt;") { Ok(()) } else { Err(page) }
+        let is_first = page.contains("a later one") && page.find("a later one") < page.find("&lt;script&gt;");
+        if is_first { Ok(()) } else { Err(page) }
     });
 }
 

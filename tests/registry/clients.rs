@@ -63,8 +63,9 @@ pub(crate) fn python(place: &Place) {
 }
 
 pub(crate) fn node(place: &Place) {
-    let folder = std::env::var("TOPOLOGY_TEST_NODE")
-        .expect("TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test` sets it");
+    let folder = std::env::var("TOPOLOGY_TEST_NODE").expect(
+        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test interop` sets it",
+    );
     let mut node = Command::new("node");
     node.arg(binary::repository().join("tests/node/registry.cjs"));
     node.env("NODE_PATH", PathBuf::from(folder).join("node_modules"));
@@ -76,7 +77,7 @@ pub(crate) fn node(place: &Place) {
 
 fn said_by_python(place: &Place, claims: &str) -> String {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
-        .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test` sets it");
+        .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test interop` sets it");
     let mut python = Command::new(python);
     python.arg(binary::repository().join("tests/python/registry")).arg(claims);
     if let Some(guard) = &place.guard {

@@ -173,17 +173,29 @@ fn calls(from: u32, of: usize, mishap: &Mishap, expected: &State) {
 
 #[test]
 fn a_fault_at_any_call_changes_nothing_in_the_end() {
+    try_faults(1);
+}
+
+#[test]
+fn a_fault_at_every_fourth_call_changes_nothing_in_the_end() {
+    try_faults(4);
+}
+
+/// Tries each kind of fault at one of every `stride` calls. Each kind starts at another call, so that every call meets one.
+fn try_faults(stride: u32) {
     let (expected, _) = &block_on(with_fault(u32::MAX, &Mishap::Disconnect));
     let (topics, rights, _, claims) = expected;
     assert_eq!((topics.len(), rights.len(), claims.len()), (15, 65, 14 + 65 + 8 + 1));
     let refused = Mishap::Fail { error: "REQUEST_TIMED_OUT".into() };
     let mishaps = [Mishap::Disconnect, Mishap::LoseAnswer, refused, Mishap::Delay { millis: 600 }];
     std::thread::scope(|scope| {
-        for mishap in &mishaps {
+        for (index, mishap) in (0..).zip(&mishaps) {
             // Those that are delayed mostly wait.
-            let threads: u8 = if matches!(mishap, Mishap::Delay { .. }) { 4 } else { 2 };
-            for from in 1..=threads {
-                scope.spawn(move || calls(from.into(), threads.into(), mishap, expected));
+            let threads = if matches!(mishap, Mishap::Delay { .. }) { 4_u32 } else { 2 }.div_ceil(stride);
+            for thread in 0..threads {
+                scope.spawn(move || {
+                    calls(1 + index % stride + thread * stride, (threads * stride) as usize, mishap, expected);
+                });
             }
         }
     });

@@ -337,7 +337,11 @@ fn operations_and_metadata_are_answered() {
     for path in ["/health/live", "/health/ready", "/status/ready", "/_health", "/master_available"] {
         assert_eq!(registry.get(path).status, 200, "{path}");
     }
-    assert_eq!(registry.get("/master_available").body, r#"{"master_available":true}"#);
+    // A registry is ready for reads before the election has ended.
+    topology_tests::poll::until("a leader is known", 60, || match registry.get("/master_available").body {
+        body if body == r#"{"master_available":true}"# => Ok(()),
+        body => Err(body),
+    });
     assert_eq!(registry.get("/").body, "{}");
     assert_eq!(registry.post("/", "{}").body, "{}");
     let id = registry.get("/v1/metadata/id").json();

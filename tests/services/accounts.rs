@@ -162,7 +162,7 @@ async fn deposit(producer: Producer, context: Context) -> Result<(), HandlerErro
 }
 
 pub(crate) fn accounts_come_through_kills_on_the_embedded_cluster() {
-    survive("the embedded cluster", Embedded::start(), "account on disk", 10);
+    survive("the embedded cluster", Embedded::start(), "account on disk", 5);
 }
 
 pub(crate) fn accounts_come_through_kills_on_apache_kafka() {

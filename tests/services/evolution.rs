@@ -13,12 +13,12 @@ use fastrand::Rng;
 use rdkafka::config::ClientConfig;
 use rdkafka::message::{Message as _, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use topology_tests::binary::{self, Outcome};
+use topology_tests::binary::Outcome;
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
 use crate::admin::{self, Servers};
-use crate::executables::build;
+use crate::executables::{self, build};
 use crate::fleet::{Fleet, SESSION};
 use crate::kills::number;
 use crate::process::Service;
@@ -55,7 +55,7 @@ impl Version {
     }
 
     fn run(&self, words: &[&str]) -> Outcome {
-        binary::run_with(&self.0, words, &[("CARGO_TARGET_DIR", &binary::target())])
+        executables::run(&self.0, words)
     }
 
     fn apply(&self, cluster: &dyn Servers) {

@@ -3,16 +3,28 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use topology_tests::{binary, project};
+use topology_tests::binary::{self, Outcome};
+use topology_tests::project;
 
 /// Builds the project in `folder`, copies these executables into it, and returns it.
 ///
 /// The next build of a project with the same package names replaces or deletes the executables in the target directory.
 pub(crate) fn build(folder: PathBuf, services: &[&str]) -> PathBuf {
-    let (target, _lock) = (binary::target(), project::build_lock());
-    binary::run_with(&folder, &["build"], &[("CARGO_TARGET_DIR", &target)]).expect_code(0);
+    let _lock = project::build_lock();
+    run(&folder, &["build"]).expect_code(0);
     for service in services {
-        fs::copy(Path::new(&target).join("debug").join(service), folder.join(service)).expect("it was built");
+        fs::copy(artifacts().join("debug").join(service), folder.join(service)).expect("it was built");
     }
     folder
+}
+
+/// Runs a command that may build the project in `folder`.
+pub(crate) fn run(folder: &Path, words: &[&str]) -> Outcome {
+    let (artifacts, shared) = (artifacts().display().to_string(), binary::target());
+    binary::run_with(folder, words, &[("CARGO_TARGET_DIR", &artifacts), ("CARGO_BUILD_BUILD_DIR", &shared)])
+}
+
+/// Where cargo puts the executables of these fixtures. The examples run meanwhile, and have services with the same names.
+fn artifacts() -> PathBuf {
+    Path::new(&binary::target()).join("service-fixtures")
 }

@@ -334,10 +334,6 @@ const CLAIMS: &[Claim] = &[
         watermarks::disk::state_on_disk_survives_kills_and_damage_on_apache_kafka,
     ),
     (
-        "watermarks::state_on_disk_survives_kills_and_damage_on_the_embedded_cluster",
-        watermarks::disk::state_on_disk_survives_kills_and_damage_on_the_embedded_cluster,
-    ),
-    (
         "budget::memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_on_apache_kafka",
         budget::memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes,
     ),

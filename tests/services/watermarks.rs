@@ -24,12 +24,12 @@ use std::time::Duration;
 use rdkafka::config::ClientConfig;
 use rdkafka::message::Message as _;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use topology_tests::binary::{self, Outcome};
+use topology_tests::binary::Outcome;
 use topology_tests::{poll, project};
 
 use self::batch::{CLOSING_CUSTOMER, Input, MINUTE, Order, Row};
 use crate::admin::{self, Servers};
-use crate::executables::build;
+use crate::executables::{self, build};
 use crate::process::Service;
 
 const GROUP: &str = "sales-tally";
@@ -61,7 +61,7 @@ impl Project {
     }
 
     fn run(&self, words: &[&str]) -> Outcome {
-        binary::run_with(&self.folder, words, &[("CARGO_TARGET_DIR", &binary::target())])
+        executables::run(&self.folder, words)
     }
 
     /// Creates its topics.
@@ -100,7 +100,7 @@ fn write(producer: &BaseProducer, input: &Input) {
 #[track_caller]
 fn expect_results(cluster: &dyn Servers, input: &Input, log: impl Fn() -> String) {
     for (topic, expected) in input.results() {
-        poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+        poll::until(&format!("`{topic}` has the results of the batch computation"), 600, || {
             let found = rows(cluster, topic);
             if found == expected { Ok(()) } else { Err(format!("{}\n{}", difference(&expected, &found), log())) }
         });

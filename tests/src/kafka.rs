@@ -244,6 +244,13 @@ pub fn distribution() -> &'static Distribution {
     FOUND.get_or_init(|| find(VERSION))
 }
 
+/// The JVM option with which a program on Kafka's class path starts faster, if the class archive exists.
+pub fn class_archive_option() -> Option<String> {
+    class_archive::path()
+        .filter(|archive| archive.exists())
+        .map(|archive| format!("-XX:SharedArchiveFile={}", archive.display()))
+}
+
 fn find(version: &str) -> Distribution {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("a runtime can be made");

@@ -1,13 +1,13 @@
 //! Ports for the servers that tests start.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::atomic::{AtomicU16, Ordering};
 
 /// Ports that the system gives to no outgoing connection: one that is free stays free until its server takes it.
 const FIRST: u16 = 12_000;
 const COUNT: u16 = 20_000;
 
-/// Ports on the loopback interface that nothing listens on, each given once in a run of the tests.
+/// Ports on the loopback interface that nothing listens on, and that no other running test has been given.
 ///
 /// # Panics
 ///
@@ -35,6 +35,12 @@ fn next_free() -> u16 {
         let place = (begin + u32::from(GIVEN.fetch_add(1, Ordering::Relaxed))) % u32::from(COUNT);
         FIRST + u16::try_from(place).expect("it is below the count")
     });
-    let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
-    candidates.find(is_free).expect("one of twenty thousand ports is free")
+    candidates.find(|port| reserve(*port)).expect("one of twenty thousand ports is free")
+}
+
+/// Reserves a free TCP port among all test processes: this one holds the UDP port of the same number until it exits.
+fn reserve(port: u16) -> bool {
+    let address = (Ipv4Addr::LOCALHOST, port);
+    let reservation = UdpSocket::bind(address).ok().filter(|_| TcpListener::bind(address).is_ok());
+    reservation.map(std::mem::forget).is_some()
 }

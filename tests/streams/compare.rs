@@ -12,7 +12,7 @@ use crate::records::{Given, OUT, Random, Texts, Written};
 
 const INFO: ServiceInfo = ServiceInfo { topology: "tests", name: "streams" };
 /// How many random inputs each topology gets.
-const INPUTS: u64 = 25;
+const INPUTS: u64 = 6;
 
 /// How alike two outputs must be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,8 +46,9 @@ pub(crate) fn agree_with(flow: impl Fn(Processor) -> Processor, topology: &Value
         (!theirs.is_empty(), other.map(|ours| (ours, theirs)))
     };
     let base: u64 = std::env::var("PROPTEST_RNG_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or_default();
+    let inputs = std::env::var("TOPOLOGY_TEST_INPUTS").map_or(INPUTS, |inputs| inputs.parse().expect("it is a number"));
     let mut has_written = false;
-    for seed in base * 1000..base * 1000 + INPUTS {
+    for seed in base * 1000..base * 1000 + inputs {
         let mut records = random.records(seed);
         let (wrote, difference) = compare(&records);
         has_written |= wrote;

@@ -144,7 +144,7 @@ fn flows_over_updates_compile_and_equal_a_batch_computation_in_any_order_of_stag
     {
         fs::write(folder.join(file), text).expect("the folder is writable");
     }
-    project::lock(&folder);
+    project::share_dependencies(&folder, project::RuntimeFeatures::Shared);
     let findings = binary::run(&folder, &["lint", "--format", "github"]).expect_code(0).stdout;
     assert!(!findings.contains("::warning"), "{findings}");
     let outcome = binary::run_with(&folder, &["test"], &[("CARGO_TARGET_DIR", &binary::target())]).expect_code(0);

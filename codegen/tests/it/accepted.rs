@@ -9,7 +9,7 @@ use crate::workspace::{Workspace, files, load, repository};
 
 const WORKSPACE: &str = r#"[workspace]
 resolver = "3"
-members = ["*/generated/*", "*/services/*"]
+members = ["*/generated/*", "*/services/*", "services/*"]
 
 [profile.dev]
 debug = "line-tables-only"
@@ -30,13 +30,8 @@ fn awkward_names_and_a_new_project_compile_without_a_warning() {
     workspace.write("new", &created);
     workspace.write("new", &without_workspace(files(&load(&workspace.path("new/topology.yaml")))));
 
-    for arguments in [
-        &["clippy", "--workspace", "--all-targets", "--", "-D", "warnings", "-D", "missing_docs"][..],
-        &["doc", "--workspace", "--no-deps", "--lib"],
-    ] {
-        let output = workspace.cargo(arguments);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    }
+    workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings", "-D", "missing_docs"]);
+    workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
 }
 
 /// The golden of services: one text with every file of them.

@@ -5,8 +5,11 @@ use std::path::{Path, PathBuf};
 
 use schema::avro::{File, Type};
 use topology::rust::RustTypes;
+use topology_codegen::File as OutputFile;
 use topology_codegen::events::companions::Companions;
 use topology_codegen::events::source::Source;
+
+use crate::workspace::Workspace;
 
 /// The files of an events crate for these schemas, all of whose roots are schemas of the manifest.
 fn generate(name: &str, schemas: &[(String, String)]) -> Vec<(String, String)> {
@@ -100,78 +103,56 @@ fn the_order_of_files_does_not_matter() {
     assert_eq!(generate("awkward", &schemas), files);
 }
 
-/// Compiles everything in one workspace, without a warning of the compiler, of Clippy or of rustdoc, and exchanges
-/// values with `apache-avro`.
+/// Exchanges values with `apache-avro`, and runs the examples in the generated documentation.
 #[test]
 fn compiles_and_agrees_with_the_oracle() {
-    let schemas = [awkward(), shop(), vec![wide()]].concat();
-    let workspace = Workspace::create();
-    workspace.write_events(&generate("awkward", &schemas));
-    workspace.write_oracle(&schemas);
-    workspace.cargo(&["clippy", "--package", "awkward-events", "--", "--deny", "warnings"]);
-    workspace.cargo(&["clippy", "--package", "awkward-events", "--all-features", "--", "--deny", "warnings"]);
-    workspace.cargo(&["doc", "--package", "awkward-events", "--no-deps"]);
-    workspace.cargo(&["test", "--package", "awkward-events", "--doc"]);
-    workspace.cargo(&["run", "--package", "oracle"]);
+    let workspace = with_oracle();
+    workspace.expect_success(&["test", "--package", "awkward-events", "--doc"]);
+    workspace.run("oracle");
 }
 
-/// A Cargo workspace below the target folder. It shares a target folder with the workspaces of the other tests, which
-/// stays from run to run, so that dependencies are built once.
-struct Workspace(PathBuf);
-
-impl Workspace {
-    fn create() -> Self {
-        let workspace = Self(Path::new(env!("CARGO_TARGET_TMPDIR")).join("awkward"));
-        let manifest = "[workspace]\nresolver = \"3\"\nmembers = [\"events\", \"oracle\"]\n\n[profile.dev]\n\
-                        debug = \"line-tables-only\"\n\n[profile.dev.package.\"*\"]\ndebug = false\n";
-        workspace.write("Cargo.toml", manifest);
-        // The versions that the project has, so that nothing needs to be fetched.
-        workspace.write("Cargo.lock", &read(&folder("../Cargo.lock")).1);
-        workspace
+#[test]
+fn compiles_without_a_warning() {
+    let workspace = with_oracle();
+    for features in ["", "awkward-events/serde"] {
+        workspace.expect_success(&[
+            "clippy",
+            "--package",
+            "awkward-events",
+            "--features",
+            features,
+            "--",
+            "-D",
+            "warnings",
+        ]);
     }
+    workspace.expect_success(&["doc", "--package", "awkward-events", "--no-deps"]);
+}
 
-    fn write(&self, path: &str, text: &str) {
-        let path = self.0.join(path);
-        if std::fs::read_to_string(&path).is_ok_and(|old| old == text) {
-            return;
-        }
-        std::fs::create_dir_all(path.parent().expect("a file is in a folder")).expect("the target folder is writable");
-        std::fs::write(path, text).expect("the target folder is writable");
-    }
-
-    fn write_events(&self, files: &[(String, String)]) {
-        let _ = std::fs::remove_dir_all(self.0.join("events/src"));
-        self.write("events/Cargo.toml", &(package("awkward-events", &[codec()]) + FEATURES));
-        for (path, text) in files {
-            self.write(&format!("events/{path}"), text);
-        }
-    }
-
-    fn write_oracle(&self, schemas: &[(String, String)]) {
-        let dependencies = [
-            codec(),
-            "awkward-events = { path = \"../events\", features = [\"serde\"] }".to_owned(),
-            "serde = \"1\"".to_owned(),
-            "serde_json = { version = \"1\", features = [\"float_roundtrip\"] }".to_owned(),
-            "apache-avro = { version = \"=0.22.0\", default-features = false }".to_owned(),
-        ];
-        self.write("oracle/Cargo.toml", &package("oracle", &dependencies));
-        self.write("oracle/src/main.rs", &read(&folder("tests/programs/oracle.rs")).1);
-        let checks: Vec<String> =
-            roots(schemas).iter().map(|path| format!("    crate::check::<{path}>();\n")).collect();
-        self.write("oracle/src/roots.rs", &format!("pub fn check_all() {{\n{}}}\n", checks.concat()));
-    }
-
-    fn cargo(&self, arguments: &[&str]) {
-        let output = std::process::Command::new(env!("CARGO"))
-            .args(arguments)
-            .current_dir(&self.0)
-            .env("CARGO_TARGET_DIR", crate::shared_target())
-            .env("RUSTDOCFLAGS", "--deny warnings")
-            .output()
-            .expect("cargo runs this test, so it can be run");
-        assert!(output.status.success(), "cargo {}:\n{}", arguments.join(" "), String::from_utf8_lossy(&output.stderr));
-    }
+/// A workspace with the events of all schemas, and the program that compares them with `apache-avro`.
+fn with_oracle() -> Workspace {
+    let schemas = [awkward(), shop(), vec![wide()]].concat();
+    let dependencies = [
+        codec(),
+        "awkward-events = { path = \"../events\", features = [\"serde\"] }".to_owned(),
+        "serde = \"1\"".to_owned(),
+        "serde_json = { version = \"1\", features = [\"float_roundtrip\"] }".to_owned(),
+        "apache-avro = { version = \"=0.22.0\", default-features = false }".to_owned(),
+    ];
+    let checks: Vec<String> = roots(&schemas).iter().map(|path| format!("    crate::check::<{path}>();\n")).collect();
+    let events = generate("awkward", &schemas)
+        .into_iter()
+        .map(|(path, text)| OutputFile::scaffold(format!("events/{path}"), text));
+    let mut files: Vec<OutputFile> = events.collect();
+    files.extend([
+        OutputFile::scaffold("events/Cargo.toml", package("awkward-events", &[codec()]) + FEATURES),
+        OutputFile::scaffold("oracle/Cargo.toml", package("oracle", &dependencies)),
+        OutputFile::scaffold("oracle/src/main.rs", read(&folder("tests/programs/oracle.rs")).1),
+        OutputFile::scaffold("oracle/src/roots.rs", format!("pub fn check_all() {{\n{}}}\n", checks.concat())),
+    ]);
+    let workspace = Workspace::of_services();
+    workspace.write("services", &files);
+    workspace
 }
 
 /// Those of the events crate.

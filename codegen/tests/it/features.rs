@@ -1,19 +1,68 @@
-//! What the features of the events crate switch on in the codec. Its own tests run without them, as it is linked mostly.
+//! The features of the crates that generated code links. The other tests enable one fixed set of them.
 
-use crate::workspace::repository;
+use topology_codegen::File;
+
+use crate::workspace::{Workspace, cargo, expect_success, repository};
 
 #[test]
 fn the_codec_compiles_and_passes_its_tests_with_every_feature() {
-    for arguments in [
-        &["clippy", "--package", "topology-codec", "--all-features", "--all-targets", "--", "--deny", "warnings"][..],
-        &["test", "--package", "topology-codec", "--all-features", "--lib"],
-    ] {
-        let output = std::process::Command::new(env!("CARGO"))
-            .args(arguments)
-            .current_dir(repository())
-            .env("CARGO_TARGET_DIR", crate::shared_target())
-            .output()
-            .expect("cargo runs this test, so it can be run");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    expect_success(&cargo(&repository(), &["test", "--package", "topology-codec", "--features", &codec(), "--lib"]));
+}
+
+#[test]
+fn the_codec_compiles_without_a_warning_with_every_feature() {
+    let arguments =
+        ["clippy", "--package", "topology-codec", "--features", &codec(), "--all-targets", "--", "-D", "warnings"];
+    expect_success(&cargo(&repository(), &arguments));
+}
+
+/// Third-party crates have the shared features here, so that they are checked once.
+#[test]
+fn the_runtime_compiles_without_a_warning_with_each_feature_alone() {
+    let workspace = Workspace::of_services();
+    for feature in runtime() {
+        workspace.write("services/user", &user(&feature));
+        let output = workspace.cargo(&["check", "--workspace", "--quiet"]);
+        expect_success(&output);
+        assert_eq!(String::from_utf8_lossy(&output.stderr), "", "with [{feature}]");
     }
+}
+
+/// Finds a feature of a third-party crate that the runtime uses, but that only another crate enables.
+#[test]
+fn the_runtime_compiles_with_only_its_own_dependencies() {
+    let workspace = Workspace::of_services();
+    std::fs::remove_dir_all(workspace.path("services/test-features")).expect("the workspace has it");
+    for feature in runtime() {
+        workspace.write("services/user", &user(&feature));
+        workspace.expect_success(&["check", "--workspace"]);
+    }
+}
+
+/// All features of the codec, as an argument of cargo.
+fn codec() -> String {
+    features("codec").iter().map(|feature| format!("topology-codec/{feature},")).collect()
+}
+
+/// Each feature of the runtime that projects enable, as the content of a TOML array.
+fn runtime() -> Vec<String> {
+    // `outbox` is only a part of two other features. `default` is empty.
+    let features = features("runtime").into_iter().filter(|feature| feature != "outbox");
+    features.map(|feature| format!("'{feature}'")).collect()
+}
+
+fn features(directory: &str) -> Vec<String> {
+    let manifest = std::fs::read_to_string(repository().join(directory).join("Cargo.toml")).expect("the crate exists");
+    let manifest: toml_edit::DocumentMut = manifest.parse().expect("it is TOML");
+    manifest["features"].as_table().expect("it has features").iter().map(|(name, _)| name.to_owned()).collect()
+}
+
+/// A package that depends on the runtime.
+fn user(features: &str) -> [File; 2] {
+    let manifest = format!(
+        "[package]\nname = 'user'\nedition = '2024'\n\n[dependencies]\n\
+         topology-runtime = {{ path = '{}', features = [{features}] }}\n",
+        repository().join("runtime").display()
+    );
+    [File::scaffold("Cargo.toml", manifest), File::scaffold("src/lib.rs", "")]
 }

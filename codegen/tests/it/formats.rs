@@ -16,19 +16,24 @@ fn project() -> Vec<File> {
 
 #[test]
 fn the_types_of_every_format_compile_and_roundtrip() {
+    let workspace = with_programs();
+    workspace.run("roundtrip");
+    workspace.run("peers");
+}
+
+#[test]
+fn the_types_of_every_format_compile_without_a_warning() {
+    let workspace = with_programs();
+    workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
+    workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
+}
+
+fn with_programs() -> Workspace {
     let workspace = Workspace::new();
     workspace.write("", &project());
     workspace.write("", &program("roundtrip", "[]", ""));
     workspace.write("", &program("peers", "['serde']", PEERS));
-    for arguments in [
-        &["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"][..],
-        &["doc", "--workspace", "--no-deps", "--lib"],
-        &["run", "--package", "roundtrip"],
-        &["run", "--package", "peers"],
-    ] {
-        let output = workspace.cargo(arguments);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    }
+    workspace
 }
 
 /// A program of `tests/programs` that links the generated types with these features.

@@ -6,6 +6,7 @@ use std::process::{Command, Output};
 use topology::Loaded;
 use topology::ir::RuntimeSource;
 use topology_codegen::{File, Options, generate};
+use topology_tests::project::{FEATURES_PACKAGE, RuntimeFeatures, share_dependencies};
 
 /// A workspace in a folder that goes when the test ends.
 pub(crate) struct Workspace {
@@ -35,10 +36,20 @@ pub(crate) fn files(loaded: &Loaded) -> Vec<File> {
 }
 
 impl Workspace {
-    /// An empty workspace with the versions that the project has, so that nothing is built twice.
+    /// An empty workspace that shares the third-party crates of this repository, and enables features of the runtime by itself.
     pub(crate) fn new() -> Self {
-        let workspace = Self { folder: tempfile::tempdir().expect("there is room for a folder") };
-        std::fs::copy(repository().join("Cargo.lock"), workspace.path("Cargo.lock")).expect("the project has a lock");
+        // Inside the repository, so that its cargo configuration applies.
+        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room for a folder");
+        let workspace = Self { folder };
+        share_dependencies(workspace.folder.path(), RuntimeFeatures::Own);
+        workspace
+    }
+
+    /// The same, with the packages in `services` as its members.
+    pub(crate) fn of_services() -> Self {
+        let workspace = Self::new();
+        let manifest = "[workspace]\nresolver = \"3\"\nmembers = [\"services/*\"]\n";
+        workspace.write("", &[File::scaffold("Cargo.toml", manifest)]);
         workspace
     }
 
@@ -57,13 +68,44 @@ impl Workspace {
 
     /// Runs cargo here. All workspaces share one target folder, so that librdkafka is compiled once.
     pub(crate) fn cargo(&self, arguments: &[&str]) -> Output {
-        Command::new(env!("CARGO"))
-            .args(arguments)
-            .current_dir(self.folder.path())
-            .env("CARGO_TARGET_DIR", crate::shared_target())
-            .env("RUSTDOCFLAGS", "-D warnings")
-            .env("SCHEMAS", repository().join("codegen/tests/projects/formats/schemas"))
-            .output()
-            .expect("cargo starts")
+        cargo(self.folder.path(), arguments)
     }
+
+    /// Runs cargo here, which must succeed.
+    #[track_caller]
+    pub(crate) fn expect_success(&self, arguments: &[&str]) {
+        expect_success(&self.cargo(arguments));
+    }
+
+    /// Builds and runs the program of a package, which must succeed. `cargo run` cannot select a second package.
+    #[track_caller]
+    pub(crate) fn run(&self, package: &str) {
+        self.expect_success(&["build", "--package", package]);
+        let mut program = Command::new(crate::shared_target().join("debug").join(package));
+        program
+            .current_dir(self.folder.path())
+            .env("SCHEMAS", repository().join("codegen/tests/projects/formats/schemas"));
+        expect_success(&program.output().expect("the program was built"));
+    }
+}
+
+/// Runs cargo with the shared target directory. A selection of packages also gets the one with the shared features.
+pub(crate) fn cargo(directory: &Path, arguments: &[&str]) -> Output {
+    let (command, options) = arguments.split_first().expect("cargo needs a command");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo
+        .arg(command)
+        .args(options.contains(&"--package").then(|| format!("--package={FEATURES_PACKAGE}")))
+        .args(options);
+    cargo.current_dir(directory).env("CARGO_TARGET_DIR", crate::shared_target()).env("RUSTDOCFLAGS", "-D warnings");
+    // Each workspace is compiled once.
+    cargo.env("CARGO_INCREMENTAL", "0");
+    cargo.env("SCHEMAS", repository().join("codegen/tests/projects/formats/schemas"));
+    cargo.output().expect("cargo starts")
+}
+
+#[track_caller]
+pub(crate) fn expect_success(output: &Output) {
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(output.status.success(), "{stdout}{stderr}");
 }

@@ -106,7 +106,8 @@ impl ApiServer {
     }
 
     fn install_crds(&self) {
-        let mut python = Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test` sets it"));
+        let mut python =
+            Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it"));
         python.arg(repository().join("tests/python/keda_crds.py")).env("PYTHONPATH", self.tools.join("keda"));
         self.write("keda.crd", &printed(&mut python).0);
         let classes = ["kafka.Kafka", "nodepool.KafkaNodePool", "topic.KafkaTopic", "user.KafkaUser"];

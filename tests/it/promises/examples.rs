@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::Command;
 
 use topology_tests::binary;
-use topology_tests::project::edit;
+use topology_tests::project::{RuntimeFeatures, edit, share_dependencies};
 
 use super::{archive, released};
 
@@ -18,7 +18,7 @@ const EXAMPLES: [&str; 4] = ["bank", "parcels", "shop", "warehouse"];
 /// Uses the profile of the examples, so that build scripts such as librdkafka's do not run again.
 const WORKSPACE: &str = r#"[workspace]
 resolver = "3"
-members = ["*/generated/*", "*/services/*"]
+members = ["*/generated/*", "*/services/*", "services/*"]
 
 [profile.dev]
 debug = "line-tables-only"
@@ -48,7 +48,7 @@ fn extract(root: &Path) {
     examples.set_preserve_mtime(false);
     examples.unpack(root).expect("the folder is writable");
     fs::write(root.join("Cargo.toml"), WORKSPACE).expect("the folder is writable");
-    fs::copy(binary::repository().join("Cargo.lock"), root.join("Cargo.lock")).expect("the folder is writable");
+    share_dependencies(root, RuntimeFeatures::Own);
     // The shop also has a package called `board`.
     edit(&root.join("bank/services/board/Cargo.toml"), "name = \"board\"", "name = \"balances\"");
     // The examples are one directory deeper here than in the repository.
@@ -69,7 +69,7 @@ fn check(root: &Path, case: &str) {
         fs::remove_file(root.join(example).join("Cargo.toml")).expect("each example has a workspace manifest");
     }
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["check", "--workspace", "--all-targets", "--quiet", "--color", "never"]);
+    cargo.args(["check", "--workspace", "--all-targets", "--quiet", "--color", "never"]).env("CARGO_INCREMENTAL", "0");
     let output = cargo.current_dir(root).env("CARGO_TARGET_DIR", binary::target()).output().expect("cargo starts");
     let stderr = String::from_utf8_lossy(&output.stderr);
     let has_warnings = stderr.lines().any(|line| line.starts_with("warning"));

@@ -5,7 +5,7 @@
 use std::fs;
 
 use serde_json::Value;
-use topology_tests::project::copy;
+use topology_tests::project::{self, RuntimeFeatures, copy};
 use topology_tests::up::Up;
 use topology_tests::{binary, poll};
 
@@ -34,9 +34,8 @@ fn a_released_project_compiles_and_runs_with_the_services_that_people_wrote_for_
     let depot = folder.path().join("depot");
     copy(&evidence("project"), &depot);
     // The same versions and settings of public crates as everywhere, so that they are built once.
-    for file in ["Cargo.lock", "Cargo.toml"] {
-        fs::copy(binary::repository().join("examples/parcels").join(file), depot.join(file)).expect("it is there");
-    }
+    fs::copy(binary::repository().join("examples/parcels/Cargo.toml"), depot.join("Cargo.toml")).expect("it is there");
+    project::share_dependencies(&depot, RuntimeFeatures::Own);
     if !is_recording() {
         // Each run compiles the services, so only the oldest release is checked.
         unpack(&released("left.tar.gz")[0], &depot);

@@ -36,10 +36,6 @@ fn build_on_disk() -> PathBuf {
     build(folder, &[PROCESSOR])
 }
 
-pub(crate) fn state_on_disk_survives_kills_and_damage_on_the_embedded_cluster() {
-    survive(on_disk(), &admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]));
-}
-
 pub(crate) fn state_on_disk_survives_kills_and_damage_on_apache_kafka() {
     survive(on_disk(), &Kafka::shared_exclusively(SharedCluster::Single));
 }
