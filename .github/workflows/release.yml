@@ -32,14 +32,19 @@ jobs:
     env: { CI: "true" }
     steps:
       - uses: actions/checkout@v4
-      - name: install the toolchain, Java, Maven and Python
+      - name: install the toolchain
         run: |
           rustup toolchain install
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          apt-get update
-          apt-get install --yes --no-install-recommends openjdk-17-jdk-headless maven python3-venv curl lsof procps
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
+      - uses: actions/setup-go@v5
+        with: { go-version: stable, cache: false }
+      - name: install the Debian packages of the tests
+        shell: bash
+        run: |
+          apt-get update
+          cargo xtask test packages soak | xargs apt-get install --yes --no-install-recommends
       - run: ${{ matrix.command }}
 
   package:

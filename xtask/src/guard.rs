@@ -1,5 +1,5 @@
 //! The directions between crates that the architecture promises, checked against what cargo resolves; and that examples use the
-//! versions of public crates that the project does.
+//! versions of public crates that the project does, and that each test belongs to exactly one tier.
 
 mod commands;
 mod dependencies;
@@ -9,7 +9,7 @@ mod portability;
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::shell;
+use crate::{features, shell, test};
 
 /// The Rust projects in `examples`.
 pub(crate) const EXAMPLES: [&str; 5] = ["shop", "parcels", "warehouse", "bank", "storefront"];
@@ -71,11 +71,18 @@ const RULES: &[(&str, &[&str], &str)] = &[
 
 const NETWORK: &[&str] = &["tokio", "mio", "rdkafka", "rdkafka-sys", "krafka", "hyper", "ureq", "rustls", "socket2"];
 
+/// Checks everything. It builds the tests, to list them.
 pub(crate) fn run() -> Result<(), String> {
+    check_sources().and_then(|()| test::check_tiers())
+}
+
+/// Checks what needs no build.
+pub(crate) fn check_sources() -> Result<(), String> {
     let mut broken = layers::violations()?;
     broken.extend(commands::violations()?);
     broken.extend(dependencies::violations()?);
     broken.extend(portability::violations()?);
+    broken.extend(features::violation()?);
     for (name, banned, why) in RULES {
         let arguments = ["tree", "--package", name, "--edges", "normal", "--prefix", "none", "--format", "{p}"];
         let tree = shell::output(shell::cargo().args(arguments))?;

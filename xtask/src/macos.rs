@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::shell::{self, Priority};
+use crate::shell;
 
 const TARGET: &str = "aarch64-apple-darwin";
 
@@ -10,7 +10,7 @@ const TARGET: &str = "aarch64-apple-darwin";
 const SYSROOT: &str = "TOPOLOGY_MACOS_SYSROOT";
 
 /// The `links` names of the crates whose build scripts need Apple's SDK. Cargo skips a script whose output is configured.
-const SKIPPED: [&str; 5] = ["jemalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
+const SKIPPED: [&str; 5] = ["mimalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
 
 /// The `cfg` flags of `openssl-sys` for OpenSSL 3.0.
 const OPENSSL_3: &[&str] = &[
@@ -22,11 +22,12 @@ const OPENSSL_3: &[&str] = &[
 pub(crate) fn check() -> Result<(), String> {
     let mut cargo = shell::cargo();
     if let Some(programs) = std::env::var_os(SYSROOT).map(|sysroot| PathBuf::from(sysroot).join("bin")) {
-        cargo = shell::command(programs.join("cargo"), Priority::Normal);
+        cargo = shell::command(programs.join("cargo"));
         cargo.env("RUSTC", programs.join("rustc"));
     }
     cargo.args(["check", "--workspace", "--all-features", "--locked", "--keep-going", "--target", TARGET]);
-    cargo.args(["--exclude", "topology-bench", "--exclude", "topology-tests", "--exclude", "xtask"]);
+    cargo.args(["--exclude", "topology-bench*", "--exclude", "topology-tests", "--exclude", "xtask"]);
+    cargo.args(["--exclude", crate::features::PACKAGE]);
     cargo.arg("--target-dir").arg(shell::target().join("macos"));
     for library in SKIPPED {
         cargo.arg("--config").arg(format!("target.{TARGET}.{library}.rustc-link-lib=[]"));

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::shell::{self, Priority};
+use crate::shell;
 
 /// The file in `docs/images`, the page, the height of the window, and whether the theme is dark.
 const SCREENSHOTS: [(&str, &str, u32, bool); 3] = [
@@ -38,7 +38,7 @@ pub(crate) fn run(url: Option<&str>) -> Result<(), String> {
 }
 
 fn shop() -> Command {
-    let mut command = shell::command(shell::target().join("release/topology"), Priority::Normal);
+    let mut command = shell::command(shell::target().join("release/topology"));
     command.current_dir(shell::root().join("examples/shop"));
     command
 }
@@ -51,7 +51,7 @@ fn console_url() -> Result<String, String> {
 
 fn capture(url: &str) -> Result<(), String> {
     for (name, page, height, is_dark) in SCREENSHOTS {
-        let mut chromium = shell::command("chromium", Priority::Normal);
+        let mut chromium = shell::command("chromium");
         chromium.args(["--headless", "--no-sandbox", "--hide-scrollbars", "--virtual-time-budget=2000"]);
         chromium.arg(format!("--blink-settings=preferredColorScheme={}", u8::from(!is_dark)));
         chromium.arg(format!("--window-size=1440,{height}"));

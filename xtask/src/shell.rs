@@ -1,12 +1,10 @@
 //! Running other programs, echoed and timed.
 
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
-
-static STEPS: Mutex<Vec<(Duration, String)>> = Mutex::new(Vec::new());
+use std::time::Instant;
 
 /// The folder of the workspace.
 pub(crate) fn root() -> PathBuf {
@@ -15,34 +13,23 @@ pub(crate) fn root() -> PathBuf {
 
 /// Cargo's target directory for this workspace.
 pub(crate) fn target() -> PathBuf {
-    std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from)
+    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// How a program competes for the CPU.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Priority {
-    Normal,
-    /// It and all that it starts get what others leave.
-    Low,
+/// This program. `current_exe` would name a deleted file after a build has replaced it.
+pub(crate) fn this_program() -> PathBuf {
+    target().join("debug/xtask")
 }
 
 /// The `cargo` that runs this program.
 pub(crate) fn cargo() -> Command {
-    cargo_at(Priority::Normal)
-}
-
-/// The same with a priority.
-pub(crate) fn cargo_at(priority: Priority) -> Command {
-    command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()), priority)
+    command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
 /// A program in the workspace, without the variables with which `cargo run` describes this package. The build script of `ring`
 /// watches those, so a cargo that inherits them rebuilds what the developer's own has built.
-pub(crate) fn command(program: impl AsRef<OsStr>, priority: Priority) -> Command {
-    let mut command = Command::new(if priority == Priority::Low { "nice".as_ref() } else { program.as_ref() });
-    if priority == Priority::Low {
-        command.args(["-n", "19"]).arg(program);
-    }
+pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
     for (name, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
             command.env_remove(name);
@@ -67,22 +54,25 @@ fn timed(name: &str, command: &mut Command) -> Result<String, String> {
     let began = Instant::now();
     let output = command.spawn().and_then(Child::wait_with_output);
     let output = output.map_err(|error| format!("{name}: {command:?} did not start: {error}"))?;
-    record(name, began.elapsed());
+    eprintln!("== {name}: {:.1} s", began.elapsed().as_secs_f64());
     if !output.status.success() {
         return Err(format!("{name}: {command:?} ended with {}", output.status));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Prints how long a step has taken, and remembers it for [`step_times`].
-pub(crate) fn record(name: &str, time: Duration) {
-    eprintln!("== {name}: {:.1} s", time.as_secs_f64());
-    STEPS.lock().unwrap_or_else(PoisonError::into_inner).push((time, name.to_owned()));
+/// Reads a text file.
+pub(crate) fn read(path: &Path) -> Result<String, String> {
+    fs::read_to_string(path).map_err(|error| format!("`{}` cannot be read: {error}", path.display()))
 }
 
-/// Every step so far with its time, in the order in which they ended.
-pub(crate) fn step_times() -> Vec<(Duration, String)> {
-    STEPS.lock().unwrap_or_else(PoisonError::into_inner).clone()
+/// Writes a text file and creates its directory, unless the file already has this text.
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), String> {
+    if read(path).is_ok_and(|old| old == text) {
+        return Ok(());
+    }
+    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
+    written.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))
 }
 
 /// What a command prints on stdout.

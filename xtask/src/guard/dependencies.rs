@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::shell;
+use crate::{features, shell};
 
 /// Permissive licences only, because the runtime is linked into users' services.
 const LICENCES: [&str; 13] = [
@@ -27,7 +27,7 @@ const CRATES_IO: &str = "source = \"registry+https://github.com/rust-lang/crates
 /// Returns a message for each dependency that has another licence or source.
 pub(super) fn violations() -> Result<BTreeSet<String>, String> {
     let arguments = ["tree", "--workspace", "--edges", "normal,build", "--prefix", "none", "--format", "{p}|{l}|"];
-    let tree = shell::output(shell::cargo().args(arguments))?;
+    let tree = shell::output(shell::cargo().args(arguments).args(["--exclude", features::PACKAGE]))?;
     let licences = tree.lines().filter_map(|line| line.rsplit_once('|')?.0.split_once('|'));
     // Crates of this repository are listed with their path.
     let licences = licences.filter(|(package, licence)| !package.contains(" (/") && !is_accepted(licence));

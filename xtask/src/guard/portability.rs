@@ -22,7 +22,7 @@ const LINUX_ONLY: [&str; 5] = ["\"/proc/", "\"/proc\"", "\"/sys/", "\"/dev/shm",
 
 /// Returns a message for each line that uses such a path.
 pub(super) fn violations() -> Result<Vec<String>, String> {
-    let mut git = shell::command("git", shell::Priority::Normal);
+    let mut git = shell::command("git");
     let files = shell::output(git.args(["ls-files", "--cached", "--others", "--exclude-standard"]).args(SOURCES))?;
     let mut violations = Vec::new();
     for file in files.lines() {

@@ -12,11 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::runner::Runner;
+use super::job::{Expected, Job};
+use super::pool;
 use super::suite::WORKSPACE;
-use crate::shell::{self, Priority};
+use super::tiers::Tier;
+use crate::supervisor::{self, Priority};
+use crate::{shell, workspace};
 
 /// The variable that is set when cargo runs this program as its rustc wrapper.
 pub(crate) const WRAPPER: &str = "XTASK_RUSTC_WRAPPER";
@@ -28,13 +31,6 @@ const CRATE_VARIABLES: [&str; 7] =
 /// The crate that is documented without its features, as it is in a project that uses none.
 const WITHOUT_FEATURES: &str = "topology_runtime";
 
-/// The repository's crates, each after its dependencies.
-pub(super) struct Lints {
-    units: Vec<Unit>,
-    /// The root files of the targets that have documentation.
-    documented: BTreeSet<PathBuf>,
-}
-
 /// One invocation of the compiler.
 struct Unit {
     /// Whether it belongs to the workspace. The benchmarks also depend on generated crates of an example.
@@ -43,35 +39,39 @@ struct Unit {
     variables: BTreeMap<String, String>,
 }
 
-impl Lints {
-    /// Asks cargo for the command lines. It builds the dependencies that are missing.
-    pub(super) fn plan() -> Result<Self, String> {
-        let mut cargo = shell::cargo();
-        cargo.args(["build", "--all-targets", "--quiet"]).args(WORKSPACE).env(WRAPPER, "1");
-        cargo.env("RUSTC_WRAPPER", wrapper()).env("RUSTC_WORKSPACE_WRAPPER", wrapper());
-        let lines = shell::step_with_output("plan lints", &mut cargo)?;
-        let units: Vec<Unit> = lines.lines().map(Unit::parse).collect::<Result<_, _>>()?;
-        let documented = documented()?;
-        if let Some(root) = documented.iter().find(|root| !units.iter().any(|unit| unit.builds(root))) {
-            return Err(format!("cargo did not plan to compile `{}`, so it would not be linted", root.display()));
-        }
-        let metadata = metadata_directory();
-        std::fs::create_dir_all(&metadata).map_err(|error| format!("creating {}: {error}", metadata.display()))?;
-        Ok(Self { units, documented })
+/// A job for each run of clippy and of rustdoc. Any warning is a failure.
+pub(super) fn jobs() -> Result<Vec<Job>, String> {
+    let units = plan()?;
+    let documented: BTreeSet<PathBuf> =
+        workspace::packages()?.iter().flat_map(workspace::Package::documented).collect();
+    if let Some(root) = documented.iter().find(|root| !units.iter().any(|unit| unit.builds(root))) {
+        return Err(format!("cargo did not plan to compile `{}`, so it would not be linted", root.display()));
     }
+    let metadata = metadata_directory();
+    std::fs::create_dir_all(&metadata).map_err(|error| format!("creating {}: {error}", metadata.display()))?;
+    let linted: BTreeSet<String> = units.iter().filter_map(Unit::metadata_file).collect();
+    let job = |tool: &str, unit: &Unit, command: Command| {
+        let mut job = Job::new(unit.job_name(tool), Tier::Lint, command, Expected::Silence);
+        job.after.extend(units.iter().filter(|other| unit.depends_on(other)).map(|other| other.job_name("clippy")));
+        job.locks.insert(pool::IDLE.to_owned());
+        job
+    };
+    let clippy = units.iter().map(|unit| job("clippy", unit, unit.clippy(&linted)));
+    let documented = units.iter().filter(|unit| documented.iter().any(|root| unit.builds(root)));
+    Ok(clippy.chain(documented.map(|unit| job("rustdoc", unit, unit.rustdoc(&linted)))).collect())
+}
 
-    /// Runs both tools at low priority. Any warning is a failure.
-    pub(super) fn run(&self, runner: &Runner) {
-        let linted: BTreeSet<String> = self.units.iter().filter_map(Unit::metadata_file).collect();
-        runner.check_silent("clippy", self.units.iter().map(|unit| unit.clippy(&linted)));
-        let documented = self.units.iter().filter(|unit| self.documented.iter().any(|root| unit.builds(root)));
-        runner.check_silent("docs", documented.map(|unit| unit.rustdoc(&linted)));
-    }
+/// Asks cargo for the command lines. It builds the dependencies that are missing.
+fn plan() -> Result<Vec<Unit>, String> {
+    let mut cargo = shell::cargo();
+    cargo.args(["build", "--all-targets", "--quiet"]).args(WORKSPACE).env(WRAPPER, "1");
+    cargo.env("RUSTC_WRAPPER", shell::this_program()).env("RUSTC_WORKSPACE_WRAPPER", shell::this_program());
+    shell::step_with_output("plan lints", &mut cargo)?.lines().map(Unit::parse).collect()
 }
 
 /// Acts as cargo's rustc wrapper. For a workspace member, cargo puts the workspace wrapper before the compiler's command line.
 pub(crate) fn wrap(words: &[&str]) -> Result<(), String> {
-    let is_member = words.first().is_some_and(|first| Path::new(first) == wrapper());
+    let is_member = words.first().is_some_and(|first| Path::new(first) == shell::this_program());
     let [rustc, arguments @ ..] = &words[usize::from(is_member)..] else {
         return Err(format!("{WRAPPER} is set, but no compiler is named"));
     };
@@ -105,6 +105,18 @@ impl Unit {
         !self.has("--test") && self.arguments.iter().any(|argument| shell::root().join(argument) == root)
     }
 
+    /// The tool and the root file of the crate.
+    fn job_name(&self, tool: &str) -> String {
+        let root = self.arguments.iter().map(Path::new).find(|path| path.extension().is_some_and(|end| end == "rs"));
+        let root = root.map(|root| root.strip_prefix(shell::root()).unwrap_or(root).display().to_string());
+        format!("{tool} {}{}", root.unwrap_or_default(), if self.has("--test") { " (tests)" } else { "" })
+    }
+
+    fn depends_on(&self, other: &Self) -> bool {
+        let Some(file) = other.metadata_file() else { return false };
+        self.arguments.iter().any(|argument| Path::new(argument).with_extension("rmeta").ends_with(&file))
+    }
+
     fn has(&self, argument: &str) -> bool {
         self.arguments.iter().any(|own| own == argument)
     }
@@ -136,7 +148,7 @@ impl Unit {
 
     /// The command line for another program, without its outputs and the `omitted` options, which each have a value.
     fn command(&self, program: &str, omitted: &[&str], linted: &BTreeSet<String>) -> Command {
-        let mut command = shell::command(program, Priority::Low);
+        let mut command = supervisor::command(Priority::Idle, program);
         command.envs(&self.variables).arg("-L").arg(format!("dependency={}", metadata_directory().display()));
         let mut arguments = self.arguments.iter();
         while let Some(argument) = arguments.next() {
@@ -164,22 +176,5 @@ fn as_metadata(argument: &str, linted: &BTreeSet<String>) -> Option<String> {
 }
 
 fn metadata_directory() -> PathBuf {
-    shell::root().join(shell::target()).join("lint-metadata")
-}
-
-/// This program. `current_exe` would name a deleted file after a build has replaced it.
-fn wrapper() -> PathBuf {
-    shell::root().join(shell::target()).join("debug/xtask")
-}
-
-fn documented() -> Result<BTreeSet<PathBuf>, String> {
-    let metadata = shell::output(shell::cargo().args(["metadata", "--no-deps", "--format-version", "1"]))?;
-    let metadata: Value = serde_json::from_str(&metadata).map_err(|error| format!("cargo metadata: {error}"))?;
-    let packages = metadata["packages"].as_array().into_iter().flatten();
-    let targets = packages.filter_map(|package| package["targets"].as_array()).flatten();
-    Ok(targets
-        .filter(|target| target["doc"] == true)
-        .filter_map(|target| target["src_path"].as_str())
-        .map(PathBuf::from)
-        .collect())
+    shell::target().join("lint-metadata")
 }

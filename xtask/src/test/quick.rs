@@ -1,51 +1,85 @@
-//! The edit-test loop: unit tests, snapshots and a few simulation seeds, without a JVM and without compiling generated code.
+//! The edit-test loop: builds and runs only the tests of one crate, or of one suite.
 
-use std::sync::{Mutex, PoisonError};
-use std::thread;
+use std::time::Duration;
 
-use super::COMPILING;
-use super::runner::Runner;
+use super::report::Report;
 use super::suite::Suite;
-use crate::shell::{self, Priority};
+use super::tiers::{Rules, Test, Tier};
+use super::{plan, programs};
+use crate::workspace::{self, Package};
 
-/// The seeds of each simulation, unless `TOPOLOGY_SIMULATION` names others.
-const SEEDS: &str = "0..2";
+/// The budget for one crate, after an edit of it.
+const BUDGET: Duration = Duration::from_mins(1);
 
-/// The integration suites with snapshots: the crate that each one tests, its name, and the harness arguments that select them.
+/// The integration suites with snapshots: the crate that each one tests, its name, and the prefixes of these tests.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
-    ("codegen", "codegen/it", &[]),
+    ("codegen", "codegen/it", &[""]),
     ("cli", "tests/it", &["cost::", "formats::", "generate::", "lint::", "progress::", "schema::", "state::"]),
 ];
 
-/// Runs the quick tests of one crate, named by its directory or its package, or of all.
+/// Runs the unit and snapshot tests of one crate, named by its directory or its package, or of all.
 pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
-    let only = only.map(|name| name.trim_end_matches('/')).map(|name| name.strip_prefix("topology-").unwrap_or(name));
-    if let Some(name) = only.filter(|name| !shell::root().join(name).join("Cargo.toml").exists() || *name == "benches")
-    {
-        return Err(format!("`{name}` is no crate with unit tests; name its directory, such as `runtime` or `cli`"));
+    let mut packages = workspace::packages()?;
+    packages.retain(|package| package.unit_tests().is_some());
+    let directories: Vec<&str> = packages.iter().map(|package| package.directory.as_str()).collect();
+    let name = only.map(|name| name.trim_end_matches('/'));
+    let is_named = |package: &&Package| name.is_none_or(|name| package.directory == name || package.name == name);
+    let mut names: Vec<&str> = packages.iter().filter(is_named).map(|package| package.directory.as_str()).collect();
+    if let (Some(name), true) = (name, names.is_empty()) {
+        return Err(format!("there is no crate `{name}` with unit tests; there are {}", directories.join(", ")));
     }
-    let is_wanted = |name: &str| only.is_none_or(|only| only == name);
-    let mut units = vec!["test", "--no-run", "--lib"];
-    units.extend(is_wanted("cli").then_some(["--bin", "topology"]).into_iter().flatten());
-    units.extend(is_wanted("xtask").then_some(["--bin", "xtask"]).into_iter().flatten());
-    let units = Suite::build("build unit tests", &units)?;
-    let units = units.into_iter().filter(|suite| is_wanted(&suite.package)).map(|suite| (suite, Vec::new()));
-    let mut jobs: Vec<(Suite, Vec<&str>)> = Vec::new();
-    if SNAPSHOTS.iter().any(|(name, ..)| is_wanted(name)) {
-        for suite in Suite::build("build snapshot tests", &["build", "--bin", "topology", "--test", "it"])? {
-            let snapshots = SNAPSHOTS.iter().find(|(name, of, _)| is_wanted(name) && *of == suite.name());
-            jobs.extend(snapshots.map(|(.., filter)| (suite, [*filter, &["--skip", COMPILING]].concat())));
+    let snapshots: Vec<_> = SNAPSHOTS.iter().filter(|(tested, ..)| names.contains(tested)).collect();
+    names.extend(snapshots.iter().map(|(_, suite, _)| suite));
+    let is_quick = |test: &Test<'_>| {
+        let prefixes = snapshots.iter().find(|(_, suite, _)| *suite == test.suite.name).map(|(.., prefixes)| prefixes);
+        let is_selected = prefixes.is_none_or(|prefixes| prefixes.iter().any(|prefix| test.name.starts_with(prefix)));
+        is_selected && test.tier == Tier::Default && test.values("lock").all(|lock| lock != plan::CARGO)
+    };
+    run_suites(&names, only.map(|_| BUDGET), is_quick)
+}
+
+/// Runs the tests of a suite whose names contain one of the filters, each as its own tier would.
+pub(crate) fn only(suite: &str, filters: &[&str]) -> Result<(), String> {
+    run_suites(&[suite], None, |test| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter)))
+}
+
+fn run_suites(names: &[&str], budget: Option<Duration>, is_selected: impl Fn(&Test<'_>) -> bool) -> Result<(), String> {
+    let (rules, packages) = (Rules::read()?, workspace::packages()?);
+    let commands: Vec<Vec<&str>> = names.iter().map(|name| build_command(&packages, name)).collect::<Result<_, _>>()?;
+    programs::require(Tier::Default)?;
+    let report = Report::start(budget)?;
+    let mut suites = Vec::new();
+    for command in &commands {
+        suites.extend(Suite::build(command)?);
+    }
+    let mut tests = rules.assign(&suites)?;
+    tests.retain(is_selected);
+    let highest = tests.iter().map(|test| test.tier).max().ok_or("no test matches")?;
+    programs::require(highest)?;
+    let mut jobs = Vec::new();
+    for tier in [Tier::Default, Tier::Lint, Tier::Interop, Tier::Soak] {
+        let own: Vec<Test<'_>> = tests.iter().filter(|test| test.tier == tier).cloned().collect();
+        jobs.extend(plan::jobs(&own, tier)?);
+    }
+    super::run_jobs(jobs, report)
+}
+
+/// The cargo command that builds one suite, and none of the crates that depend on its package.
+fn build_command<'a>(packages: &'a [Package], suite: &'a str) -> Result<Vec<&'a str>, String> {
+    for package in packages {
+        if let Some(target) = package.unit_tests().filter(|_| package.directory == suite) {
+            return Ok([&["test", "--no-run", "--package", &package.name], &target[..]].concat());
+        }
+        let target = suite.strip_prefix(&package.directory).and_then(|rest| rest.strip_prefix('/'));
+        if let Some(target) = target.filter(|target| package.integration_tests().any(|other| other == *target)) {
+            let programs = ["--package", "topology-cli", "--bin", "topology", "--bin", "shared-kafka"];
+            let programs = if package.directory == "tests" { &programs[..] } else { &[] };
+            return Ok([&["build", "--package", &package.name, "--test", target], programs].concat());
         }
     }
-    let seeds = std::env::var_os("TOPOLOGY_SIMULATION").unwrap_or_else(|| SEEDS.into());
-    let runner = Runner::new(vec![("TOPOLOGY_SIMULATION", seeds)], Vec::new());
-    // Two suites at a time, because many tests wait for timeouts.
-    let jobs = Mutex::new(jobs.into_iter().chain(units));
-    let next = || jobs.lock().unwrap_or_else(PoisonError::into_inner).next();
-    let work = || std::iter::from_fn(next).for_each(|(suite, filter)| runner.test(&suite, &filter, Priority::Normal));
-    thread::scope(|scope| {
-        scope.spawn(work);
-        work();
+    let suites = packages.iter().flat_map(|package| {
+        let integration = package.integration_tests().map(|target| format!("{}/{target}", package.directory));
+        package.unit_tests().map(|_| package.directory.clone()).into_iter().chain(integration)
     });
-    runner.finish()
+    Err(format!("there is no suite `{suite}`; there are {}", suites.collect::<Vec<_>>().join(", ")))
 }

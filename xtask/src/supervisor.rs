@@ -1,0 +1,171 @@
+//! Runs a program so that no process outlives it, and measures the CPU time of all of them.
+//!
+//! Tests start servers in process groups and sessions of their own, which neither Ctrl-C nor the end of a test reaches.
+//! On Linux a subreaper inherits such processes when their parents exit, so it can find and kill every one of them.
+//! Elsewhere only the program itself is waited for, and Ctrl-C reaches only its process group.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::process::{Command, ExitCode};
+use std::time::Duration;
+use std::{fs, io, thread};
+
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::signal::{Signal, kill};
+use nix::sys::time::TimeValLike as _;
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::Pid;
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
+
+use crate::shell;
+
+/// The exit code of a program that Ctrl-C has stopped.
+const INTERRUPTED: i32 = 130;
+
+/// The unit of the CPU times in `/proc`.
+const TICK: Duration = Duration::from_millis(10);
+
+/// How a job competes for the CPU.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Priority {
+    Normal,
+    /// Half of the share of a normal process, which is enough for tests with deadlines.
+    Low,
+    /// What the others leave. For jobs without a deadline.
+    Idle,
+}
+
+/// A command that runs `program` under a supervisor. The program writes both of its streams to the supervisor's stderr,
+/// and the supervisor prints the CPU seconds on stdout.
+pub(crate) fn command(priority: Priority, program: impl AsRef<OsStr>) -> Command {
+    let niceness = match priority {
+        Priority::Normal => "0",
+        Priority::Low => "3",
+        Priority::Idle => "15",
+    };
+    let mut command = shell::command(shell::this_program());
+    command.args(["supervise", "nice", "-n", niceness]).arg(program);
+    command
+}
+
+/// Acts as the supervisor of [`command`].
+pub(crate) fn run(words: &[&str]) -> Result<ExitCode, String> {
+    let [program, arguments @ ..] = words else { return Err("no program to supervise".to_owned()) };
+    stop_on_interrupt("the job was stopped")?;
+    #[cfg(target_os = "linux")]
+    nix::sys::prctl::set_pdeathsig(Signal::SIGTERM).map_err(|error| format!("watching the parent: {error}"))?;
+    let child = Command::new(program).args(arguments).stdout(io::stderr()).spawn();
+    let child = pid(child.map_err(|error| format!("`{program}` did not start: {error}"))?.id());
+    // Orphans are reaped as they exit, because tests check that a stopped process is gone.
+    let has_passed = loop {
+        match waitpid(None, None) {
+            Ok(WaitStatus::Exited(pid, code)) if pid == child => break code == 0,
+            Ok(WaitStatus::Signaled(pid, signal, _)) if pid == child => {
+                eprintln!("`{program}` was killed by {signal}");
+                break false;
+            }
+            Err(nix::Error::ECHILD) => break false,
+            _ => {}
+        }
+    };
+    kill_descendants();
+    println!("{}", cpu_time_of_children().as_secs_f64());
+    Ok(if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Makes Ctrl-C, SIGTERM and SIGHUP kill all descendants of this process, print `message` and exit.
+pub(crate) fn stop_on_interrupt(message: &'static str) -> Result<(), String> {
+    #[cfg(target_os = "linux")]
+    nix::sys::prctl::set_child_subreaper(true).map_err(|error| format!("becoming a subreaper: {error}"))?;
+    let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP]).map_err(|error| format!("handling signals: {error}"))?;
+    thread::spawn(move || {
+        signals.forever().next();
+        // Other threads block here when they announce a new job, or report a killed one as a failure.
+        let mut stderr = io::stderr().lock();
+        kill_descendants();
+        drop(io::Write::write_all(&mut stderr, format!("\nxtask: {message}\n").as_bytes()));
+        #[expect(clippy::exit, reason = "the other threads wait for processes that no longer exist")]
+        std::process::exit(INTERRUPTED)
+    });
+    Ok(())
+}
+
+/// Asks a supervisor to kill its processes.
+pub(crate) fn stop(supervisor: u32) {
+    kill(pid(supervisor), Signal::SIGTERM).unwrap_or_default();
+}
+
+/// The CPU time of the processes that this one has waited for, and of those that they have waited for.
+pub(crate) fn cpu_time_of_children() -> Duration {
+    let microseconds = getrusage(UsageWho::RUSAGE_CHILDREN)
+        .map_or(0, |usage| (usage.user_time() + usage.system_time()).num_microseconds());
+    Duration::from_micros(microseconds.unsigned_abs())
+}
+
+/// The CPU time that a running supervisor and all of its processes have used so far.
+pub(crate) fn cpu_time_so_far(supervisor: u32) -> Duration {
+    tree(supervisor).values().map(|process| process.cpu_time).sum()
+}
+
+/// Repeats until none is left, because a process can start another one before it is killed.
+fn kill_descendants() {
+    let own = std::process::id();
+    // Most programs leave nothing behind, which `waitpid` tells without a scan of all processes.
+    while reap() {
+        let descendants: Vec<u32> = tree(own).into_keys().filter(|id| *id != own).collect();
+        if descendants.is_empty() {
+            return;
+        }
+        for id in descendants {
+            kill(pid(id), Signal::SIGKILL).unwrap_or_default();
+        }
+        thread::sleep(TICK);
+    }
+}
+
+/// Reaps the children that have exited. Returns whether others are running.
+fn reap() -> bool {
+    loop {
+        match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
+            Ok(WaitStatus::StillAlive) => return true,
+            Err(nix::Error::ECHILD) => return false,
+            _ => {}
+        }
+    }
+}
+
+struct Process {
+    parent: u32,
+    /// Its own, and that of the children that it has waited for.
+    cpu_time: Duration,
+}
+
+impl Process {
+    fn read(id: u32) -> Option<Self> {
+        let stat = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+        // The name, in parentheses, can contain anything. The fields that follow it start with the third.
+        let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
+        let ticks: u32 = fields.get(11..15)?.iter().filter_map(|ticks| ticks.parse::<u32>().ok()).sum();
+        Some(Self { parent: fields.get(1)?.parse().ok()?, cpu_time: TICK * ticks })
+    }
+}
+
+/// A process and its descendants, by id.
+fn tree(root: u32) -> BTreeMap<u32, Process> {
+    let ids = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let ids = ids.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let mut others: BTreeMap<u32, Process> = ids.filter_map(|id| Some((id, Process::read(id)?))).collect();
+    let mut tree: BTreeMap<u32, Process> = others.remove_entry(&root).into_iter().collect();
+    loop {
+        let children: Vec<_> = others.extract_if(.., |_, process| tree.contains_key(&process.parent)).collect();
+        if children.is_empty() {
+            return tree;
+        }
+        tree.extend(children);
+    }
+}
+
+fn pid(id: u32) -> Pid {
+    Pid::from_raw(id.cast_signed())
+}

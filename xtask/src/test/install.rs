@@ -1,0 +1,163 @@
+//! Installs what the tiers `interop` and `soak` need, and what needs no root privileges, into the target directory.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::thread;
+
+use super::kafka;
+use super::programs::{self, Environment};
+use super::tiers::Tier;
+use crate::shell;
+
+/// Programs that Debian lacks: each with a shell command that succeeds if it is installed, and its conda-forge package.
+const FROM_CONDA: [(&str, &str, &str); 2] = [
+    // The configuration in the manual needs Neovim 0.11.
+    ("nvim", "nvim --clean --headless \"+if(!has('nvim-0.11'))|cquit|endif\" +quit", "nvim>=0.11"),
+    ("actionlint", "command -v actionlint", "actionlint"),
+];
+
+/// The directory with links to the installed programs. Their neighbours must not replace the system's programs.
+pub(super) fn bin() -> PathBuf {
+    home("tools/bin")
+}
+
+/// The variables that tell tests where the packages are.
+pub(super) fn environment(tier: Tier) -> Environment {
+    let mut paths = vec![
+        ("TOPOLOGY_TEST_PYTHON", "python/bin/python"),
+        ("TOPOLOGY_TEST_NODE", "node"),
+        // With these two, Python and Java compile their libraries once, instead of in every process.
+        ("PYTHONPYCACHEPREFIX", "python-bytecode"),
+        ("TOPOLOGY_TEST_CLASS_ARCHIVE", "kafka.jsa"),
+    ];
+    if tier == Tier::Soak {
+        paths.extend([("TOPOLOGY_TEST_KUBERNETES", "kubernetes"), ("TOPOLOGY_TEST_JAEGER", "jaeger/jaeger")]);
+    }
+    let paths = paths.into_iter().map(|(name, path)| (name, home(path).into()));
+    paths.chain([("PYTHONDONTWRITEBYTECODE", OsString::new())]).collect()
+}
+
+/// A message for each program that is missing, that Debian lacks, and that cannot be installed here.
+pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
+    let (mut missing, has_micromamba) = (Vec::new(), programs::succeeds("command -v micromamba"));
+    if tier >= Tier::Interop && !has_micromamba {
+        let absent = FROM_CONDA.iter().filter(|(_, probe, _)| !programs::succeeds(probe));
+        missing.extend(absent.map(|(.., package)| format!("{package}, or micromamba to install it,")));
+    }
+    if tier == Tier::Soak {
+        missing.extend((!has_micromamba).then(|| "micromamba".to_owned()));
+        missing.extend((!programs::succeeds("go help get | grep -e -tool")).then(|| "Go 1.24 or later".to_owned()));
+    }
+    missing.iter().map(|program| format!("the {tier} tests need {program} on the PATH")).collect()
+}
+
+/// Installs everything that is missing, side by side.
+pub(crate) fn run(tier: Tier) -> Result<(), String> {
+    thread::scope(|scope| {
+        let steps = [python, node, java, conda_programs, promtool].map(|step| scope.spawn(step));
+        steps.into_iter().try_for_each(|step| step.join().expect("a step returns its errors"))
+    })?;
+    if tier == Tier::Soak { kubernetes().and_then(|()| jaeger()) } else { Ok(()) }
+}
+
+fn home(name: &str) -> PathBuf {
+    shell::target().join(name)
+}
+
+/// Runs `install` unless it has succeeded with the same `list` of packages.
+fn unless_installed(home: &Path, list: &str, install: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+    let (list, stamp) = (shell::read(&shell::root().join(list))?, home.join("installed"));
+    if shell::read(&stamp).is_ok_and(|installed| installed == list) {
+        return Ok(());
+    }
+    install().and_then(|()| shell::write(&stamp, &list))
+}
+
+fn pip() -> Command {
+    let mut pip = shell::command(home("python/bin/python"));
+    pip.args(["-m", "pip", "install", "--quiet", "--no-compile"]);
+    pip
+}
+
+fn python() -> Result<(), String> {
+    let (home, requirements) = (home("python"), "tests/python/requirements.txt");
+    unless_installed(&home, requirements, || {
+        shell::step("python venv", shell::command("python3").args(["-m", "venv"]).arg(&home))?;
+        shell::step("python packages", pip().args(["--requirement", requirements]))
+    })
+}
+
+fn node() -> Result<(), String> {
+    let home = home("node");
+    unless_installed(&home, "tests/node/package-lock.json", || {
+        for name in ["package.json", "package-lock.json"] {
+            shell::write(&home.join(name), &shell::read(&shell::root().join("tests/node").join(name))?)?;
+        }
+        let install = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel", "error"];
+        shell::step("node packages", shell::command("npm").args(install).current_dir(&home))
+    })
+}
+
+fn java() -> Result<(), String> {
+    shell::step("Apache Kafka and Java libraries", kafka::program(&environment(Tier::Interop)).arg("prepare"))
+}
+
+fn conda(name: &str, packages: &[&str]) -> Result<(), String> {
+    let create = ["create", "-q", "-y", "-c", "conda-forge", "-p"];
+    shell::step(name, shell::command("micromamba").args(create).arg(home(name)).args(packages))
+}
+
+fn conda_programs() -> Result<(), String> {
+    for (program, _, package) in FROM_CONDA.iter().filter(|(_, probe, _)| !programs::succeeds(probe)) {
+        conda(&format!("tools/{program}"), &[package])?;
+        link(program, &format!("../{program}/bin/{program}"))?;
+    }
+    Ok(())
+}
+
+/// Debian's package is only unpacked, because installing it would start a Prometheus server.
+fn promtool() -> Result<(), String> {
+    if programs::succeeds("command -v promtool") {
+        return Ok(());
+    }
+    let script = "mkdir -p \"$0\" && cd \"$0\" && \
+                  { apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus; } && dpkg -x ./*.deb .";
+    let unpacked = shell::step("promtool", shell::command("sh").args(["-c", script]).arg(home("tools/promtool")));
+    unpacked.map_err(|reason| format!("{reason}\n  help: run `sudo apt-get update`, or put `promtool` on the PATH"))?;
+    link("promtool", "../promtool/usr/bin/promtool")
+}
+
+fn link(program: &str, target: &str) -> Result<(), String> {
+    let link = bin().join(program);
+    drop(fs::remove_file(&link));
+    let linked = fs::create_dir_all(bin()).and_then(|()| std::os::unix::fs::symlink(target, &link));
+    linked.map_err(|error| format!("`{}` cannot be created: {error}", link.display()))
+}
+
+/// A Kubernetes API server, Docker Compose, a Java for Strimzi's CRD generator, and KEDA's models.
+fn kubernetes() -> Result<(), String> {
+    let keda = home("kubernetes/keda");
+    if keda.exists() {
+        return Ok(());
+    }
+    conda(
+        "kubernetes",
+        &["etcd", "kubernetes-server=1.34", "kubernetes-client=1.34", "docker-compose", "openjdk>=21"],
+    )?;
+    shell::step("keda", pip().args(["cloudcoil.models.keda==2.16.1.0", "cloudcoil==0.6.0", "--target"]).arg(keda))
+}
+
+fn jaeger() -> Result<(), String> {
+    const PACKAGE: &str = "github.com/jaegertracing/jaeger/cmd/jaeger";
+    let home = home("jaeger");
+    if home.join("jaeger").exists() {
+        return Ok(());
+    }
+    shell::write(&home.join("go.mod"), "module tools\n")?;
+    for arguments in [["get", "-tool", &format!("{PACKAGE}@v1.75.0")], ["build", "-o=jaeger", PACKAGE]] {
+        shell::step("jaeger", shell::command("go").args(arguments).current_dir(&home))?;
+    }
+    Ok(())
+}

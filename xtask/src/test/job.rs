@@ -1,0 +1,206 @@
+//! Runs one process under a supervisor, and times the tests in it.
+//!
+//! A job is one test, a group of tests that share a process, or a check such as clippy. Its output goes to a file in
+//! `target/test-logs`: a pipe would stay open in a process that a test leaks.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::kafka::SharedKafka;
+use super::report::Timing;
+use super::tiers::Tier;
+use crate::{shell, supervisor};
+
+/// How often a job is checked for its end, and its log for the start of the next test.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// After this time a job is considered to hang. Jobs of the soak tier have no limit.
+const TIMEOUT: Duration = Duration::from_mins(30);
+
+/// A process to run.
+#[derive(Debug)]
+pub(super) struct Job {
+    pub(super) name: String,
+    pub(super) tier: Tier,
+    /// From [`supervisor::command`].
+    pub(super) command: Command,
+    pub(super) expected: Expected,
+    /// What it holds while it runs; see [`super::pool`].
+    pub(super) locks: BTreeSet<String>,
+    /// The names of the jobs that must end first.
+    pub(super) after: Vec<String>,
+    pub(super) kafka: Vec<Arc<SharedKafka>>,
+}
+
+/// What a job must do to pass, besides exiting with 0.
+#[derive(Debug)]
+pub(super) enum Expected {
+    Success,
+    /// It prints nothing. Compilers are run without denying warnings, so that dependent crates are still checked.
+    Silence,
+    /// It runs exactly these tests of a suite, in this order.
+    Tests {
+        suite: String,
+        names: Vec<String>,
+    },
+}
+
+/// How a job ended.
+#[derive(Debug)]
+pub(super) struct Outcome {
+    /// One for each test, or one for a check.
+    pub(super) timings: Vec<Timing>,
+    /// Whether it exited with 0, even if it has not done what was expected.
+    pub(super) has_succeeded: bool,
+    /// Its output, if it has failed.
+    pub(super) failure: Option<String>,
+}
+
+/// The wall and CPU time since the start of a job.
+type Elapsed = (Duration, Duration);
+
+impl Job {
+    pub(super) fn new(name: impl Into<String>, tier: Tier, command: Command, expected: Expected) -> Self {
+        let (locks, after, kafka) = (BTreeSet::new(), Vec::new(), Vec::new());
+        Self { name: name.into(), tier, command, expected, locks, after, kafka }
+    }
+
+    pub(super) fn run(mut self) -> Outcome {
+        let variables: Result<Vec<_>, String> = self.kafka.iter().map(|kafka| kafka.variable()).collect();
+        let ended = variables.and_then(|variables| {
+            self.command.envs(variables);
+            self.follow().map_err(|error| format!("{:?} could not be run: {error}", self.command))
+        });
+        let (has_succeeded, output, boundaries) = ended.unwrap_or_else(|reason| (false, reason, Vec::new()));
+        let has_passed = has_succeeded && self.expected.is_met_by(&output);
+        let timings = self.timings(has_passed, &output, &boundaries);
+        Outcome { timings, has_succeeded, failure: (!has_passed).then_some(output) }
+    }
+
+    /// Fails its tests without running them, because a job that it needs has failed. That job has printed the cause.
+    pub(super) fn abandon(&self) -> Outcome {
+        Outcome { timings: self.timings(false, "", &[]), has_succeeded: false, failure: None }
+    }
+
+    /// Runs the process. Returns whether it succeeded, its output, and the time at which each test ended.
+    fn follow(&mut self) -> io::Result<(bool, String, Vec<Elapsed>)> {
+        let path = log_directory().join(file_name(&self.name));
+        let log = File::create(&path)?;
+        let mut child = self.command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(log).spawn()?;
+        let began = Instant::now();
+        let mut boundaries = self.wait(&mut child, &path, began)?;
+        let ended = child.wait_with_output()?;
+        let cpu_time = String::from_utf8_lossy(&ended.stdout).trim().parse().map(Duration::from_secs_f64);
+        boundaries.push((began.elapsed(), cpu_time.unwrap_or_default()));
+        let mut output = String::from_utf8_lossy(&fs::read(&path)?).into_owned();
+        if self.has_timed_out(began) {
+            output += &format!("It did not end within {} minutes.\n", TIMEOUT.as_secs() / 60);
+        }
+        Ok((ended.status.success(), output, boundaries))
+    }
+
+    /// Waits for the end. Stable Rust reports no time for a test, so one ends when the harness announces the next.
+    fn wait(&self, child: &mut Child, log: &Path, began: Instant) -> io::Result<Vec<Elapsed>> {
+        let mut next = self.expected.names().iter().skip(1).map(|name| format!("test {name} ")).peekable();
+        let (mut log, mut unread, mut boundaries) = (File::open(log)?, Vec::new(), Vec::new());
+        loop {
+            let has_ended = child.try_wait()?.is_some();
+            if next.peek().is_some() && log.read_to_end(&mut unread)? > 0 {
+                let text = String::from_utf8_lossy(&unread).into_owned();
+                while next.next_if(|announcement| text.contains(announcement)).is_some() {
+                    boundaries.push((began.elapsed(), supervisor::cpu_time_so_far(child.id())));
+                }
+                unread.drain(..unread.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
+            }
+            if has_ended {
+                return Ok(boundaries);
+            }
+            if self.has_timed_out(began) {
+                supervisor::stop(child.id());
+            }
+            thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    fn has_timed_out(&self, began: Instant) -> bool {
+        self.tier != Tier::Soak && began.elapsed() > TIMEOUT
+    }
+
+    fn timings(&self, has_passed: bool, output: &str, boundaries: &[Elapsed]) -> Vec<Timing> {
+        let (suite, names) = match &self.expected {
+            Expected::Tests { suite, names } => (suite.as_str(), names.as_slice()),
+            _ => ("check", std::slice::from_ref(&self.name)),
+        };
+        // A harness lists its failures at the end. Without that list, no test of a failed job is known to have passed.
+        let listed = output.rsplit_once("\nfailures:\n").map_or("", |(_, list)| list);
+        let is_listed = |name: &String| listed.lines().any(|line| line.trim() == name);
+        let has_list = names.iter().any(is_listed);
+        let (mut boundaries, mut start) = (boundaries.iter(), Elapsed::default());
+        let timing = |name: &String| {
+            let end = boundaries.next().map_or(start, |end| (end.0, end.1.max(start.1)));
+            let (wall, cpu) = (end.0.saturating_sub(start.0), end.1.saturating_sub(start.1));
+            start = end;
+            let has_passed = has_passed || has_list && !is_listed(name);
+            Timing { tier: self.tier, suite: suite.to_owned(), name: name.clone(), has_passed, wall, cpu }
+        };
+        names.iter().map(timing).collect()
+    }
+}
+
+impl Expected {
+    fn names(&self) -> &[String] {
+        if let Self::Tests { names, .. } = self { names } else { &[] }
+    }
+
+    fn is_met_by(&self, output: &str) -> bool {
+        match self {
+            Self::Success => true,
+            Self::Silence => output.is_empty(),
+            Self::Tests { names, .. } => output.contains(&format!("test result: ok. {} passed;", names.len())),
+        }
+    }
+}
+
+/// The directory with the output of each job, and the times of each run.
+pub(super) fn log_directory() -> PathBuf {
+    shell::target().join("test-logs")
+}
+
+fn file_name(job: &str) -> String {
+    let name = job.chars().map(|letter| if letter.is_ascii_alphanumeric() || letter == '_' { letter } else { '-' });
+    name.take(240).chain(".log".chars()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn job(names: &[&str]) -> Job {
+        let expected =
+            Expected::Tests { suite: "it".to_owned(), names: names.iter().map(ToString::to_string).collect() };
+        Job::new("story", Tier::Default, Command::new("true"), expected)
+    }
+
+    #[test]
+    fn a_test_that_the_harness_did_not_run_does_not_pass() {
+        assert!(job(&["a"]).expected.is_met_by("test result: ok. 1 passed; 0 failed; 0 ignored"));
+        assert!(!job(&["a"]).expected.is_met_by("test result: ok. 0 passed; 0 failed; 1 ignored"));
+    }
+
+    #[test]
+    fn each_test_of_a_group_has_its_own_result_and_times() {
+        let boundaries = [(2, 1), (7, 4)].map(|(wall, cpu)| (Duration::from_secs(wall), Duration::from_secs(cpu)));
+        let results = |output: &str| {
+            let timings = job(&["a", "b"]).timings(false, output, &boundaries);
+            timings.iter().map(|test| (test.has_passed, test.wall.as_secs(), test.cpu.as_secs())).collect::<Vec<_>>()
+        };
+        assert_eq!(results("\nfailures:\n\n---- b\n    a\n\nfailures:\n    b\n"), [(true, 2, 1), (false, 5, 3)]);
+        assert_eq!(results("killed by SIGSEGV"), [(false, 2, 1), (false, 5, 3)]);
+    }
+}

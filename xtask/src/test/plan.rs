@@ -1,0 +1,143 @@
+//! Turns tests into jobs: it groups them into processes, and gives each its environment, locks and shared clusters.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::job::{Expected, Job};
+use super::kafka::SharedKafka;
+use super::pool;
+use super::programs::{self, Environment};
+use super::tiers::{Test, Tier};
+use crate::shell;
+use crate::supervisor::{self, Priority};
+
+/// The name of the job that installs what the tiers `interop` and `soak` need.
+const INSTALL: &str = "install";
+
+/// The lock of the tests that run cargo. They form the longest chain of jobs, so all others have a lower priority.
+pub(super) const CARGO: &str = "cargo";
+
+/// The variables with which tests try more seeds and kills in the soak tier.
+const SOAK: [(&str, &str); 6] = [
+    ("TOPOLOGY_TEST_INPUTS", "100"),
+    ("TOPOLOGY_SIMULATION", "0..500"),
+    ("TOPOLOGY_SEQUENCES", "0..100"),
+    ("TOPOLOGY_STORM_SECONDS", "120"),
+    ("TOPOLOGY_TEST_KILLS", "200"),
+    ("TOPOLOGY_REGISTRY_KILLS", "200"),
+];
+
+/// The seeds of each simulation in the other tiers.
+const FEW_SEEDS: [(&str, &str); 1] = [("TOPOLOGY_SIMULATION", "0..2")];
+
+/// Why a tier runs a test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Variant {
+    /// The test belongs to the tier.
+    Own,
+    /// With the implementation of `host` that macOS uses.
+    PortableHost,
+    /// With many seeds or kills.
+    Scaled,
+}
+
+impl Variant {
+    fn of(test: &Test<'_>, tier: Tier) -> Option<Self> {
+        match tier {
+            _ if test.tier == tier => Some(Self::Own),
+            Tier::Interop if test.has("portable-host") => Some(Self::PortableHost),
+            Tier::Soak if test.has("scales") => Some(Self::Scaled),
+            _ => None,
+        }
+    }
+
+    fn suffix(self) -> &'static str {
+        match self {
+            Self::Own => "",
+            Self::PortableHost => " (portable host)",
+            Self::Scaled => " (scaled)",
+        }
+    }
+}
+
+/// The jobs with which `tier` runs those of `tests` that it has.
+pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
+    let mut groups: BTreeMap<(Variant, &str, &str), Vec<&Test<'_>>> = BTreeMap::new();
+    for test in tests {
+        let Some(variant) = Variant::of(test, tier) else { continue };
+        let group = test.values("serial").next().unwrap_or(test.name);
+        groups.entry((variant, &test.suite.name, group)).or_default().push(test);
+    }
+    let environment = environment(tier)?;
+    let mut clusters: BTreeMap<&str, Arc<SharedKafka>> = BTreeMap::new();
+    let mut jobs = Vec::new();
+    for ((variant, _, group), tests) in groups {
+        let mut job = job(group, &tests, tier, variant);
+        job.command.envs(environment.iter().cloned());
+        if tier != Tier::Soak && !tests.iter().any(|test| test.has("all-seeds")) {
+            job.command.envs(amounts(&FEW_SEEDS));
+        }
+        for size in tests.iter().flat_map(|test| test.values("kafka")) {
+            let start = || Arc::new(SharedKafka::new(size, environment.clone()));
+            job.kafka.push(Arc::clone(clusters.entry(size).or_insert_with(start)));
+        }
+        job.after.extend((tier >= Tier::Interop).then(|| format!("{INSTALL} {tier}")));
+        jobs.push(job);
+    }
+    if tier >= Tier::Interop && !jobs.is_empty() {
+        let mut command = supervisor::command(Priority::Normal, shell::this_program());
+        command.args([INSTALL, &tier.to_string()]).envs(environment);
+        let mut install = Job::new(format!("{INSTALL} {tier}"), tier, command, Expected::Success);
+        install.locks.insert(INSTALL.to_owned());
+        jobs.insert(0, install);
+    }
+    Ok(jobs)
+}
+
+/// Sorts jobs into the order in which they should start.
+///
+/// Jobs with an exclusive lock form chains that determine the total time, so they are first. The users of a shared
+/// cluster stay together, so that it does not run idle. Jobs that only compute fill the end.
+pub(super) fn sort(jobs: &mut [Job]) {
+    jobs.sort_by_key(|job| {
+        let is_exclusive = job.locks.iter().any(|lock| lock != pool::CPU);
+        (!is_exclusive, job.kafka.is_empty(), job.kafka.first().map(Arc::as_ptr), job.locks.contains(pool::CPU))
+    });
+}
+
+fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
+    let suite = tests[0].suite;
+    let names: Vec<String> = tests.iter().map(|test| test.name.to_owned()).collect();
+    let locks: BTreeSet<&str> = tests.iter().flat_map(|test| test.values("lock")).collect();
+    let priority = if locks.contains(CARGO) { Priority::Normal } else { Priority::Low };
+    let mut command = supervisor::command(priority, &suite.executable);
+    command.args(["--exact", "--test-threads", "1", "--color", "never"]);
+    // The harness of `libtest-mimic` accepts only one name, but skips any number.
+    if let [name] = names.as_slice() {
+        command.arg(name);
+    } else {
+        command.args(suite.tests.iter().filter(|other| !names.contains(other)).flat_map(|other| ["--skip", other]));
+    }
+    // Without the variable, insta runs cargo to find the snapshots.
+    command.current_dir(shell::root().join(&suite.directory)).env("INSTA_WORKSPACE_ROOT", shell::root());
+    command.envs((variant == Variant::PortableHost).then_some(("TOPOLOGY_TEST_PORTABLE_HOST", "1")));
+    let name = format!("{}{}", suite.name, variant.suffix());
+    let mut job = Job::new(format!("{name} {group}"), tier, command, Expected::Tests { suite: name, names });
+    job.locks.extend(locks.into_iter().map(str::to_owned));
+    job.locks.extend(suite.has_unit_tests().then(|| pool::CPU.to_owned()));
+    job
+}
+
+/// The variables of a tier's tests.
+fn environment(tier: Tier) -> Result<Environment, String> {
+    let mut environment = programs::environment(tier)?;
+    environment.extend(amounts(&SOAK).into_iter().filter(|_| tier == Tier::Soak));
+    // Tests that share a project build it once in each run.
+    environment.push(("TOPOLOGY_TEST_RUN", super::run_id().into()));
+    Ok(environment)
+}
+
+/// These variables with their defaults, unless they are already set.
+fn amounts(defaults: &[(&'static str, &str)]) -> Environment {
+    defaults.iter().map(|(name, value)| (*name, std::env::var_os(name).unwrap_or(value.into()))).collect()
+}

@@ -1,0 +1,93 @@
+//! Runs jobs side by side.
+//!
+//! Most tests with servers wait, so there are several slots for each core. Locks keep apart the jobs that would disturb
+//! each other. Each lock has one holder at a time, except [`CPU`] and [`IDLE`].
+
+use std::sync::mpsc;
+use std::thread;
+
+use super::job::{Job, Outcome};
+
+/// The lock of the jobs that compute rather than wait. It has one holder for each core.
+pub(super) const CPU: &str = "cpu";
+
+/// The lock of the jobs that run at idle priority. It also has one holder for each core, and they take no slot.
+pub(super) const IDLE: &str = "idle";
+
+/// A job with an exclusive lock takes two slots: cargo, JVMs and browsers compute more than they wait.
+const SLOTS_PER_CORE: usize = 3;
+
+/// Runs every job, each as early as its place in `waiting` and its locks allow, and passes on the outcomes.
+pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    let (sender, receiver) = mpsc::channel();
+    let mut running: Vec<(String, Vec<String>)> = Vec::new();
+    thread::scope(|scope| {
+        loop {
+            while let Some(index) = next(&waiting, &running, cores) {
+                let (job, sender) = (waiting.remove(index), sender.clone());
+                running.push((job.name.clone(), job.locks.iter().cloned().collect()));
+                scope.spawn(move || sender.send((job.name.clone(), job.run())));
+            }
+            if running.is_empty() {
+                return assert!(waiting.is_empty(), "jobs wait for each other");
+            }
+            let (name, outcome) = receiver.recv().expect("this thread has a sender too");
+            running.remove(running.iter().position(|(other, _)| *other == name).expect("it was started"));
+            // A compiler that has only printed warnings has still written what its successors need.
+            let is_fatal = !outcome.has_succeeded;
+            on_end(&name, outcome);
+            for job in waiting.extract_if(.., |job| is_fatal && job.after.contains(&name)) {
+                on_end(&job.name, job.abandon());
+            }
+        }
+    });
+}
+
+/// The position of the first job that can start. `running` has the name and the locks of each running job.
+fn next(waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) -> Option<usize> {
+    let slots = |locks: &[String]| match locks {
+        [lock] if lock == IDLE => 0,
+        _ if locks.iter().all(|lock| lock == CPU) => 1,
+        _ => 2,
+    };
+    let has_slot = running.iter().map(|(_, locks)| slots(locks)).sum::<usize>() < cores * SLOTS_PER_CORE;
+    let is_free = |lock: &String| {
+        let holders = running.iter().filter(|(_, locks)| locks.contains(lock)).count();
+        holders < if lock == CPU || lock == IDLE { cores } else { 1 }
+    };
+    let has_ended =
+        |name: &String| running.iter().all(|(other, _)| other != name) && waiting.iter().all(|job| job.name != *name);
+    let is_ready = |job: &Job| job.locks.iter().all(is_free) && job.after.iter().all(has_ended);
+    waiting.iter().position(|job| (has_slot || job.locks.contains(IDLE)) && is_ready(job))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::super::job::Expected;
+    use super::super::tiers::Tier;
+    use super::*;
+
+    fn job(name: &str, locks: &[&str], after: &[&str]) -> Job {
+        let mut job = Job::new(name, Tier::Default, Command::new("true"), Expected::Success);
+        job.locks.extend(locks.iter().map(ToString::to_string));
+        job.after.extend(after.iter().map(ToString::to_string));
+        job
+    }
+
+    #[test]
+    fn a_job_waits_for_its_locks_its_predecessors_and_a_slot() {
+        let running = |locks: &[&str]| -> Vec<_> {
+            locks.iter().map(|lock| ((*lock).to_owned(), vec![(*lock).to_owned()])).collect()
+        };
+        let waiting = [job("a", &["jvm"], &[]), job("b", &[], &["a"]), job("c", &[CPU], &[]), job("d", &[], &[])];
+        assert_eq!(next(&waiting, &running(&[CPU]), 2), Some(0));
+        assert_eq!(next(&waiting, &running(&["jvm", CPU]), 2), Some(2));
+        assert_eq!(next(&waiting, &running(&["jvm", CPU, CPU]), 2), Some(3));
+        assert_eq!(next(&waiting[1..], &running(&["a"]), 2), Some(1));
+        assert_eq!(next(&waiting, &running(&["other"; 3]), 2), None);
+        assert_eq!(next(&[job("a", &[IDLE], &[])], &running(&["other"; 3]), 2), Some(0));
+    }
+}

@@ -1,0 +1,198 @@
+//! Assigns each test to one tier, by the rules of `tests/tiers.txt`. That file explains its own format.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::time::Duration;
+
+use super::suite::Suite;
+use crate::shell;
+
+const FILE: &str = "tests/tiers.txt";
+
+/// A set of tests that one command runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Tier {
+    #[default]
+    Default,
+    Lint,
+    Interop,
+    Soak,
+}
+
+impl Tier {
+    /// The tier of a command-line argument or of an option in the file.
+    pub(crate) fn parse(word: &str) -> Option<Self> {
+        match word {
+            "default" => Some(Self::Default),
+            "lint" => Some(Self::Lint),
+            "interop" => Some(Self::Interop),
+            "soak" | "long" => Some(Self::Soak),
+            _ => None,
+        }
+    }
+
+    /// How long it may take on 2 cores. Only the default tier's budget includes the build of a fresh clone.
+    pub(super) fn budget(self) -> Option<Duration> {
+        match self {
+            Self::Default => Some(Duration::from_mins(20)),
+            Self::Lint => Some(Duration::from_mins(5)),
+            Self::Interop => Some(Duration::from_mins(10)),
+            Self::Soak => None,
+        }
+    }
+}
+
+impl fmt::Display for Tier {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&format!("{self:?}").to_lowercase())
+    }
+}
+
+/// A test, and what the rules say about it.
+#[derive(Clone, Debug)]
+pub(super) struct Test<'a> {
+    pub(super) suite: &'a Suite,
+    pub(super) name: &'a str,
+    pub(super) tier: Tier,
+    options: BTreeSet<&'a str>,
+}
+
+impl<'a> Test<'a> {
+    pub(super) fn has(&self, flag: &str) -> bool {
+        self.options.contains(flag)
+    }
+
+    /// The values of its options `KEY=VALUE`.
+    pub(super) fn values(&self, key: &'static str) -> impl Iterator<Item = &'a str> {
+        self.options.iter().filter_map(move |option| option.strip_prefix(key)?.strip_prefix('='))
+    }
+}
+
+/// The parsed file.
+#[derive(Debug)]
+pub(super) struct Rules(Vec<Rule>);
+
+#[derive(Debug)]
+struct Rule {
+    line: usize,
+    suite: String,
+    pattern: String,
+    options: Vec<String>,
+}
+
+impl Rule {
+    fn applies_to(&self, suite: &Suite, test: &str) -> bool {
+        self.suite == suite.name && matches(&self.pattern, test)
+    }
+}
+
+impl Rules {
+    pub(super) fn read() -> Result<Self, String> {
+        Self::parse(&shell::read(&shell::root().join(FILE))?)
+    }
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let mut rules = Vec::new();
+        for (line, text) in (1..).zip(text.lines()) {
+            let words: Vec<&str> = text.split('#').next().unwrap_or_default().split_whitespace().collect();
+            let (suite, patterns, options) = match words.as_slice() {
+                [] => continue,
+                [suite, patterns, options @ ..] if !options.is_empty() => (suite, patterns, options),
+                _ => return Err(format!("{FILE}:{line}: a rule has the form `SUITE PATTERN OPTION...`")),
+            };
+            if let Some(option) = options.iter().find(|option| !is_option(option)) {
+                return Err(format!("{FILE}:{line}: there is no option `{option}`; the top of the file lists them"));
+            }
+            rules.extend(patterns.split('|').map(|pattern| Rule {
+                line,
+                suite: (*suite).to_owned(),
+                pattern: pattern.to_owned(),
+                options: options.iter().map(|option| (*option).to_owned()).collect(),
+            }));
+        }
+        Ok(Self(rules))
+    }
+
+    /// The tests of these suites, in order. Fails if one of them is in no tier or in several.
+    pub(super) fn assign<'a>(&'a self, suites: &'a [Suite]) -> Result<Vec<Test<'a>>, String> {
+        let (mut tests, mut violations) = (Vec::new(), Vec::new());
+        for suite in suites {
+            let ignored = suite.ignored.iter();
+            violations.extend(ignored.map(|name| format!("`{} {name}` is ignored, so no tier runs it", suite.name)));
+            for name in &suite.tests {
+                let rules = self.0.iter().filter(|rule| rule.applies_to(suite, name));
+                let options: BTreeSet<&str> = rules.flat_map(|rule| &rule.options).map(String::as_str).collect();
+                let tiers: BTreeSet<Tier> = options.iter().copied().filter_map(Tier::parse).collect();
+                if tiers.len() > 1 {
+                    let tiers: Vec<String> = tiers.iter().map(Tier::to_string).collect();
+                    violations.push(format!("{FILE} puts `{} {name}` in {}", suite.name, tiers.join(" and ")));
+                }
+                tests.push(Test { suite, name, tier: tiers.first().copied().unwrap_or_default(), options });
+            }
+        }
+        if violations.is_empty() { Ok(tests) } else { Err(violations.join("\n")) }
+    }
+
+    /// Fails if a pattern matches no test of the workspace: a test that was renamed would change its tier unnoticed.
+    pub(super) fn check_patterns(&self, suites: &[Suite]) -> Result<(), String> {
+        let is_used =
+            |rule: &Rule| suites.iter().any(|suite| suite.tests.iter().any(|test| rule.applies_to(suite, test)));
+        let unused = self.0.iter().filter(|rule| !is_used(rule));
+        let unused: Vec<String> = unused
+            .map(|rule| format!("{FILE}:{}: `{}` has no test `{}`", rule.line, rule.suite, rule.pattern))
+            .collect();
+        if unused.is_empty() { Ok(()) } else { Err(unused.join("\n")) }
+    }
+}
+
+fn is_option(word: &str) -> bool {
+    match word.split_once('=') {
+        Some(("serial" | "lock", name)) => !name.is_empty(),
+        Some(("kafka", size)) => ["single", "cluster"].contains(&size),
+        Some(_) => false,
+        None => ["scales", "all-seeds", "portable-host"].contains(&word) || Tier::parse(word).is_some(),
+    }
+}
+
+/// Whether `name` matches a pattern in which `*` stands for any text.
+fn matches(pattern: &str, name: &str) -> bool {
+    let Some((prefix, rest)) = pattern.split_once('*') else { return pattern == name };
+    let Some(name) = name.strip_prefix(prefix) else { return false };
+    (0..=name.len()).filter_map(|start| name.get(start..)).any(|tail| matches(rest, tail))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn suites() -> [Suite; 1] {
+        [Suite::of("tests/it", &["lint::a", "lint::on_kafka", "plan::on_kafka"])]
+    }
+
+    #[test]
+    fn a_test_is_in_the_default_tier_unless_a_rule_names_another() {
+        let text = "# comment\ntests/it *_kafka interop\ntests/it plan::*|lint::a lock=jvm # why\nruntime * soak";
+        let (rules, suites) = (Rules::parse(text).unwrap(), suites());
+        let tests = rules.assign(&suites).unwrap();
+        let found: Vec<_> = tests.iter().map(|test| (test.tier, test.values("lock").next())).collect();
+        assert_eq!(found, [(Tier::Default, Some("jvm")), (Tier::Interop, None), (Tier::Interop, Some("jvm"))]);
+    }
+
+    #[test]
+    fn a_test_in_two_tiers_or_in_none_is_refused() {
+        let mut suites = suites();
+        suites[0].ignored.push("lint::a".to_owned());
+        let rules = Rules::parse("tests/it *_kafka interop\ntests/it plan::* soak").unwrap();
+        let expected = "`tests/it lint::a` is ignored, so no tier runs it\n\
+                        tests/tiers.txt puts `tests/it plan::on_kafka` in interop and soak";
+        assert_eq!(rules.assign(&suites).unwrap_err(), expected);
+    }
+
+    #[test]
+    fn a_pattern_without_a_test_and_an_unknown_option_are_refused() {
+        let unused = Rules::parse("\ntests/it lint::a|lint::b soak").unwrap().check_patterns(&suites());
+        assert_eq!(unused.unwrap_err(), "tests/tiers.txt:2: `tests/it` has no test `lint::b`");
+        assert!(Rules::parse("tests/it * nightly").unwrap_err().contains(":1: there is no option `nightly`"));
+        assert!(Rules::parse("tests/it soak").unwrap_err().contains("SUITE PATTERN OPTION"));
+    }
+}
