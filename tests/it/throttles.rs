@@ -27,7 +27,8 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     team.says(&["apply", "--yes"], 0, &[]);
     team.says(&["topic", "reassign", "orders", "--brokers", "1", "--yes"], 0, &[]);
     operator.set(Broker(1), RATE, "7000");
-    let fault = RequestFault::api("AlterPartitionReassignments", Mishap::Disconnect);
+    // After an error the run would remove the throttle itself, so the request has to hang until the kill.
+    let fault = RequestFault::api("AlterPartitionReassignments", Mishap::Delay { millis: 600_000 });
     cluster.inject(Fault::Requests(fault)).expect("it is a fault");
     let mut command = binary::command();
     command.args(["topic", "reassign", "orders", "--brokers", "2", "--throttle", "50MB", "--yes"]);
