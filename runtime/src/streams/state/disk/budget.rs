@@ -5,6 +5,7 @@
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use lsm_tree::{Cache, DescriptorTable};
 
@@ -25,6 +26,8 @@ pub(crate) struct Budget {
     pub(super) compaction: Mutex<()>,
     /// Counts flushes and compactions. A tree that waits for its turn is not stalled while this grows.
     pub(super) progress: AtomicU64,
+    /// How long no flush or compaction may finish before a tree that waits for one counts as stalled.
+    pub(super) stall_timeout: Duration,
     /// Whether a flush runs on the thread that starts it, which makes it deterministic.
     pub(super) is_synchronous: bool,
 }
@@ -38,6 +41,7 @@ impl Budget {
             files: Arc::new(DescriptorTable::new(MAX_OPEN_FILES)),
             compaction: Mutex::default(),
             progress: AtomicU64::new(0),
+            stall_timeout: Duration::from_mins(2),
             is_synchronous: false,
         }
     }

@@ -423,7 +423,9 @@ fn a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint() {
 #[test]
 fn a_stalled_store_is_discarded() {
     let mut folder = Folder::new("stalled", 1);
-    folder.1 = StateDirectory::new(folder.0.clone(), Budget::new(1));
+    let mut budget = Budget::new(1);
+    budget.stall_timeout = std::time::Duration::from_secs(2);
+    folder.1 = StateDirectory::new(folder.0.clone(), budget);
     // The background thread waits for this after its first flush, as it would for a disk that does not respond.
     let stall = folder.1.budget.compaction.lock().expect("nothing has panicked");
     let mut table = Table::<Utf8, i64>::new(1);

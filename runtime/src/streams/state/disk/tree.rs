@@ -10,7 +10,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
 use std::thread;
-use std::time::Duration;
 
 use lsm_tree::compaction::Leveled;
 use lsm_tree::config::PinningPolicy;
@@ -32,8 +31,6 @@ const FILES: u64 = 128;
 const FLUSHES_PER_COMPACTION: u8 = 8;
 /// The memory of an entry in a write buffer, beside its key and value.
 const ENTRY_OVERHEAD: usize = 128;
-/// How long no flush or compaction may finish before a tree that waits for one counts as stalled.
-const STALL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 20 } else { 120 });
 /// The error number of a failed device, which has no [`ErrorKind`].
 const EIO: i32 = libc::EIO;
 
@@ -248,10 +245,11 @@ impl Tree {
     fn wait(&self) {
         let mut phase = self.phase();
         let Phase::Flushing(done) = &*phase else { return };
+        let timeout = self.budget.stall_timeout;
         let has_ended = blocking(|| {
             loop {
                 let progress = self.budget.progress.load(Ordering::Relaxed);
-                match done.recv_timeout(STALL_TIMEOUT) {
+                match done.recv_timeout(timeout) {
                     Err(mpsc::RecvTimeoutError::Timeout)
                         if self.budget.progress.load(Ordering::Relaxed) != progress => {}
                     ended => break ended != Err(mpsc::RecvTimeoutError::Timeout),
@@ -260,7 +258,7 @@ impl Tree {
         });
         *phase = Phase::Idle;
         if !has_ended {
-            self.fail(&io::Error::new(ErrorKind::TimedOut, format!("no write has finished for {STALL_TIMEOUT:?}")));
+            self.fail(&io::Error::new(ErrorKind::TimedOut, format!("no write has finished for {timeout:?}")));
         }
     }
 
