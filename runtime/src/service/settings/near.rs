@@ -10,9 +10,7 @@ const MAX_EDIT_DISTANCE: usize = 2;
 /// suffix.
 pub(super) fn meant<'a>(name: &str, known: &[&'a str], family: &'a str) -> Option<&'a str> {
     let upper = name.to_ascii_uppercase();
-    if let Some((distance, nearest)) = known.iter().map(|known| (distance(&upper, known), *known)).min()
-        && distance <= MAX_EDIT_DISTANCE
-    {
+    if let Some(nearest) = nearest(&upper, known) {
         return Some(nearest);
     }
     if nth_word(&upper, 2).is_some_and(|end| distance(&upper[..end], family) <= MAX_EDIT_DISTANCE) {
@@ -26,7 +24,8 @@ pub(super) fn meant<'a>(name: &str, known: &[&'a str], family: &'a str) -> Optio
 
 /// The known name that `name` is a misspelling of.
 pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let near = known.iter().map(|known| (distance(name, known), *known)).min();
+    let similar = known.iter().filter(|known| known.len().abs_diff(name.len()) <= MAX_EDIT_DISTANCE);
+    let near = similar.map(|known| (distance(name, known), *known)).min();
     near.filter(|(distance, _)| *distance <= MAX_EDIT_DISTANCE).map(|(_, known)| known)
 }
 
