@@ -17,15 +17,13 @@ mod variant {
 
     use crate::engine::Route;
     use crate::engine::stateless::{RecordFn, StatelessTask};
+    use crate::schema::topic_schemas::TopicSchemas;
 
     pub(super) type Resources = crate::engine::application::TaskResources;
     pub(super) type Definition = ();
 
-    pub(super) fn route<P: RecordFn>(
-        task: impl FnOnce(Resources) -> StatelessTask<P>,
-        resources: Resources,
-    ) -> Arc<dyn Route> {
-        Arc::new(task(resources))
+    pub(super) fn route(schemas: TopicSchemas, pass: Box<dyn RecordFn>, resources: Resources) -> Arc<dyn Route> {
+        Arc::new(StatelessTask { schemas, pass, resources })
     }
 }
 
@@ -35,7 +33,7 @@ use crate::engine::application::{Application, common_settings};
 use crate::engine::enrich::Bounds;
 use crate::engine::failure_router::FailureTopics;
 use crate::engine::policy::{OnError, Start};
-use crate::engine::stateless::{RecordFn, StatelessTask};
+use crate::engine::stateless::RecordFn;
 use crate::record::error::HandlerError;
 use crate::record::message::Message;
 use crate::schema::format::Format;
@@ -137,12 +135,8 @@ impl Processor {
     }
 
     fn pass<K: Format, V: Format>(&mut self, topic: Topic<K, V>, pass: impl RecordFn) {
-        let schemas = TopicSchemas::of(topic);
-        let task = {
-            let schemas = schemas.clone();
-            move |resources| StatelessTask { schemas, pass, resources }
-        };
-        self.application.source(schemas, move |resources| variant::route(task, resources));
+        let (schemas, pass) = (TopicSchemas::of(topic), Box::new(pass));
+        self.application.source(schemas.clone(), move |resources| variant::route(schemas, pass, resources));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Stateful stream processing, built on the engine.
 //!
-//! * [`sub_topology`]: the stages that share state, as generated code declares them.
+//! * [`sub_topology`]: the stages that share state, as generated code declares them. [`erased`]: that state without its type.
 //! * [`task`]: runs a sub-topology for one partition. [`task_factory`] starts it once all its inputs are assigned, with [`resources`].
 //! * [`operator`]: aggregations, windows, joins, deduplication, suppression and timers.
 //! * [`state`]: state stores, changelogs, restoration and standby replicas.
@@ -10,6 +10,7 @@
 //! * [`mod@format`], [`output`]: what stages add to the formats and the output of the lower layers.
 
 pub(crate) mod checkpoint;
+pub(crate) mod erased;
 pub(crate) mod format;
 pub mod operator;
 mod output;

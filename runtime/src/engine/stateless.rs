@@ -27,14 +27,14 @@ impl<F> RecordFn for F where
 {
 }
 
-/// A stateless sub-topology.
-pub(crate) struct StatelessTask<P> {
+/// A stateless sub-topology. It is not generic, so that its worker is compiled once, in this crate.
+pub(crate) struct StatelessTask {
     pub(crate) schemas: TopicSchemas,
-    pub(crate) pass: P,
+    pub(crate) pass: Box<dyn RecordFn>,
     pub(crate) resources: TaskResources,
 }
 
-impl<P: RecordFn> StatelessTask<P> {
+impl StatelessTask {
     /// Passes a record through the stages, and leaves their output to be written.
     #[inline]
     pub(crate) async fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Result<(), Failure> {
@@ -48,9 +48,9 @@ impl<P: RecordFn> StatelessTask<P> {
     }
 }
 
-impl<P: RecordFn> SimpleTask for StatelessTask<P> {}
+impl SimpleTask for StatelessTask {}
 
-impl<P: RecordFn> Task for StatelessTask<P> {
+impl Task for StatelessTask {
     type State = Output;
 
     fn new_state(&self) -> Output {

@@ -12,6 +12,7 @@ use crate::record::error::{Chain, HandlerError};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
 use crate::service::panics;
+use crate::streams::erased::{AnyState, StateType};
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::json::{JsonPrinter, Shape};
 use crate::streams::query::{Keys, Query, QueryFilter};
@@ -29,7 +30,8 @@ pub(crate) struct EventLog {
     /// Converts an event to its state-store encoding, which `shape` describes.
     event: Read,
     shape: Shape,
-    record_key: fn(&str, &SideSchemas) -> Result<Vec<u8>, String>,
+    state_type: StateType,
+    record_key: fn(StateType, &str, &SideSchemas) -> Result<Vec<u8>, String>,
     printer: JsonPrinter,
 }
 
@@ -61,9 +63,15 @@ pub(crate) trait EventReplay: Send {
 }
 
 impl EventLog {
-    pub(super) fn of<S: State, K: Key, V: Key>(input: Arc<dyn Input<S>>, today: fn(V::Value) -> V::Value) -> Self {
+    pub(super) fn of<K: Key, V: Key>(
+        state_type: StateType,
+        input: Arc<dyn Input>,
+        today: fn(V::Value) -> V::Value,
+    ) -> Self {
         let schemas = input.schemas().clone();
-        let begin = move |settings| -> Box<dyn EventReplay> { Box::new(Replayed::of(Arc::clone(&input), settings)) };
+        let begin = move |settings| -> Box<dyn EventReplay> {
+            Box::new(Replayed::of(state_type, Arc::clone(&input), settings))
+        };
         let id = |key: &[u8], schemas: &SideSchemas| {
             let mut id = Vec::new();
             K::write(K::decode(Some(key), schemas)?.borrow(), &mut id);
@@ -82,7 +90,8 @@ impl EventLog {
             id: Box::new(id),
             event: Box::new(event),
             shape,
-            record_key: record_key::<S, K>,
+            state_type,
+            record_key: record_key::<K>,
             printer: shape.printer(&[]),
         }
     }
@@ -104,7 +113,7 @@ impl EventLog {
 
     /// The record key for an aggregate id that an operator has typed. The error describes the expected format.
     pub(crate) fn record_key(&self, id: &str) -> Result<Vec<u8>, String> {
-        (self.record_key)(id, &self.schemas.key)
+        (self.record_key)(self.state_type, id, &self.schemas.key)
     }
 
     /// An event as JSON, and the name of its record type.
@@ -127,7 +136,7 @@ impl EventLog {
     }
 }
 
-fn record_key<S: State, K: Key>(id: &str, schemas: &SideSchemas) -> Result<Vec<u8>, String> {
+fn record_key<K: Key>(state_type: StateType, id: &str, schemas: &SideSchemas) -> Result<Vec<u8>, String> {
     let shape = Shape::of::<K>();
     if shape.has_place() {
         return shape.parse(id).map_err(|expected| format!("expected {expected}"));
@@ -136,7 +145,7 @@ fn record_key<S: State, K: Key>(id: &str, schemas: &SideSchemas) -> Result<Vec<u
     let (number, json) = select_contract(shape.contracts(), &json)?;
     let mut key = Vec::new();
     schemas.write_frame(number, &mut key);
-    key.extend(shape.printer(&StoreCatalog::of::<S>(Vec::new()).described).bytes(number, json)?);
+    key.extend(shape.printer(&StoreCatalog::of(state_type, Vec::new()).described).bytes(number, json)?);
     // Keys are compared as bytes, so their fields must be in the order in which the service writes them.
     let decoded = K::decode(Some(&key), schemas).map_err(|cause| Chain(&cause).to_string())?;
     key.clear();
@@ -144,9 +153,9 @@ fn record_key<S: State, K: Key>(id: &str, schemas: &SideSchemas) -> Result<Vec<u
     Ok(key)
 }
 
-struct Replayed<S> {
-    state: S,
-    input: Arc<dyn Input<S>>,
+struct Replayed {
+    state: AnyState,
+    input: Arc<dyn Input>,
     output: Output,
     settings: FlowSettings,
     stage: &'static str,
@@ -155,18 +164,27 @@ struct Replayed<S> {
     printer: JsonPrinter,
 }
 
-impl<S: State> Replayed<S> {
-    fn of(input: Arc<dyn Input<S>>, settings: FlowSettings) -> Self {
-        let kept = StoreCatalog::of::<S>(Vec::new());
+impl Replayed {
+    fn of(state_type: StateType, input: Arc<dyn Input>, settings: FlowSettings) -> Self {
+        let kept = StoreCatalog::of(state_type, Vec::new());
         let stage = kept.stages.iter().find_map(|stage| Some((stage.name, stage.rows?)));
         let (stage, rows) = stage.expect("an aggregate has a queryable state store");
         let [keys, printer] = [rows.key, rows.value].map(|shape| shape.printer(&kept.described));
         let has_places = rows.key.has_place();
-        Self { state: S::new(), input, output: Output::new(None), settings, stage, keys, has_places, printer }
+        Self {
+            state: state_type.create(),
+            input,
+            output: Output::new(None),
+            settings,
+            stage,
+            keys,
+            has_places,
+            printer,
+        }
     }
 }
 
-impl<S: State> EventReplay for Replayed<S> {
+impl EventReplay for Replayed {
     fn apply(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure> {
         let Self { state, input, output, settings, .. } = self;
         output.begin(raw);
@@ -230,8 +248,9 @@ impl<S: State> SubTopology<S> {
         step: Step<K, V, S>,
         today: fn(V::Value) -> V::Value,
     ) -> Self {
-        self.events = Some(topic.name());
-        self.past = Some(Box::new(EventLog::of::<S, K, V>(typed_input(topic, step), today)));
+        self.stages.events = Some(topic.name());
+        self.stages.past =
+            Some(Box::new(EventLog::of::<K, V>(self.stages.state_type, typed_input(topic, step), today)));
         self
     }
 }

@@ -9,11 +9,10 @@ use std::sync::Arc;
 
 use super::Processor;
 use crate::engine::Route;
-use crate::engine::application::TaskResources;
 use crate::engine::stateless::{RecordFn, StatelessTask};
 use crate::eventsourcing::event_log::EventLog;
 use crate::eventsourcing::gateway::CommandTopic;
-use crate::schema::format::Format;
+use crate::schema::format::{Bytes, Format, Nullable};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::checkpoint::placement::StateTopics;
@@ -23,7 +22,7 @@ use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::resources::StreamResources;
 use crate::streams::state::evolution::StoreSchema;
 use crate::streams::state::key::Key;
-use crate::streams::sub_topology::{State, SubTopology};
+use crate::streams::sub_topology::{Stages, State, SubTopology};
 use crate::streams::task_factory::TaskFactory;
 use crate::streams::watermark::forwarding::Forwarding;
 use crate::streams::watermark::plan::Declared;
@@ -63,11 +62,8 @@ pub(crate) struct ReplayScope {
 }
 
 /// The route of a stateless task, which forwards watermarks if it writes a repartition topic that carries them.
-pub(super) fn route<P: RecordFn>(
-    task: impl FnOnce(TaskResources) -> StatelessTask<P>,
-    resources: Resources,
-) -> Arc<dyn Route> {
-    match Forwarding::of(task(resources.engine.clone()), resources) {
+pub(super) fn route(schemas: TopicSchemas, pass: Box<dyn RecordFn>, resources: Resources) -> Arc<dyn Route> {
+    match Forwarding::of(StatelessTask { schemas, pass, resources: resources.engine.clone() }, resources) {
         Ok(forwarding) => Arc::new(forwarding),
         Err(task) => Arc::new(task),
     }
@@ -77,22 +73,27 @@ impl Processor {
     /// Adds a stateful sub-topology, and subscribes to its topics. State changes are committed with the records that
     /// caused them, so this also enables [`exactly_once`](Self::exactly_once).
     #[must_use]
-    pub fn part<S: State>(mut self, mut part: SubTopology<S>) -> Self {
+    pub fn part<S: State>(self, part: SubTopology<S>) -> Self {
+        self.stateful_part(part.stages)
+    }
+
+    fn stateful_part(mut self, mut part: Stages) -> Self {
+        let state_type = part.state_type;
         let event_log = part.past.take().and_then(|log| log.downcast::<EventLog>().ok());
         let settings = self.application.enrich_config.settings.clone();
         self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
         self.application.exactly_once = true;
-        S::new().each(&mut |changelog, store| self.streams.dated.extend(store.has_dated_values().then_some(changelog)));
-        self.streams.schemas.extend(S::schemas());
-        for changelog in SubTopology::<S>::changelogs() {
-            self.streams.changelogs.push(changelog.name());
-            self.application.sink(changelog);
-        }
+        self.streams.schemas.extend(state_type.schemas());
+        state_type.create().each(&mut |changelog, store| {
+            self.streams.changelogs.push(changelog);
+            self.streams.dated.extend(store.has_dated_values().then_some(changelog));
+            self.application.sink(Topic::<Bytes, Nullable<Bytes>>::new(changelog));
+        });
         let factory = TaskFactory::new(self.streams.kept.len(), part);
         let topics: Vec<TopicSchemas> = factory.schemas().cloned().collect();
         let names: Vec<&'static str> = topics.iter().map(|schemas| schemas.topic).collect();
-        self.streams.topics.push(StateTopics::of::<S>(names.clone()));
-        self.streams.kept.push(StoreCatalog::of::<S>(names));
+        self.streams.topics.push(StateTopics::of(state_type, names.clone()));
+        self.streams.kept.push(StoreCatalog::of(state_type, names));
         for (input, schemas) in topics.into_iter().enumerate() {
             let factory = Arc::clone(&factory);
             self.application.source(schemas, move |resources| factory.route(input, resources));

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use super::erased::AnyState;
 use super::operator::global_table::Globals;
 use super::operator::partial_aggregate::{self, Subtotal, Total};
 use super::operator::window::Window;
 use super::state::key::Key;
-use super::sub_topology::State;
 use crate::engine::output::Output;
 use crate::librdkafka::Compaction;
 use crate::record::error::HandlerError;
@@ -102,21 +102,21 @@ impl Output {
 
     /// Marks all that the step has emitted and changed so far as due. `stage` fired last.
     #[inline]
-    pub(crate) fn end_due<S: State>(&mut self, stage: &'static str, state: &mut S) {
+    pub(crate) fn end_due(&mut self, stage: &'static str, state: &mut AnyState) {
         self.end_record(state);
         self.mark_due(stage);
     }
 
     /// Collects the values that the step has changed in changelogs that may refuse them.
     #[inline]
-    pub(crate) fn end_record<S: State>(&mut self, state: &mut S) {
+    pub(crate) fn end_record(&mut self, state: &mut AnyState) {
         if self.watches_any() {
             self.check_changes(state);
         }
     }
 
     #[cold]
-    fn check_changes<S: State>(&mut self, state: &mut S) {
+    fn check_changes(&mut self, state: &mut AnyState) {
         state.each(&mut |changelog, store| {
             let Some(topic) = self.watched(changelog) else { return };
             store.uncommitted(&mut |key, value, time| self.check_entry(topic, key, value, time.max(0)));

@@ -8,14 +8,15 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::erased::{AnyState, AnyTick, StateType, any_tick};
 use super::query::Query;
 use super::state::evolution::StoreSchema;
 use super::state::store::Store;
-use super::watermark::Watermark;
+use super::watermark::plan::{Watermark, WatermarkStage};
 use crate::engine::output::Output;
 use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
-use crate::schema::format::{Bytes, Format, Nullable};
+use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 
@@ -50,10 +51,17 @@ pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
 
 /// A sub-topology: stages that share state and run in one task.
 pub struct SubTopology<S> {
-    pub(crate) inputs: Vec<Arc<dyn Input<S>>>,
-    pub(crate) watermarks: Vec<Watermark<S>>,
+    pub(crate) stages: Stages,
+    state: PhantomData<fn() -> S>,
+}
+
+/// A sub-topology without the type of its state.
+pub(crate) struct Stages {
+    pub(crate) state_type: StateType,
+    pub(crate) inputs: Vec<Arc<dyn Input>>,
+    pub(crate) watermarks: Vec<WatermarkStage>,
     /// The idle timeout, and the function that it calls in a sub-topology without watermarks.
-    pub(crate) idle: Option<(Duration, Option<Tick<S>>)>,
+    pub(crate) idle: Option<(Duration, Option<AnyTick>)>,
     /// Its event topic, if it is an aggregate.
     pub(crate) events: Option<&'static str>,
     /// The `EventLog` that replays those events. Only the event sourcing layer knows that type.
@@ -64,21 +72,23 @@ impl<S: State> SubTopology<S> {
     /// Creates a sub-topology without inputs.
     #[expect(clippy::new_without_default, reason = "a sub-topology without inputs is not a useful default")]
     pub fn new() -> Self {
-        Self { inputs: Vec::new(), watermarks: Vec::new(), idle: None, events: None, past: None }
+        let (state_type, inputs, watermarks) = (StateType::of::<S>(), Vec::new(), Vec::new());
+        let stages = Stages { state_type, inputs, watermarks, idle: None, events: None, past: None };
+        Self { stages, state: PhantomData }
     }
 
     /// Advances time while no records arrive: `tick` is called every second with the latest event time, plus the
     /// wall-clock time since the last record, minus `idle`. Default: only records advance time.
     #[must_use]
     pub fn idle(mut self, idle: Duration, tick: Tick<S>) -> Self {
-        self.idle = Some((idle, Some(tick)));
+        self.stages.idle = Some((idle, Some(any_tick(tick))));
         self
     }
 
     /// Lets a stage follow the watermark of its inputs. Stages are added in the order of the flow.
     #[must_use]
     pub fn watermark(mut self, watermark: Watermark<S>) -> Self {
-        self.watermarks.push(watermark);
+        self.stages.watermarks.push(watermark.into());
         self
     }
 
@@ -86,61 +96,50 @@ impl<S: State> SubTopology<S> {
     /// them.
     #[must_use]
     pub fn idle_timeout(mut self, timeout: Duration) -> Self {
-        self.idle = Some((timeout, None));
+        self.stages.idle = Some((timeout, None));
         self
     }
 
     /// Applies `step` to the records of `topic`.
     #[must_use]
     pub fn input<K: Format, V: Format>(mut self, topic: Topic<K, V>, step: Step<K, V, S>) -> Self {
-        self.inputs.push(typed_input(topic, step));
+        self.stages.inputs.push(typed_input(topic, step));
         self
-    }
-
-    /// The changelog topics of its stores.
-    pub(crate) fn changelogs() -> Vec<Topic<Bytes, Nullable<Bytes>>> {
-        let mut topics = Vec::new();
-        S::new().each(&mut |topic, _| topics.push(Topic::new(topic)));
-        topics
     }
 }
 
 impl<S> fmt::Debug for SubTopology<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Part").field("SubTopology", &self.inputs.len()).finish()
+        f.debug_struct("Part").field("SubTopology", &self.stages.inputs.len()).finish()
     }
 }
 
 /// One input topic of a sub-topology.
-pub(crate) trait Input<S>: Send + Sync {
+pub(crate) trait Input: Send + Sync {
     fn schemas(&self) -> &TopicSchemas;
 
     /// Passes a record through the stages.
-    fn apply(&self, raw: &RawRecord<'_>, state: &mut S, output: &mut Output) -> Result<(), Failure>;
+    fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Result<(), Failure>;
 }
 
 /// The input that decodes the records of `topic` for `step`.
-pub(crate) fn typed_input<K: Format, V: Format, S: State>(
-    topic: Topic<K, V>,
-    step: Step<K, V, S>,
-) -> Arc<dyn Input<S>> {
-    Arc::new(TypedInput { topic, schemas: TopicSchemas::of(topic), step, state: PhantomData })
+pub(crate) fn typed_input<K: Format, V: Format, S: State>(topic: Topic<K, V>, step: Step<K, V, S>) -> Arc<dyn Input> {
+    Arc::new(TypedInput { topic, schemas: TopicSchemas::of(topic), step })
 }
 
 struct TypedInput<K: Format, V: Format, S> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,
     step: Step<K, V, S>,
-    state: PhantomData<fn() -> S>,
 }
 
-impl<K: Format, V: Format, S: State> Input<S> for TypedInput<K, V, S> {
+impl<K: Format, V: Format, S: State> Input for TypedInput<K, V, S> {
     fn schemas(&self) -> &TopicSchemas {
         &self.schemas
     }
 
-    fn apply(&self, raw: &RawRecord<'_>, state: &mut S, output: &mut Output) -> Result<(), Failure> {
-        let passed = raw.lend(&self.topic, &self.schemas, |key, value| (self.step)(key, value, state, output));
+    fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Result<(), Failure> {
+        let passed = raw.lend(&self.topic, &self.schemas, |key, value| (self.step)(key, value, state.typed(), output));
         if matches!(passed, Err(Failure::Undecodable { .. }))
             && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
         {

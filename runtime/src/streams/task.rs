@@ -17,12 +17,13 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::checkpoint::TaskCheckpoint;
 use super::checkpoint::placement::{Placement, moved_state};
+use super::erased::{AnyState, AnyTick, StateType};
 use super::query::dispatch::PendingQuery;
 use super::resources::StreamResources;
 use super::state::changelog::Changelogs;
 use super::state::restore::{RestoreInProgress, RestorePositions};
 use super::state::standby::{ActivePartition, StandbyReplicas};
-use super::sub_topology::{Input, State, Tick};
+use super::sub_topology::Input;
 use super::watermark::checkpoint::Checkpointed;
 use super::watermark::plan::Plan;
 use super::watermark::tracker::Tracker;
@@ -38,23 +39,24 @@ use crate::service::panics;
 use misrouted::CommandRouter;
 
 /// Runs a sub-topology.
-pub(super) struct StreamTask<S> {
+pub(super) struct StreamTask {
     /// The index of the sub-topology in the processor.
     pub(super) part: usize,
-    pub(super) inputs: Vec<Arc<dyn Input<S>>>,
+    pub(super) state_type: StateType,
+    pub(super) inputs: Vec<Arc<dyn Input>>,
     pub(super) plan: Arc<Plan>,
     /// For each stage of the plan, the function that emits its delayed records.
-    pub(super) fires: Vec<Option<Tick<S>>>,
-    pub(super) idle: Option<(Duration, Option<Tick<S>>)>,
+    pub(super) fires: Vec<Option<AnyTick>>,
+    pub(super) idle: Option<(Duration, Option<AnyTick>)>,
     pub(super) events: Option<&'static str>,
     pub(super) resources: StreamResources,
     /// The standby replicas of other instances' partitions, if enabled.
-    pub(super) replicas: Option<Arc<StandbyReplicas<S>>>,
+    pub(super) replicas: Option<Arc<StandbyReplicas>>,
 }
 
 /// The state of the task of one partition.
-pub(crate) struct StreamTaskState<S> {
-    stores: Checkpointed<S>,
+pub(crate) struct StreamTaskState {
+    stores: Checkpointed,
     tracker: Tracker,
     checkpoint: TaskCheckpoint,
     /// The partition count of its state, if it is a processor's on a cluster.
@@ -70,7 +72,7 @@ pub(crate) struct StreamTaskState<S> {
     /// The changelog offsets up to which the state was restored.
     marks: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
-    active: Option<ActivePartition<S>>,
+    active: Option<ActivePartition>,
     /// Set until the state is restored.
     waiting: Option<RestoreInProgress>,
     /// The channel of interactive queries, opened after the restore. `next_query` is the first query received from it.
@@ -99,14 +101,14 @@ impl Drop for StoreSizes {
     }
 }
 
-impl<S: State> StreamTask<S> {
-    fn input(&self, raw: &RawRecord<'_>) -> &Arc<dyn Input<S>> {
+impl StreamTask {
+    fn input(&self, raw: &RawRecord<'_>) -> &Arc<dyn Input> {
         &self.inputs[raw.input]
     }
 
     /// The latest event time according to the restored state. A test creates a task for each record, so it stores that
     /// time.
-    fn latest(&self, state: &mut S, partition: i32) -> i64 {
+    fn latest(&self, state: &mut AnyState, partition: i32) -> i64 {
         let mut latest = i64::MIN;
         state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
         match &self.resources.changelogs {
@@ -131,14 +133,14 @@ impl<S: State> StreamTask<S> {
     }
 }
 
-impl<S: State> Task for StreamTask<S> {
-    type State = StreamTaskState<S>;
+impl Task for StreamTask {
+    type State = StreamTaskState;
 
-    fn new_state(&self) -> StreamTaskState<S> {
+    fn new_state(&self) -> StreamTaskState {
         let sizes = StoreSizes { metrics: Arc::clone(&self.resources.engine.metrics), reported: Vec::new() };
         let waiting = RestoreInProgress::begin(&self.resources.changelogs);
         let (mut output, marks) = (self.resources.engine.output(), RestorePositions::new());
-        let mut stores = Checkpointed::<S>::new();
+        let mut stores = Checkpointed::new(self.state_type);
         let mut has_clock = false;
         stores.state.each(&mut |_, store| has_clock |= store.has_clock());
         if has_clock {
@@ -175,12 +177,12 @@ impl<S: State> Task for StreamTask<S> {
         false
     }
 
-    fn publish(&self, task_state: &mut StreamTaskState<S>) {
+    fn publish(&self, task_state: &mut StreamTaskState) {
         task_state.output.publish_counts();
         task_state.tracker.publish();
     }
 
-    fn look_ahead(&self, records: &Records, task_state: &mut StreamTaskState<S>) {
+    fn look_ahead(&self, records: &Records, task_state: &mut StreamTaskState) {
         task_state.output.enrichment.look_ahead(records, |input| self.inputs[input].schemas());
     }
 
@@ -188,7 +190,7 @@ impl<S: State> Task for StreamTask<S> {
         &self,
         raw: &RawRecord<'_>,
         _: &Context,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         if task_state.tracker.expire(&mut task_state.stores.state) {
@@ -250,10 +252,10 @@ impl<S: State> Task for StreamTask<S> {
     }
 }
 
-impl<S: State> StreamTask<S> {
+impl StreamTask {
     /// Emits what is due before a record, then passes the record through the stages.
     #[inline]
-    fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState<S>) -> Result<(), Failure> {
+    fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState) -> Result<(), Failure> {
         if !self.plan.is_tracked() {
             return self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output);
         }
@@ -269,7 +271,7 @@ impl<S: State> StreamTask<S> {
     }
 
     /// Advances the watermarks to their targets, without a record.
-    fn advance(&self, task_state: &mut StreamTaskState<S>) -> Result<bool, Failure> {
+    fn advance(&self, task_state: &mut StreamTaskState) -> Result<bool, Failure> {
         let has_emitted =
             task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
         task_state.tracker.stamp(task_state.output.staged(), &mut task_state.output).map_err(Failure::Handler)?;
@@ -280,7 +282,7 @@ impl<S: State> StreamTask<S> {
     async fn control(
         &self,
         raw: &RawRecord<'_>,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         task_state.tracker.probe(raw)?;
@@ -300,9 +302,9 @@ impl<S: State> StreamTask<S> {
     /// transactions, and makes no record late needlessly.
     async fn emit_due(
         &self,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         acks: &mut AckTracker,
-        emit: impl FnOnce(&mut StreamTaskState<S>) -> Result<bool, Failure>,
+        emit: impl FnOnce(&mut StreamTaskState) -> Result<bool, Failure>,
     ) -> Result<bool, Failure> {
         task_state.output.clear();
         let outcome = match self.guarded(|| emit(task_state)) {
@@ -329,7 +331,7 @@ impl<S: State> StreamTask<S> {
 
     /// Commits the changes of a step that succeeded, or rolls them back.
     #[inline]
-    fn settle(&self, task_state: &mut StreamTaskState<S>, outcome: Result<(), Failure>) -> Result<(), Failure> {
+    fn settle(&self, task_state: &mut StreamTaskState, outcome: Result<(), Failure>) -> Result<(), Failure> {
         if let Err(failure) = outcome {
             let failure = of_timer(&mut task_state.stores.state, failure);
             task_state.tracker.roll_back(&mut task_state.stores.state);
@@ -352,7 +354,7 @@ impl<S: State> StreamTask<S> {
 }
 
 /// The failure of a record, or that of the timer that fired before it.
-fn of_timer<S: State>(state: &mut S, failure: Failure) -> Failure {
+fn of_timer(state: &mut AnyState, failure: Failure) -> Failure {
     let mut rings = None;
     state.each(&mut |changelog, store| rings = rings.or(store.rings().map(|time| (changelog, time))));
     match (rings, failure) {

@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use super::resources::StreamResources;
 use super::state::changelog::Changelogs;
 use super::state::standby::StandbyReplicas;
-use super::sub_topology::{State, SubTopology};
+use super::sub_topology::Stages;
 use super::task::StreamTask;
 use super::watermark::plan::Plan;
 use crate::client::producer::AckTracker;
@@ -31,11 +31,11 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 
 /// Collects the assigned partitions of a sub-topology.
-pub(crate) struct TaskFactory<S> {
+pub(crate) struct TaskFactory {
     /// The index of the sub-topology in the processor.
     number: usize,
-    part: SubTopology<S>,
-    task: OnceLock<Arc<StreamTask<S>>>,
+    part: Stages,
+    task: OnceLock<Arc<StreamTask>>,
     waiting: Mutex<HashMap<i32, PartialAssignment>>,
 }
 
@@ -49,8 +49,8 @@ struct PartialAssignment {
     end: watch::Sender<()>,
 }
 
-impl<S: State> TaskFactory<S> {
-    pub(crate) fn new(number: usize, part: SubTopology<S>) -> Arc<Self> {
+impl TaskFactory {
+    pub(crate) fn new(number: usize, part: Stages) -> Arc<Self> {
         Arc::new(Self { number, part, task: OnceLock::new(), waiting: Mutex::default() })
     }
 
@@ -67,27 +67,27 @@ impl<S: State> TaskFactory<S> {
     /// The route of one of its topics.
     pub(crate) fn route(self: &Arc<Self>, input: usize, resources: StreamResources) -> Arc<dyn Route> {
         self.task.get_or_init(|| {
+            let Stages { state_type, inputs, watermarks, idle, events, .. } = &self.part;
             let replicas = match &resources.changelogs {
                 Changelogs::Cluster(cluster) => {
-                    cluster.has_standby.as_ref().map(|ending| StandbyReplicas::begin(cluster, ending))
+                    cluster.has_standby.as_ref().map(|ending| StandbyReplicas::begin(*state_type, cluster, ending))
                 }
                 Changelogs::Memory(_) => None,
             };
-            let SubTopology { inputs, watermarks, idle, events, .. } = &self.part;
             let schemas: Vec<TopicSchemas> = self.schemas().cloned().collect();
-            let changelogs: Vec<&str> = SubTopology::<S>::changelogs().iter().map(|topic| topic.name()).collect();
             watermarks
                 .iter()
                 .filter(|stage| stage.drops_late)
                 .for_each(|stage| resources.engine.metrics.expect_late(stage.stage));
-            let plan = Arc::new(Plan::new(&resources.ends.declared, &schemas, &changelogs, watermarks));
+            let plan = Arc::new(Plan::new(&resources.ends.declared, &schemas, &state_type.changelogs(), watermarks));
             resources.ends.is_needed.fetch_or(plan.needs_snapshots(), Ordering::Relaxed);
             Arc::new(StreamTask {
                 part: self.number,
+                state_type: *state_type,
                 inputs: inputs.clone(),
                 plan,
-                fires: watermarks.iter().map(|watermark| watermark.fire).collect(),
-                idle: *idle,
+                fires: watermarks.iter().map(|watermark| watermark.fire.clone()).collect(),
+                idle: idle.clone(),
                 events: *events,
                 resources,
                 replicas,
@@ -98,12 +98,12 @@ impl<S: State> TaskFactory<S> {
 }
 
 /// The route of one input topic of a sub-topology.
-struct InputRoute<S> {
-    factory: Arc<TaskFactory<S>>,
+struct InputRoute {
+    factory: Arc<TaskFactory>,
     input: usize,
 }
 
-impl<S: State> Route for InputRoute<S> {
+impl Route for InputRoute {
     fn schemas(&self) -> &TopicSchemas {
         self.factory.part.inputs[self.input].schemas()
     }

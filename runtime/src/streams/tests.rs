@@ -215,7 +215,7 @@ async fn a_task_answers_between_records_and_while_none_comes() {
         calls: None,
     };
     let task_context = TaskContext::plain(crate::testing::context(INFO), Metrics::new().consumed(SALES.name()));
-    let route = TaskFactory::new(3, SubTopology::<Kept>::new().input(SALES, count)).route(0, resources);
+    let route = TaskFactory::new(3, SubTopology::<Kept>::new().input(SALES, count).stages).route(0, resources);
     let ((records, record_queue), partition_state) = (unbounded_channel(), Arc::new(PartitionState::new(7)));
     let task = route.spawn(
         Arc::clone(&partition_state),

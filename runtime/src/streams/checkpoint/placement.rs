@@ -21,9 +21,9 @@ use crate::librdkafka::partitions::partition_of;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
+use crate::streams::erased::StateType;
 use crate::streams::operator::global_table::follow::ended;
 use crate::streams::state::key::KeyLayout;
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// The topics of a stateful sub-topology, which all have the same number of partitions.
@@ -44,9 +44,9 @@ pub(crate) fn moved_state(placement: Placement, raw: &RawRecord<'_>) -> Option<i
 }
 
 impl StateTopics {
-    pub(crate) fn of<S: State>(inputs: Vec<&'static str>) -> Self {
+    pub(crate) fn of(state_type: StateType, inputs: Vec<&'static str>) -> Self {
         let (mut changelogs, mut is_ordered) = (Vec::new(), inputs.len() > 1);
-        S::new().each(&mut |changelog, store| {
+        state_type.create().each(&mut |changelog, store| {
             changelogs.push((changelog, store.key_layout()));
             is_ordered |= store.has_clock();
         });
@@ -81,10 +81,10 @@ impl StateTopics {
 
 /// Checks the placement of restored state, and returns what its changelogs must record. In an added partition, waits until the task is
 /// halted, which it is before state can be moved.
-pub(crate) async fn verify<S: State>(
+pub(crate) async fn verify(
     guard: &Arc<CheckpointGuard>,
     topics: StateTopics,
-    stores: &mut Checkpointed<S>,
+    stores: &mut Checkpointed,
     (partition_state, task_context): (&PartitionState, &TaskContext),
 ) -> Result<Option<Placement>, ServiceError> {
     let (topics, partition) = (Arc::new(topics), partition_state.partition());

@@ -9,7 +9,7 @@ use crate::client::producer::AckTracker;
 use crate::engine::queue::RecordQueue;
 use crate::engine::transactions::ProcessedOffset;
 use crate::service::ServiceError;
-use crate::streams::sub_topology::State;
+use crate::streams::erased::AnyState;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// What a task knows about its changelogs and its inputs. It writes nothing until it has verified them.
@@ -24,7 +24,7 @@ pub(crate) struct TaskCheckpoint {
 
 impl TaskCheckpoint {
     /// Whether the changelogs are as they were when the checkpoints of a restored state were written.
-    pub(crate) fn is_current<S>(stores: &Checkpointed<S>, logs: &[LogIdentity]) -> bool {
+    pub(crate) fn is_current(stores: &Checkpointed, logs: &[LogIdentity]) -> bool {
         stores.offsets.iter().zip(logs).all(|(bytes, log)| {
             let checkpoint = bytes.as_deref().and_then(|bytes| OffsetCheckpoint::read(bytes).ok());
             loss(checkpoint.and_then(|checkpoint| checkpoint.store), *log, 0).is_none()
@@ -32,8 +32,8 @@ impl TaskCheckpoint {
     }
 
     /// Checks that restored state is complete. State without a checkpoint is adopted, unless its changelog has lost records.
-    pub(crate) fn verify<S: State>(
-        stores: &mut Checkpointed<S>,
+    pub(crate) fn verify(
+        stores: &mut Checkpointed,
         (partition, logs): (i32, Vec<LogIdentity>),
         guard: Option<Arc<CheckpointGuard>>,
         repair: Repair,
@@ -71,12 +71,7 @@ impl TaskCheckpoint {
     }
 
     /// Adds a checkpoint for each store to the transaction that commits `ends`.
-    pub(crate) fn write<S: State>(
-        &mut self,
-        stores: &mut Checkpointed<S>,
-        ends: &[ProcessedOffset],
-        acks: &mut AckTracker,
-    ) {
+    pub(crate) fn write(&mut self, stores: &mut Checkpointed, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         let Some(partition) = ends.first().map(|end| end.partition_state.partition()) else { return };
         for end in ends {
             let (id, offset) = (end.partition_state.topic.id(), end.end);
@@ -103,7 +98,7 @@ pub(super) fn loss(summary: Option<StoreSummary>, log: LogIdentity, partition: i
 }
 
 /// The changelog and the number of keys of each store.
-fn sizes<S: State>(state: &mut S) -> Vec<(&'static str, i64)> {
+fn sizes(state: &mut AnyState) -> Vec<(&'static str, i64)> {
     let mut sizes = Vec::new();
     state.each(&mut |changelog, store| sizes.push((changelog, i64::try_from(store.logged_len()).unwrap_or(i64::MAX))));
     sizes

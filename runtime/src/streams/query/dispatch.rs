@@ -16,7 +16,7 @@ use super::address::InstanceAddress;
 use super::json::Described;
 use super::{Query, QueryFilter, QueryableStage, Row};
 use crate::engine::group::handle::GroupHandle;
-use crate::streams::sub_topology::State;
+use crate::streams::erased::StateType;
 
 /// How long a query waits for a task, which may be busy with a record.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,9 +35,9 @@ pub(crate) struct StoreCatalog {
 }
 
 impl StoreCatalog {
-    pub(crate) fn of<S: State>(topics: Vec<&'static str>) -> Self {
+    pub(crate) fn of(state_type: StateType, topics: Vec<&'static str>) -> Self {
         let mut query = Query::default();
-        S::new().show(&mut query);
+        state_type.create().show(&mut query);
         let described = query.described().to_vec();
         Self { stages: query.into_answer().0, described, topics }
     }

@@ -10,14 +10,14 @@ use super::restore::RestorePositions;
 use super::snapshot::ChangelogPosition;
 use super::store::Store;
 use crate::service::ServiceError;
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-impl<S: State> Checkpointed<S> {
+impl Checkpointed {
     /// Whether any of its stores belongs on disk.
     pub(crate) fn needs_disk(&mut self) -> bool {
         let mut needs_disk = false;
-        self.state.each(&mut |_, store| needs_disk |= S::is_on_disk() || store.is_on_disk());
+        let is_on_disk = self.state_type.is_on_disk;
+        self.state.each(&mut |_, store| needs_disk |= is_on_disk || store.is_on_disk());
         needs_disk
     }
 
@@ -32,8 +32,9 @@ impl<S: State> Checkpointed<S> {
         changelogs: &[LogExtent],
     ) -> io::Result<RestorePositions> {
         let (mut positions, mut outcome) = (RestorePositions::new(), Ok(()));
+        let is_on_disk = self.state_type.is_on_disk;
         self.each_with_disk(|changelog, store, disk| {
-            if disk.is_some() || outcome.is_err() || !(S::is_on_disk() || store.is_on_disk()) {
+            if disk.is_some() || outcome.is_err() || !(is_on_disk || store.is_on_disk()) {
                 return;
             }
             let extent = changelogs.iter().find(|extent| extent.topic == changelog);
@@ -48,10 +49,10 @@ impl<S: State> Checkpointed<S> {
 
     /// Puts the tables of an offline task, and all stores that belong on disk, into temporary files.
     pub(crate) fn spill(&mut self, directory: &StateDirectory, partition: i32) -> io::Result<()> {
-        let mut outcome = Ok(());
+        let (mut outcome, is_on_disk) = (Ok(()), self.state_type.is_on_disk);
         self.each_with_disk(|changelog, store, disk| {
             // On disk, a store with a clock emits results of the same time in another order, which a replay must not change.
-            if outcome.is_ok() && (S::is_on_disk() || !store.has_clock()) {
+            if outcome.is_ok() && (is_on_disk || !store.has_clock()) {
                 let opened = LocalStore::open(directory, &format!("{changelog}-{partition}.replay"), None, store);
                 outcome = opened.map(|(local, _)| disk.insert(local).discard());
             }

@@ -38,7 +38,6 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::{Need, Readiness};
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::checkpoint::{CheckpointGuard, LogIdentity, TaskCheckpoint};
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 use changelog_read::{ChangelogRead, Search};
 
@@ -154,10 +153,10 @@ impl Drop for RestoreInProgress {
 
 /// Restores an empty state to the last commit of a partition, unless the partition is halted first. Starts from the
 /// standby replica, if there is one. Returns the changelog positions that the state then contains.
-pub(crate) async fn restore<S: State>(
+pub(crate) async fn restore(
     changelogs: &Changelogs,
-    replica: Option<Replica<S>>,
-    state: &mut Checkpointed<S>,
+    replica: Option<Replica>,
+    state: &mut Checkpointed,
     partition_state: &PartitionState,
     task_context: &TaskContext,
 ) -> Result<Restored, ServiceError> {
@@ -201,7 +200,8 @@ pub(crate) async fn restore<S: State>(
                     "restoring from the start of the changelogs, because the local state is unusable: {error}"
                 );
                 state.discard_disks();
-                (*state, origin) = (Checkpointed::new(), Origin { is_discarded: true, ..Origin::default() });
+                (*state, origin) =
+                    (Checkpointed::new(state.state_type), Origin { is_discarded: true, ..Origin::default() });
                 continue;
             }
             Err(error) => {
@@ -233,8 +233,8 @@ fn unusable(reason: impl ToString) -> io::Error {
 }
 
 /// Lets `put` change the store of a changelog.
-pub(crate) fn of_store<S: State>(
-    state: &mut S,
+pub(crate) fn of_store(
+    state: &mut Checkpointed,
     changelog: &str,
     mut put: impl FnMut(&mut dyn Store) -> Result<(), IncompatibleState>,
 ) -> Result<(), ServiceError> {
@@ -285,10 +285,10 @@ struct Reading {
 
 impl Reading {
     /// The inner error is that of the local state.
-    async fn begin<S: State>(
+    async fn begin(
         cluster: &ClusterChangelogs,
         (topics, partition): (&[&'static str], i32),
-        state: &mut Checkpointed<S>,
+        state: &mut Checkpointed,
         origin: &mut Origin,
     ) -> Result<io::Result<Self>, KafkaError> {
         let extents = cluster.source.extents(topics, partition).await?;
@@ -317,7 +317,7 @@ impl Reading {
             let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
             let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
             let next = next.unwrap_or(first);
-            let (incompatible, search) = (HashSet::new(), Search::of::<S>(topic));
+            let (incompatible, search) = (HashSet::new(), Search::of(state, topic));
             logs.push(ChangelogRead { topic, id, snapshot, changes: None, end, next, incompatible, search });
         }
         let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
@@ -331,10 +331,10 @@ impl Reading {
     }
 
     /// The inner error means that the local state is unusable or cannot be written, and must be dropped.
-    async fn finish<S: State>(
+    async fn finish(
         mut self,
         source: &dyn ChangelogSource,
-        state: &mut Checkpointed<S>,
+        state: &mut Checkpointed,
         (partition_state, task_context): (&PartitionState, &TaskContext),
     ) -> Result<io::Result<Restored>, ServiceError> {
         let (began, mut found, mut read) = (Instant::now(), 0, 0);
@@ -370,10 +370,10 @@ impl Reading {
 }
 
 /// Loads a snapshot into its store. Returns the number of records.
-async fn load<S: State>(
+async fn load(
     mut snapshot: Snapshot,
     topic: &str,
-    state: &mut S,
+    state: &mut Checkpointed,
     partition_state: &PartitionState,
 ) -> Result<io::Result<u64>, ServiceError> {
     let (mut records, mut outcome) = (0, Ok(true));

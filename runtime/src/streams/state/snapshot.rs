@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::entry::{self, HEAD, StateEntry, beside};
 use super::store::Store;
 use crate::librdkafka::TopicId;
-use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// The start of every file: a magic string and the format version.
 const MAGIC: [u8; 12] = *b"topology\0\0\0\x01";
@@ -68,9 +68,9 @@ impl Snapshots {
     }
 
     /// Starts to write snapshots of a partition's stores in the background. `marks` has the position of each changelog.
-    pub(crate) fn write<S: State>(
+    pub(crate) fn write(
         self: &Arc<Self>,
-        mut state: S,
+        mut state: Checkpointed,
         partition: i32,
         marks: Vec<(&'static str, ChangelogPosition)>,
     ) {

@@ -27,8 +27,8 @@ use crate::librdkafka::{Batch, PartitionQueue, TopicId};
 use crate::record::error::Chain;
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
+use crate::streams::erased::StateType;
 use crate::streams::operator::global_table::follow::count;
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// How many records are read in one batch.
@@ -39,50 +39,51 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const METADATA_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The standby replicas of a sub-topology.
-pub(crate) struct StandbyReplicas<S> {
+pub(crate) struct StandbyReplicas {
+    state_type: StateType,
     cluster: Arc<ClusterChangelogs>,
     ending: Shutdown,
-    slots: Mutex<ReplicaSlots<S>>,
+    slots: Mutex<ReplicaSlots>,
 }
 
 /// Whether each partition is active here or a standby.
-struct ReplicaSlots<S> {
-    of: HashMap<i32, ReplicaSlot<S>>,
+struct ReplicaSlots {
+    of: HashMap<i32, ReplicaSlot>,
     /// Incremented whenever that changes.
     generation: u64,
     /// When the cluster last responded.
     last_response: Instant,
 }
 
-enum ReplicaSlot<S> {
+enum ReplicaSlot {
     /// Active in this instance, since this generation.
     Active(u64),
     /// Assigned to another instance, or to none.
-    Standby(Replica<S>),
+    Standby(Replica),
 }
 
 /// The state of a partition, and the changelog positions that it contains.
-pub(crate) struct Replica<S> {
-    pub(crate) state: Checkpointed<S>,
+pub(crate) struct Replica {
+    pub(crate) state: Checkpointed,
     pub(crate) marks: RestorePositions,
     /// The changelogs that it has searched for schemas, as a restore does at the first value that it cannot read.
     pub(crate) searched: Vec<&'static str>,
 }
 
 /// Marks a partition as active in this instance until it is dropped.
-pub(crate) struct ActivePartition<S> {
-    replicas: Arc<StandbyReplicas<S>>,
+pub(crate) struct ActivePartition {
+    replicas: Arc<StandbyReplicas>,
     partition: i32,
     generation: u64,
 }
 
-impl<S> StandbyReplicas<S> {
-    fn slots(&self) -> MutexGuard<'_, ReplicaSlots<S>> {
+impl StandbyReplicas {
+    fn slots(&self) -> MutexGuard<'_, ReplicaSlots> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Marks a partition as active, and takes its replica.
-    pub(crate) fn take(self: &Arc<Self>, partition: i32) -> (ActivePartition<S>, Option<Replica<S>>) {
+    pub(crate) fn take(self: &Arc<Self>, partition: i32) -> (ActivePartition, Option<Replica>) {
         let mut slots = self.slots();
         slots.generation += 1;
         let generation = slots.generation;
@@ -94,10 +95,10 @@ impl<S> StandbyReplicas<S> {
     }
 }
 
-impl<S> ActivePartition<S> {
+impl ActivePartition {
     /// Turns the state of a revoked partition into a standby replica. Returns it instead if the service is shutting
     /// down.
-    pub(crate) fn leave(self, replica: Replica<S>) -> Option<Replica<S>> {
+    pub(crate) fn leave(self, replica: Replica) -> Option<Replica> {
         if self.replicas.ending.is_set() {
             return Some(replica);
         }
@@ -110,7 +111,7 @@ impl<S> ActivePartition<S> {
     }
 }
 
-impl<S> Drop for ActivePartition<S> {
+impl Drop for ActivePartition {
     fn drop(&mut self) {
         let mut slots = self.replicas.slots();
         slots.generation += 1;
@@ -121,11 +122,11 @@ impl<S> Drop for ActivePartition<S> {
     }
 }
 
-impl<S: State> StandbyReplicas<S> {
+impl StandbyReplicas {
     /// Starts the thread that maintains the replicas until the service shuts down.
-    pub(crate) fn begin(cluster: &Arc<ClusterChangelogs>, ending: &Shutdown) -> Arc<Self> {
+    pub(crate) fn begin(state_type: StateType, cluster: &Arc<ClusterChangelogs>, ending: &Shutdown) -> Arc<Self> {
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
-        let replicas = Arc::new(Self { cluster: Arc::clone(cluster), ending: ending.clone(), slots });
+        let replicas = Arc::new(Self { state_type, cluster: Arc::clone(cluster), ending: ending.clone(), slots });
         let Some(config) = cluster.config().cloned() else { return replicas };
         let follower = Arc::clone(&replicas);
         // The client sometimes blocks, which must not delay active partitions.
@@ -142,7 +143,7 @@ impl<S: State> StandbyReplicas<S> {
         (topics, ids): (&[&'static str], &HashMap<String, TopicId>),
         partitions: i32,
     ) -> Result<Vec<Vec<LogExtent>>, KafkaError> {
-        let needs_disk = Checkpointed::<S>::new().needs_disk();
+        let needs_disk = Checkpointed::new(self.state_type).needs_disk();
         let of = |partition| {
             let is_needed = needs_disk && !self.slots().of.contains_key(&partition);
             let extent = |topic: &&'static str| {
@@ -155,8 +156,7 @@ impl<S: State> StandbyReplicas<S> {
     }
 
     fn follow(&self, config: &ClientConfig) {
-        let mut topics = Vec::new();
-        S::new().each(&mut |topic, _| topics.push(topic));
+        let topics = self.state_type.changelogs();
         let mut backoff = Backoff::startup();
         while !topics.is_empty() && !self.ending.is_set() {
             match StandbyFollower::begin(self, config, &topics) {
@@ -183,7 +183,7 @@ impl<S: State> StandbyReplicas<S> {
     }
 }
 
-impl<S> ReplicaSlots<S> {
+impl ReplicaSlots {
     /// Records that the cluster has responded.
     fn record_response(&mut self) {
         if replace(&mut self.last_response, Instant::now()).elapsed() > MAX_SNAPSHOT_AGE {
@@ -220,8 +220,8 @@ struct FollowedLog {
 }
 
 impl StandbyFollower {
-    fn begin<S: State>(
-        replicas: &StandbyReplicas<S>,
+    fn begin(
+        replicas: &StandbyReplicas,
         config: &ClientConfig,
         topics: &[&'static str],
     ) -> Result<Result<Self, ServiceError>, KafkaError> {
@@ -236,7 +236,7 @@ impl StandbyFollower {
         for (partition, extents) in (0..count).zip(extents) {
             let slot = match slots.of.entry(partition) {
                 Entry::Occupied(slot) => slot.into_mut(),
-                Entry::Vacant(slot) => match Replica::open(&replicas.cluster, partition, &extents) {
+                Entry::Vacant(slot) => match Replica::open(replicas, partition, &extents) {
                     Ok(replica) => slot.insert(ReplicaSlot::Standby(replica)),
                     Err(error) => return Ok(Err(error)),
                 },
@@ -257,7 +257,7 @@ impl StandbyFollower {
     }
 
     /// Returns when the set of standby partitions changes, or when a search for schemas has ended.
-    fn run<S: State>(mut self, replicas: &StandbyReplicas<S>) -> Result<(), ServiceError> {
+    fn run(mut self, replicas: &StandbyReplicas) -> Result<(), ServiceError> {
         let mut asked = Instant::now();
         while !replicas.ending.is_set() && replicas.slots().generation == self.generation {
             self.client.poll(Duration::ZERO);
@@ -303,12 +303,12 @@ impl StandbyFollower {
     }
 }
 
-impl<S: State> Replica<S> {
+impl Replica {
     /// A replica with what the checkpoints of its stores on disk contain.
-    fn open(cluster: &ClusterChangelogs, partition: i32, changelogs: &[LogExtent]) -> Result<Self, ServiceError> {
+    fn open(replicas: &StandbyReplicas, partition: i32, changelogs: &[LogExtent]) -> Result<Self, ServiceError> {
         let open = |changelogs| {
-            let mut state = Checkpointed::new();
-            let marks = match &cluster.directory {
+            let mut state = Checkpointed::new(replicas.state_type);
+            let marks = match &replicas.cluster.directory {
                 Some(directory) => state.open_disks(directory, partition, changelogs).map_err(ServiceError::Disk)?,
                 None if state.needs_disk() => return Err(ServiceError::NoStateFolder),
                 None => RestorePositions::new(),
@@ -363,25 +363,16 @@ impl<S: State> Replica<S> {
 mod tests {
     use super::*;
     use crate::service::readiness::Readiness;
-
-    struct NoStores;
-
-    impl State for NoStores {
-        fn new() -> Self {
-            Self
-        }
-
-        fn each(&mut self, _: &mut dyn FnMut(&'static str, &mut dyn crate::stream::Store)) {}
-    }
+    use crate::streams::erased::Stateless;
 
     /// Whether a partition has a replica when it is assigned again, after it was revoked with these positions.
     fn has_replica(marks: RestorePositions) -> bool {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
-        let replicas = Arc::new(StandbyReplicas::<NoStores> { cluster, ending: Shutdown::new(), slots });
-        assert!(
-            replicas.take(0).0.leave(Replica { state: Checkpointed::new(), marks, searched: Vec::new() }).is_none()
-        );
+        let state_type = StateType::of::<Stateless>();
+        let replicas = Arc::new(StandbyReplicas { state_type, cluster, ending: Shutdown::new(), slots });
+        let replica = Replica { state: Checkpointed::new(state_type), marks, searched: Vec::new() };
+        assert!(replicas.take(0).0.leave(replica).is_none());
         replicas.take(0).1.is_some()
     }
 

@@ -26,19 +26,18 @@ use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::local::{position_of, service_error};
 use crate::streams::state::restore;
 use crate::streams::state::standby::Replica;
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint;
 use crate::streams::watermark::sequencer::Sequencer;
 use crate::streams::watermark::tracker::Tracker;
 
-impl<S: State> Lifecycle for StreamTask<S> {
+impl Lifecycle for StreamTask {
     fn is_stateful(&self) -> bool {
         true
     }
 
     async fn restore(
         &self,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         partition_state: &PartitionState,
         task_context: &TaskContext,
     ) -> Result<(), ServiceError> {
@@ -72,7 +71,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
                 cluster.guard.as_ref().filter(|_| task_state.router.is_none() && !partition_state.is_halted())
             {
                 let inputs: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
-                let topics = StateTopics::of::<S>(inputs.clone());
+                let topics = StateTopics::of(self.state_type, inputs.clone());
                 task_state.placement =
                     placement::verify(guard, topics, &mut task_state.stores, (partition_state, task_context)).await?;
                 let is_moved = task_state.placement.is_some_and(|placement| placement.original.is_some());
@@ -92,7 +91,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         Ok(())
     }
 
-    fn open(&self, task_state: &mut StreamTaskState<S>, partition: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
+    fn open(&self, task_state: &mut StreamTaskState, partition: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
         let topics: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
         task_state.checkpoint.align(&topics, &mut inputs);
         task_state.tracker = Tracker::new(&self.plan, &self.resources.ends, partition, self.resources.horizon);
@@ -117,30 +116,30 @@ impl<S: State> Lifecycle for StreamTask<S> {
         self.plan.is_sequenced() || self.idle.is_some()
     }
 
-    fn consume(&self, raw: &RawRecord<'_>, task_state: &mut StreamTaskState<S>) {
+    fn consume(&self, raw: &RawRecord<'_>, task_state: &mut StreamTaskState) {
         task_state.tracker.consume(raw);
     }
 
-    fn owes_commit(&self, task_state: &mut StreamTaskState<S>) -> bool {
+    fn owes_commit(&self, task_state: &mut StreamTaskState) -> bool {
         // The attempt to commit is what rebuilds a faulty store.
         task_state.tracker.owes_markers()
             || task_state.tracker.owes_expiry()
             || task_state.stores.check_disks().is_err()
     }
 
-    fn take_interruption(&self, task_state: &mut StreamTaskState<S>) -> bool {
+    fn take_interruption(&self, task_state: &mut StreamTaskState) -> bool {
         task_state.tracker.take_interruption()
     }
 
-    fn needs_flush(&self, task_state: &StreamTaskState<S>) -> bool {
+    fn needs_flush(&self, task_state: &StreamTaskState) -> bool {
         task_state.tracker.needs_flush()
     }
 
-    fn is_congested(&self, task_state: &StreamTaskState<S>) -> bool {
+    fn is_congested(&self, task_state: &StreamTaskState) -> bool {
         task_state.stores.is_congested()
     }
 
-    fn spill(&self, task_state: &mut StreamTaskState<S>, partition: i32, config: &SpillConfig) -> io::Result<()> {
+    fn spill(&self, task_state: &mut StreamTaskState, partition: i32, config: &SpillConfig) -> io::Result<()> {
         let new = || Arc::new(StateDirectory::new(config.folder.clone(), Budget::new(config.memory))) as _;
         let directory = config.shared.get_or_init(new).downcast_ref().expect("only stream tasks spill");
         task_state.stores.spill(directory, partition)
@@ -148,7 +147,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
 
     async fn flush(
         &self,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         partition: i32,
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
@@ -205,7 +204,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         producer.broadcast(markers, acks).await.map_err(ServiceError::Lost)
     }
 
-    fn checkpoint(&self, task_state: &mut StreamTaskState<S>, ends: &[ProcessedOffset], acks: &mut AckTracker) {
+    fn checkpoint(&self, task_state: &mut StreamTaskState, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         task_state.checkpoint.write(&mut task_state.stores, ends, acks);
         let Some(end) = ends.first().filter(|_| task_state.stores.has_disks()) else { return };
         // The positions are those of earlier batches, so a restore reads this one again.
@@ -216,7 +215,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         }
     }
 
-    fn close(&self, mut task_state: StreamTaskState<S>, partition: i32) {
+    fn close(&self, mut task_state: StreamTaskState, partition: i32) {
         let Changelogs::Cluster(cluster) = &self.resources.changelogs else { return };
         let mut marks = task_state.marks;
         self.advance_marks(&mut marks, partition);

@@ -16,19 +16,19 @@ use crate::engine::partition_state::PartitionState;
 use crate::librdkafka::PartitionQueue;
 use crate::record::headers::VERSION;
 use crate::service::ServiceError;
+use crate::streams::erased::AnyState;
 use crate::streams::operator::global_table::follow::ended;
 use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT};
-use crate::streams::sub_topology::State;
 
 /// How many events are read in one batch.
 const BATCH_SIZE: usize = 100;
 
 /// Fails if the restored state is empty although aggregates have written to this partition of `events`. The check is
 /// skipped if the service may not read that topic.
-pub(super) async fn check<S: State>(
+pub(super) async fn check(
     cluster: &ClusterChangelogs,
     events: &'static str,
-    state: &mut S,
+    state: &mut AnyState,
     partition_state: &PartitionState,
 ) -> Result<(), ServiceError> {
     let mut is_empty = true;

@@ -8,9 +8,8 @@ use crate::engine::Failure;
 use crate::engine::offline::StoreWatermarks;
 use crate::engine::task::Punctuation;
 use crate::record::time;
-use crate::streams::sub_topology::State;
 
-impl<S: State> Punctuation for StreamTask<S> {
+impl Punctuation for StreamTask {
     fn punctuates(&self) -> bool {
         self.idle.is_some()
     }
@@ -18,14 +17,14 @@ impl<S: State> Punctuation for StreamTask<S> {
     async fn punctuate(
         &self,
         quiet: Duration,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         acks: &mut AckTracker,
     ) -> Result<bool, Failure> {
-        let Some((idle, tick)) = self.idle else { return Ok(false) };
+        let Some((idle, tick)) = &self.idle else { return Ok(false) };
         if task_state.tracker.expire(&mut task_state.stores.state) {
             return Ok(true);
         }
-        let elapsed = time::milliseconds(quiet).saturating_sub(time::milliseconds(idle));
+        let elapsed = time::milliseconds(quiet).saturating_sub(time::milliseconds(*idle));
         let Some(tick) = tick else {
             task_state.tracker.aim_idle(elapsed);
             return self.emit_due(task_state, acks, |task_state| self.advance(task_state)).await;
@@ -34,7 +33,7 @@ impl<S: State> Punctuation for StreamTask<S> {
             return Ok(false);
         }
         let time = task_state.latest.saturating_add(elapsed);
-        let tick = |task_state: &mut StreamTaskState<S>| {
+        let tick = |task_state: &mut StreamTaskState| {
             tick(time, &mut task_state.stores.state, &mut task_state.output).map_err(Failure::Handler)
         };
         self.emit_due(task_state, acks, tick).await
@@ -43,7 +42,7 @@ impl<S: State> Punctuation for StreamTask<S> {
     async fn catch_up(
         &self,
         reached: StoreWatermarks<'_>,
-        task_state: &mut StreamTaskState<S>,
+        task_state: &mut StreamTaskState,
         acks: &mut AckTracker,
     ) -> Result<bool, Failure> {
         let mut of_store = Vec::new();

@@ -11,10 +11,9 @@ use crate::engine::{Failure, RawRecord};
 use crate::service::panics;
 use crate::streams::query::Query;
 use crate::streams::query::dispatch::QueryFailure;
-use crate::streams::sub_topology::State;
 
-impl<S: State> Requests for StreamTask<S> {
-    async fn query_arrived(&self, task_state: &mut StreamTaskState<S>) {
+impl Requests for StreamTask {
+    async fn query_arrived(&self, task_state: &mut StreamTaskState) {
         let Some(queries) = task_state.queries.as_mut().filter(|_| task_state.next_query.is_none()) else {
             return pending().await;
         };
@@ -26,7 +25,7 @@ impl<S: State> Requests for StreamTask<S> {
         }
     }
 
-    fn answer_queries(&self, task_state: &mut StreamTaskState<S>) {
+    fn answer_queries(&self, task_state: &mut StreamTaskState) {
         let Some(queries) = &mut task_state.queries else { return };
         while let Some(next_query) = task_state.next_query.take().or_else(|| queries.try_recv().ok()) {
             let mut query = Query::new(next_query.wanted());

@@ -10,12 +10,11 @@ use super::channel::Progress;
 use crate::engine::watermark::TaskId;
 use crate::streams::checkpoint::placement::{self, Placement};
 use crate::streams::checkpoint::{STORE_KEY, is_reserved};
-use crate::streams::query::Query;
+use crate::streams::erased::{AnyState, StateType};
 use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::checkpoint::LocalStore;
-use crate::streams::state::evolution::{SchemaCatalog, StoreSchema, is_schema_key};
+use crate::streams::state::evolution::{SchemaCatalog, is_schema_key};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
-use crate::streams::sub_topology::State;
 
 /// The key of the checkpoint in a changelog. No string key begins with these bytes.
 pub(crate) const KEY: &[u8] = b"\xff\xfftopology-checkpoint";
@@ -129,8 +128,9 @@ impl Decode for Progress {
 
 /// The state of a task with its checkpoints, as changelogs, snapshots and standby replicas see it.
 #[derive(Debug)]
-pub(crate) struct Checkpointed<S> {
-    pub(crate) state: S,
+pub(crate) struct Checkpointed {
+    pub(crate) state_type: StateType,
+    pub(crate) state: AnyState,
     /// One for each store.
     pub(crate) checkpoints: Vec<Option<Checkpoint>>,
     /// For each store, the encoded checkpoint of its input offsets.
@@ -143,25 +143,16 @@ pub(crate) struct Checkpointed<S> {
     pub(crate) placements: Vec<Option<Placement>>,
 }
 
-impl<S: State> Checkpointed<S> {
-    /// Notes that a changelog has been searched for schemas up to its end.
-    pub(crate) fn end_schema_search(&mut self, changelog: &str) {
-        self.catalogs
-            .iter_mut()
-            .flatten()
-            .filter(|catalog| catalog.changelog() == changelog)
-            .for_each(SchemaCatalog::mark_complete);
-    }
-}
-
-impl<S: State> State for Checkpointed<S> {
-    fn new() -> Self {
-        let (mut state, schemas, mut catalogs) = (S::new(), S::schemas(), Vec::new());
+impl Checkpointed {
+    /// Creates the empty state.
+    pub(crate) fn new(state_type: StateType) -> Self {
+        let (mut state, schemas, mut catalogs) = (state_type.create(), state_type.schemas(), Vec::new());
         state.each(&mut |changelog, _| {
             catalogs.push(schemas.iter().find(|schema| schema.changelog == changelog).cloned().map(SchemaCatalog::new));
         });
         let (stores, disks) = (catalogs.len(), catalogs.iter().map(|_| None).collect());
         Self {
+            state_type,
             state,
             checkpoints: vec![None; stores],
             offsets: vec![None; stores],
@@ -171,7 +162,22 @@ impl<S: State> State for Checkpointed<S> {
         }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    /// Whether the store of a changelog has schemas.
+    pub(crate) fn has_schemas(&self, changelog: &str) -> bool {
+        self.catalogs.iter().flatten().any(|catalog| catalog.changelog() == changelog)
+    }
+
+    /// Notes that a changelog has been searched for schemas up to its end.
+    pub(crate) fn end_schema_search(&mut self, changelog: &str) {
+        self.catalogs
+            .iter_mut()
+            .flatten()
+            .filter(|catalog| catalog.changelog() == changelog)
+            .for_each(SchemaCatalog::mark_complete);
+    }
+
+    /// Visits every store together with the reserved keys of its changelog.
+    pub(crate) fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         let progress = self.checkpoints.iter_mut().zip(&mut self.offsets);
         let mut reserved = progress.zip(self.catalogs.iter_mut().zip(&mut self.placements));
         self.state.each(&mut |changelog, store| {
@@ -179,14 +185,6 @@ impl<S: State> State for Checkpointed<S> {
                 see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog, placement });
             }
         });
-    }
-
-    fn schemas() -> Vec<StoreSchema> {
-        S::schemas()
-    }
-
-    fn show(&self, query: &mut Query) {
-        self.state.show(query);
     }
 }
 

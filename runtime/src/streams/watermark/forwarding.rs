@@ -2,24 +2,23 @@
 
 use std::sync::Arc;
 
-use super::plan::{Plan, Watermark};
+use super::plan::Plan;
 use super::sequencer::Sequencer;
 use super::tracker::Tracker;
 use crate::client::producer::AckTracker;
 use crate::engine::output::Output;
 use crate::engine::queue::{RecordQueue, Records};
-use crate::engine::stateless::{RecordFn, StatelessTask};
+use crate::engine::stateless::StatelessTask;
 use crate::engine::task::{Lifecycle, Punctuation, Requests};
 use crate::engine::{Failure, RawRecord, Task};
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::service::context::Context;
+use crate::streams::erased::AnyState;
 use crate::streams::resources::StreamResources;
-use crate::streams::state::store::Store;
-use crate::streams::sub_topology::State;
 
-pub(crate) struct Forwarding<P> {
-    source: StatelessTask<P>,
+pub(crate) struct Forwarding {
+    source: StatelessTask,
     plan: Arc<Plan>,
     resources: StreamResources,
 }
@@ -31,26 +30,15 @@ pub(crate) struct ForwardingState {
     tracker: Option<Tracker>,
 }
 
-struct Stateless;
-
-impl State for Stateless {
-    fn new() -> Self {
-        Self
-    }
-
-    fn each(&mut self, _: &mut dyn FnMut(&'static str, &mut dyn Store)) {}
-}
-
-impl<P> Forwarding<P> {
+impl Forwarding {
     /// Returns the source if it writes no shuffle.
-    pub(crate) fn of(source: StatelessTask<P>, resources: StreamResources) -> Result<Self, StatelessTask<P>> {
-        let (inputs, stages): (_, &[Watermark<Stateless>]) = (std::slice::from_ref(&source.schemas), &[]);
-        let plan = Plan::new(&resources.ends.declared, inputs, &[], stages);
+    pub(crate) fn of(source: StatelessTask, resources: StreamResources) -> Result<Self, StatelessTask> {
+        let plan = Plan::new(&resources.ends.declared, std::slice::from_ref(&source.schemas), &[], &[]);
         if plan.has_shuffles() { Ok(Self { source, plan: Arc::new(plan), resources }) } else { Err(source) }
     }
 }
 
-impl<P: RecordFn> Task for Forwarding<P> {
+impl Task for Forwarding {
     type State = ForwardingState;
 
     fn new_state(&self) -> ForwardingState {
@@ -91,12 +79,12 @@ impl<P: RecordFn> Task for Forwarding<P> {
         tracker.aim(raw, super::UNKNOWN);
         tracker.stamp(0, output).map_err(Failure::Handler)?;
         output.write(Some(raw), acks).await?;
-        tracker.commit(&mut Stateless);
+        tracker.commit(&mut AnyState::stateless());
         Ok(())
     }
 }
 
-impl<P: RecordFn> Lifecycle for Forwarding<P> {
+impl Lifecycle for Forwarding {
     fn needs_ends(&self) -> bool {
         true
     }
@@ -120,9 +108,9 @@ impl<P: RecordFn> Lifecycle for Forwarding<P> {
         let (Some(tracker), Some(producer)) = (&mut task_state.tracker, &self.source.resources.producer) else {
             return Ok(());
         };
-        producer.broadcast(tracker.markers(&mut Stateless), acks).await.map_err(ServiceError::Lost)
+        producer.broadcast(tracker.markers(&mut AnyState::stateless()), acks).await.map_err(ServiceError::Lost)
     }
 }
 
-impl<P: RecordFn> Punctuation for Forwarding<P> {}
-impl<P: RecordFn> Requests for Forwarding<P> {}
+impl Punctuation for Forwarding {}
+impl Requests for Forwarding {}

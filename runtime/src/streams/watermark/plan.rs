@@ -10,8 +10,9 @@ use crate::engine::{Failure, RawRecord};
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::streams::erased::{AnyTick, any_tick};
 use crate::streams::operator::aggregate::Fnv;
-use crate::streams::sub_topology::Tick;
+use crate::streams::sub_topology::{State, Tick};
 
 /// Extracts the event time of a record, in milliseconds since 1970. The last argument is its Kafka timestamp. A record without an
 /// event time, such as a tombstone, does not advance the watermark.
@@ -34,6 +35,23 @@ pub struct Watermark<S> {
     pub drops_late: bool,
     /// Emits what is due at a watermark, if the stage delays records.
     pub fire: Option<Tick<S>>,
+}
+
+/// A [`Watermark`] without the type of its state.
+pub(crate) struct WatermarkStage {
+    pub(crate) stage: &'static str,
+    changelog: Option<&'static str>,
+    inputs: &'static [&'static str],
+    delay: i64,
+    after: &'static [&'static str],
+    pub(crate) drops_late: bool,
+    pub(crate) fire: Option<AnyTick>,
+}
+
+impl<S: State> From<Watermark<S>> for WatermarkStage {
+    fn from(Watermark { stage, changelog, inputs, delay, after, drops_late, fire }: Watermark<S>) -> Self {
+        Self { stage, changelog, inputs, delay, after, drops_late, fire: fire.map(any_tick) }
+    }
 }
 
 /// An internal topic that carries watermarks.
@@ -159,11 +177,11 @@ pub(super) struct Upstream {
 
 impl Plan {
     /// For a task that reads `inputs`, and has the stores of `changelogs`.
-    pub(crate) fn new<S>(
+    pub(crate) fn new(
         declared: &Declared,
         inputs: &[TopicSchemas],
         changelogs: &[&str],
-        watermarks: &[Watermark<S>],
+        watermarks: &[WatermarkStage],
     ) -> Self {
         let topics: Vec<&str> = inputs.iter().map(|schemas| schemas.topic).collect();
         let stages: Vec<&str> = watermarks.iter().map(|watermark| watermark.stage).collect();
@@ -171,7 +189,7 @@ impl Plan {
             inputs: positions(inputs, &topics),
             after: positions(after, &stages),
         };
-        let stage = |watermark: &Watermark<S>| StagePlan {
+        let stage = |watermark: &WatermarkStage| StagePlan {
             name: watermark.stage,
             store: changelogs.iter().position(|changelog| Some(*changelog) == watermark.changelog),
             upstream: upstream(watermark.inputs, watermark.after),

@@ -25,8 +25,8 @@ use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
 use crate::record::time::MaxClockSkew;
 use crate::service::panics;
+use crate::streams::erased::{AnyState, AnyTick};
 use crate::streams::state::store::{Store, UNLIMITED};
-use crate::streams::sub_topology::{State, Tick};
 use pacer::{Backlog, Pacer};
 
 pub(crate) struct Tracker {
@@ -161,10 +161,10 @@ impl Tracker {
     /// Advances the stages to their targets. Returns whether anything was emitted. If the step [is interrupted](Self::is_interrupted)
     /// afterwards, it must be committed without its item.
     #[inline]
-    pub(crate) fn advance<S: State>(
+    pub(crate) fn advance(
         &mut self,
-        fires: &[Option<Tick<S>>],
-        state: &mut S,
+        fires: &[Option<AnyTick>],
+        state: &mut AnyState,
         output: &mut Output,
     ) -> Result<bool, Failure> {
         let (mut has_fired, mut left) = (false, self.pacer.limit);
@@ -173,7 +173,8 @@ impl Tracker {
                 return Ok(self.interrupt(Backlog::Results));
             }
             self.fired = self.plan.stages[stage].name;
-            let fired = catch_unwind(AssertUnwindSafe(|| self.fire((stage, fires[stage]), &mut left, state, output)));
+            let fired =
+                catch_unwind(AssertUnwindSafe(|| self.fire((stage, fires[stage].as_ref()), &mut left, state, output)));
             let fired = fired.unwrap_or_else(|payload| Err(HandlerError::reject(panics::message(&*payload))));
             has_fired |=
                 fired.map_err(|error| Failure::Due { stage: self.fired, cause: Box::new(Failure::Handler(error)) })?;
@@ -209,11 +210,11 @@ impl Tracker {
     }
 
     /// Emits what is due at the next due time of a stage. `left` is the number of entries that the step may still emit.
-    fn fire<S: State>(
+    fn fire(
         &mut self,
-        (stage, fire): (usize, Option<Tick<S>>),
+        (stage, fire): (usize, Option<&AnyTick>),
         left: &mut usize,
-        state: &mut S,
+        state: &mut AnyState,
         output: &mut Output,
     ) -> Result<bool, HandlerError> {
         let (due, first) = (self.stages[stage].due, output.staged());
@@ -270,7 +271,7 @@ impl Tracker {
 
     /// The item in flight has succeeded: commits the changes of all stores, and the progress.
     #[inline]
-    pub(crate) fn commit<S: State>(&mut self, state: &mut S) {
+    pub(crate) fn commit(&mut self, state: &mut AnyState) {
         if let Some((input, time)) = self.current {
             self.inputs[input].time = self.inputs[input].time.max(time);
         }
@@ -285,7 +286,7 @@ impl Tracker {
     }
 
     /// Rolls back the item in flight.
-    pub(crate) fn roll_back<S: State>(&mut self, state: &mut S) {
+    pub(crate) fn roll_back(&mut self, state: &mut AnyState) {
         (self.current, self.pacer.interruption) = (None, None);
         self.stages.iter_mut().for_each(|stage| stage.next = stage.watermark);
         self.outputs.iter_mut().for_each(|output| output.next = output.stamp);
@@ -296,7 +297,7 @@ impl Tracker {
     }
 
     #[inline]
-    fn settle<S: State>(&mut self, state: &mut S, settle: impl Fn(&mut Pacer, &mut dyn Store)) {
+    fn settle(&mut self, state: &mut AnyState, settle: impl Fn(&mut Pacer, &mut dyn Store)) {
         let mut index = 0;
         state.each(&mut |_, store| {
             settle(&mut self.pacer, store);
@@ -317,7 +318,7 @@ impl Tracker {
 
     /// Visits the stores that follow a watermark, each with its stage.
     #[inline]
-    fn each_store<S: State>(&mut self, state: &mut S, mut visit: impl FnMut(&mut Self, usize, &mut dyn Store)) {
+    fn each_store(&mut self, state: &mut AnyState, mut visit: impl FnMut(&mut Self, usize, &mut dyn Store)) {
         if self.stores.is_empty() {
             return;
         }

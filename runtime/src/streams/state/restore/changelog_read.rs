@@ -20,7 +20,6 @@ use crate::streams::state::changelog_reader::{ChangelogSource, ChangelogStream};
 use crate::streams::state::disk::checkpoint::Sealed;
 use crate::streams::state::evolution::is_schema_key;
 use crate::streams::state::snapshot::{ChangelogPosition, Snapshot};
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// How often progress is reported.
@@ -52,17 +51,17 @@ pub(super) enum Search {
 }
 
 impl Search {
-    pub(super) fn of<S: State>(changelog: &str) -> Self {
-        if S::schemas().iter().any(|schema| schema.changelog == changelog) { Self::Possible } else { Self::Finished }
+    pub(super) fn of(state: &Checkpointed, changelog: &str) -> Self {
+        if state.has_schemas(changelog) { Self::Possible } else { Self::Finished }
     }
 }
 
 impl ChangelogRead {
     /// Applies records up to the end offset. Returns their number.
-    pub(super) async fn read<S: State>(
+    pub(super) async fn read(
         &mut self,
         source: &dyn ChangelogSource,
-        state: &mut Checkpointed<S>,
+        state: &mut Checkpointed,
         (partition_state, task_context): (&PartitionState, &TaskContext),
     ) -> Result<u64, ServiceError> {
         let (mut reported, mut records) = (Instant::now(), 0);
@@ -110,7 +109,7 @@ impl ChangelogRead {
     }
 
     /// Writes a checkpoint of its store if that is on disk and due for one.
-    fn checkpoint<S: State>(&self, state: &mut Checkpointed<S>) {
+    fn checkpoint(&self, state: &mut Checkpointed) {
         // A restore that continued from here would not see the incompatible or skipped records again.
         let id = self.id.filter(|_| self.incompatible.is_empty() && !matches!(self.search, Search::Running(_)));
         let position = id.map(|topic| ChangelogPosition { topic, next: self.next });
@@ -118,7 +117,7 @@ impl ChangelogRead {
     }
 
     /// Applies the records that are available.
-    fn take<S: State>(&mut self, state: &mut S) -> Result<u64, ServiceError> {
+    fn take(&mut self, state: &mut Checkpointed) -> Result<u64, ServiceError> {
         let Self { topic, changes: Some(changes), next, incompatible, search, .. } = self else { return Ok(0) };
         let mut records = 0;
         of_store(state, topic, |store| {

@@ -3,7 +3,7 @@
 use super::{Tracker, hold};
 use crate::client::producer::{Broadcast, BroadcastContent};
 use crate::engine::watermark::{MARKER, Marker};
-use crate::streams::sub_topology::State;
+use crate::streams::erased::AnyState;
 use crate::streams::watermark::UNBOUNDED;
 
 /// How often a marker is repeated, in milliseconds. A downstream task that has lost its checkpoint learns from it that this task is
@@ -31,7 +31,7 @@ impl Tracker {
     }
 
     /// The markers that end the next commit: one for each output, or none if nothing has changed.
-    pub(crate) fn markers<S: State>(&mut self, state: &mut S) -> Vec<Broadcast> {
+    pub(crate) fn markers(&mut self, state: &mut AnyState) -> Vec<Broadcast> {
         let Some(snapshot) = self.snapshots.borrow().clone().filter(|_| !self.outputs.is_empty()) else {
             return Vec::new();
         };

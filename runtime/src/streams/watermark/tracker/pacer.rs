@@ -9,8 +9,8 @@
 //! work of either kind remains, so the limit does not change what an operator sees.
 
 use super::Tracker;
+use crate::streams::erased::AnyState;
 use crate::streams::state::store::{Store, UNLIMITED};
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::UNBOUNDED;
 
 /// The limit on the steps of one task, and what it has left undone.
@@ -110,7 +110,7 @@ impl Tracker {
 
     /// Removes some of the expired entries that remain. Returns whether there were any, which interrupts the next item.
     #[inline]
-    pub(crate) fn expire<S: State>(&mut self, state: &mut S) -> bool {
+    pub(crate) fn expire(&mut self, state: &mut AnyState) -> bool {
         if !self.owes_expiry() {
             return false;
         }
@@ -122,7 +122,7 @@ impl Tracker {
     }
 
     /// Prepares a flush. It continues the expiry if no step has done so since the last one.
-    pub(crate) fn before_flush<S: State>(&mut self, state: &mut S) {
+    pub(crate) fn before_flush(&mut self, state: &mut AnyState) {
         if self.pacer.used == 0 {
             self.expire(state);
         }

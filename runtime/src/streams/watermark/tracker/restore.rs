@@ -5,12 +5,11 @@ use super::markers::Sent;
 use crate::engine::RawRecord;
 use crate::engine::watermark::{self, Framing, Marker, TaskId};
 use crate::record::time;
-use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::{Checkpoint, Checkpointed};
 
 impl Tracker {
     /// Continues from restored state. State without a checkpoint keeps the clocks that its records have set.
-    pub(crate) fn restore<S: State>(&mut self, restored: &mut Checkpointed<S>) {
+    pub(crate) fn restore(&mut self, restored: &mut Checkpointed) {
         let Checkpointed { state, checkpoints, .. } = restored;
         if let Some(newest) = checkpoints.iter().flatten().max_by_key(|checkpoint| checkpoint.sequence) {
             self.adopt(newest);

@@ -1,0 +1,114 @@
+//! The state of a sub-topology without its type.
+//!
+//! The task loop, restoration and standby replicas are most of a processor's code. They see only [`AnyState`], so they are compiled
+//! once, in this crate, and not again for each sub-topology of each generated crate.
+
+use std::any::Any;
+use std::fmt;
+use std::sync::Arc;
+
+use super::query::Query;
+use super::state::evolution::StoreSchema;
+use super::state::store::Store;
+use super::sub_topology::{State, Tick};
+use crate::engine::output::Output;
+use crate::record::error::HandlerError;
+
+/// The associated functions of a [`State`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StateType {
+    create: fn() -> AnyState,
+    schemas: fn() -> Vec<StoreSchema>,
+    pub(crate) is_on_disk: bool,
+}
+
+impl StateType {
+    pub(crate) fn of<S: State>() -> Self {
+        Self { create: || AnyState(Box::new(S::new())), schemas: S::schemas, is_on_disk: S::is_on_disk() }
+    }
+
+    /// Creates the empty state.
+    pub(crate) fn create(self) -> AnyState {
+        (self.create)()
+    }
+
+    pub(crate) fn schemas(self) -> Vec<StoreSchema> {
+        (self.schemas)()
+    }
+
+    /// The changelog topics of its stores.
+    pub(crate) fn changelogs(self) -> Vec<&'static str> {
+        let mut topics = Vec::new();
+        self.create().each(&mut |topic, _| topics.push(topic));
+        topics
+    }
+}
+
+/// A value of any [`State`].
+pub(crate) struct AnyState(Box<dyn DynState>);
+
+impl AnyState {
+    /// A state without stores. It does not allocate.
+    pub(crate) fn stateless() -> Self {
+        Self(Box::new(Stateless))
+    }
+
+    /// Visits every store, with the name of its changelog topic.
+    #[inline]
+    pub(crate) fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        self.0.each_store(see);
+    }
+
+    /// Registers every queryable stage with a query.
+    pub(crate) fn show(&self, query: &mut Query) {
+        self.0.show_stages(query);
+    }
+
+    /// The typed state, for a function of the sub-topology that created it.
+    #[inline]
+    pub(crate) fn typed<S: State>(&mut self) -> &mut S {
+        let state: &mut dyn Any = &mut *self.0;
+        state.downcast_mut().expect("`SubTopology<S>` accepts only functions of `S`")
+    }
+}
+
+impl fmt::Debug for AnyState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AnyState").finish_non_exhaustive()
+    }
+}
+
+/// A [`Tick`] of any state.
+pub(crate) type AnyTick = Arc<dyn Fn(i64, &mut AnyState, &mut Output) -> Result<bool, HandlerError> + Send + Sync>;
+
+pub(crate) fn any_tick<S: State>(tick: Tick<S>) -> AnyTick {
+    Arc::new(move |time, state, output| tick(time, state.typed(), output))
+}
+
+/// The methods of [`State`], which is not dyn compatible.
+trait DynState: Any + Send + Sync {
+    fn each_store(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
+
+    fn show_stages(&self, query: &mut Query);
+}
+
+impl<S: State> DynState for S {
+    fn each_store(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        self.each(see);
+    }
+
+    fn show_stages(&self, query: &mut Query) {
+        self.show(query);
+    }
+}
+
+/// The state of a sub-topology without stores.
+pub(crate) struct Stateless;
+
+impl State for Stateless {
+    fn new() -> Self {
+        Self
+    }
+
+    fn each(&mut self, _: &mut dyn FnMut(&'static str, &mut dyn Store)) {}
+}
