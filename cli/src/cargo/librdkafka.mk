@@ -9,6 +9,8 @@ ifeq ($(CARGO_PKG_NAME) $(origin topology_flags),rdkafka-sys undefined)
 # These precede CFLAGS on the command line, so the user's own flags win.
 topology_flags = $(if $(filter 0,$(OPT_LEVEL)),-O0) $(if $(filter false,$(DEBUG)),-g0)
 %.o: CPPFLAGS += $(topology_flags)
+# Every statistics event walks all histograms, which would be a large part of a debug service's CPU time.
+rdhdrhistogram.o: CPPFLAGS += -O2
 
 topology_sha256 := $(shell command -v sha256sum || { command -v shasum && echo -a 256; })
 
