@@ -13,6 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::kafka::SharedKafka;
+use super::pool;
 use super::report::Timing;
 use super::tiers::Tier;
 use crate::{shell, supervisor};
@@ -20,7 +21,8 @@ use crate::{shell, supervisor};
 /// How often a job is checked for its end, and its log for the start of the next test.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// After this time a job is considered to hang. Jobs of the soak tier have no limit.
+/// After this time a job is considered to hang. Jobs of the soak tier have no limit, and neither have those that
+/// only get idle CPU time.
 const TIMEOUT: Duration = Duration::from_mins(30);
 
 /// A process to run.
@@ -129,7 +131,7 @@ impl Job {
     }
 
     fn has_timed_out(&self, began: Instant) -> bool {
-        self.tier != Tier::Soak && began.elapsed() > TIMEOUT
+        self.tier != Tier::Soak && !self.locks.contains(pool::IDLE) && began.elapsed() > TIMEOUT
     }
 
     fn timings(&self, has_passed: bool, output: &str, boundaries: &[Elapsed]) -> Vec<Timing> {
