@@ -1,7 +1,6 @@
 //! Faults while orders flow.
 
 use topology_tests::poll;
-use topology_tests::project::edit;
 
 use crate::audit::nothing_is_lost;
 use crate::clients::{produce_order, produce_poison};
@@ -91,11 +90,6 @@ pub(crate) fn a_service_that_is_killed_loses_nothing(story: &mut Story) {
         story.kill(name);
     }
     nothing_is_lost(story);
-    // Put the manifest's own shape back for whoever runs next.
-    let manifest = story.shop().join("topology.yaml");
-    if std::fs::read_to_string(&manifest).is_ok_and(|text| text.contains("amount > 0.01")) {
-        edit(&manifest, "amount > 0.01", "amount > 0.0");
-    }
 }
 
 /// How many tries have failed, by the metrics of a service.

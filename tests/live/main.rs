@@ -50,6 +50,9 @@ const STORIES: &[(&str, &[Claim])] = &[
     (
         "shop",
         &[
+            // These two need no running system.
+            ("tests_of_the_manifest_pass_or_show_what_came", tests::tests_of_the_manifest_pass_or_show_what_came),
+            ("tests_of_services_pass", tests::tests_of_services_pass),
             (
                 "up_brings_orders_from_the_producer_to_the_handler",
                 flow::up_brings_orders_from_the_producer_to_the_handler,
@@ -63,8 +66,6 @@ const STORIES: &[(&str, &[Claim])] = &[
                 "an_expression_that_rustc_rejects_is_shown_in_the_manifest",
                 changes::an_expression_that_rustc_rejects_is_shown,
             ),
-            ("tests_of_the_manifest_pass_or_show_what_came", tests::tests_of_the_manifest_pass_or_show_what_came),
-            ("tests_of_services_pass", tests::tests_of_services_pass),
             ("up_again_restarts_only_what_changed", changes::up_again_restarts_only_what_changed),
             ("a_service_comes_and_goes_while_the_system_runs", changes::a_service_comes_and_goes_while_the_system_runs),
             ("a_consumer_that_was_stopped_starts_again", services::a_consumer_that_was_stopped_starts_again),
@@ -96,6 +97,11 @@ const STORIES: &[(&str, &[Claim])] = &[
             ("another_environment_is_refused_while_one_runs", changes::another_environment_is_refused_while_one_runs),
             ("poison_records_are_given_up_and_counted", faults::poison_records_are_given_up_and_counted),
             ("an_expression_that_panics_costs_one_record", faults::an_expression_that_panics_costs_one_record),
+        ],
+    ),
+    (
+        "shop_faults",
+        &[
             (
                 "a_broker_stopped_while_orders_flow_loses_nothing",
                 faults::a_broker_stopped_while_orders_flow_loses_nothing,
@@ -185,7 +191,7 @@ fn main() {
                 let mut current = current.lock().unwrap_or_else(PoisonError::into_inner);
                 if current.0 != story {
                     // This stops the previous story's system, whose directory the next story may use again.
-                    *current = (story, Story::default());
+                    *current = (story, if story == "shop" { Story::with_few_orders() } else { Story::default() });
                 }
                 std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| claim(&mut current.1)))
                     .map_err(|panic| reason(panic.as_ref()))

@@ -19,18 +19,27 @@ pub(crate) const SHOP: &str = "live-shop";
 /// The directory of every story about the parcel service, for the same reason.
 pub(crate) const PARCELS: &str = "live-parcels";
 
+const WITH_CONSOLE: (&str, &str) = ("TOPOLOGY_NO_CONSOLE", "no");
+
 /// The state of the story.
 #[derive(Debug, Default)]
 pub(crate) struct Story {
     shop: Option<PathBuf>,
     up: Option<Up>,
     parcels: Option<Box<Story>>,
+    /// The variables of its `up`.
+    environment: Vec<(&'static str, &'static str)>,
 }
 
 impl Story {
     /// A story of its own, about a system that runs.
     pub(crate) fn of(shop: PathBuf, up: Up) -> Self {
-        Self { shop: Some(shop), up: Some(up), parcels: None }
+        Self { shop: Some(shop), up: Some(up), ..Self::default() }
+    }
+
+    /// A story whose shop takes fewer orders than by default. Every order costs CPU time, and every audit reads it again.
+    pub(crate) fn with_few_orders() -> Self {
+        Self { environment: vec![("ORDERS_PER_SECOND", "3")], ..Self::default() }
     }
 
     /// The copy of the shop; made on first use.
@@ -42,7 +51,8 @@ impl Story {
     pub(crate) fn up(&mut self) -> &mut Up {
         let shop = self.shop();
         // The first `up` has a console; the next one, of a claim, ends it.
-        self.up.get_or_insert_with(|| started_with_console(&shop, &["--allow-writes"]))
+        let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
+        self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
     }
 
     /// The running system, which the claim stops itself.
@@ -142,7 +152,7 @@ pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
 
 /// The same with a console, which most claims do without.
 pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
-    ready(Up::start_with(folder, words, &[("TOPOLOGY_NO_CONSOLE", "no")]))
+    ready(Up::start_with(folder, words, &[WITH_CONSOLE]))
 }
 
 fn ready(mut up: Up) -> Up {
