@@ -61,12 +61,9 @@ pub(crate) struct ReplayScope {
     pub(crate) warnings: &'static [&'static str],
 }
 
-/// The route of a stateless task, which forwards watermarks if it writes a repartition topic that carries them.
+/// The route of a stateless task.
 pub(super) fn route(schemas: TopicSchemas, pass: Box<dyn RecordFn>, resources: Resources) -> Arc<dyn Route> {
-    match Forwarding::of(StatelessTask { schemas, pass, resources: resources.engine.clone() }, resources) {
-        Ok(forwarding) => Arc::new(forwarding),
-        Err(task) => Arc::new(task),
-    }
+    Forwarding::route(StatelessTask { schemas, pass, resources: resources.engine.clone() }, resources)
 }
 
 impl Processor {

@@ -4,7 +4,6 @@
 //! once, in this crate, and not again for each sub-topology of each generated crate.
 
 use std::any::Any;
-use std::fmt;
 use std::sync::Arc;
 
 use super::query::Query;
@@ -15,7 +14,7 @@ use crate::engine::output::Output;
 use crate::record::error::HandlerError;
 
 /// The associated functions of a [`State`].
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub(crate) struct StateType {
     create: fn() -> AnyState,
     schemas: fn() -> Vec<StoreSchema>,
@@ -69,12 +68,6 @@ impl AnyState {
     pub(crate) fn typed<S: State>(&mut self) -> &mut S {
         let state: &mut dyn Any = &mut *self.0;
         state.downcast_mut().expect("`SubTopology<S>` accepts only functions of `S`")
-    }
-}
-
-impl fmt::Debug for AnyState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("AnyState").finish_non_exhaustive()
     }
 }
 

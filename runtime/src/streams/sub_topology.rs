@@ -52,7 +52,8 @@ pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
 /// A sub-topology: stages that share state and run in one task.
 pub struct SubTopology<S> {
     pub(crate) stages: Stages,
-    state: PhantomData<fn() -> S>,
+    /// Invariant, because the functions of its stages downcast to exactly this type.
+    state: PhantomData<fn(S) -> S>,
 }
 
 /// A sub-topology without the type of its state.

@@ -16,6 +16,7 @@ use crate::record::owned::OwnedRecord;
 use crate::schema::format::{Long, Nullable, Utf8};
 use crate::schema::topic::Topic;
 use crate::service::context::ServiceInfo;
+use crate::streams::erased::Stateless;
 use crate::streams::operator::dedupe::Deduplicate;
 use crate::streams::operator::table::Table;
 use crate::streams::operator::window::TimeWindows;
@@ -29,16 +30,6 @@ const SALES: Topic<Utf8, Long> = Topic::new("sales");
 const BY_REGION: Topic<Utf8, Long> = Topic::new("revenue-sales-repartition");
 const TOTALS: Topic<Utf8, Nullable<Long>> = Topic::new("totals");
 const CHANGELOG: &str = "totals-changelog";
-
-struct Stateless;
-
-impl State for Stateless {
-    fn new() -> Self {
-        Self
-    }
-
-    fn each(&mut self, _: &mut dyn FnMut(&'static str, &mut dyn Store)) {}
-}
 
 struct Totals(Table<Utf8, i64>);
 

@@ -127,7 +127,6 @@ impl Decode for Progress {
 }
 
 /// The state of a task with its checkpoints, as changelogs, snapshots and standby replicas see it.
-#[derive(Debug)]
 pub(crate) struct Checkpointed {
     pub(crate) state_type: StateType,
     pub(crate) state: AnyState,

@@ -10,7 +10,7 @@ use crate::engine::output::Output;
 use crate::engine::queue::{RecordQueue, Records};
 use crate::engine::stateless::StatelessTask;
 use crate::engine::task::{Lifecycle, Punctuation, Requests};
-use crate::engine::{Failure, RawRecord, Task};
+use crate::engine::{Failure, RawRecord, Route, Task};
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::service::context::Context;
@@ -31,10 +31,10 @@ pub(crate) struct ForwardingState {
 }
 
 impl Forwarding {
-    /// Returns the source if it writes no shuffle.
-    pub(crate) fn of(source: StatelessTask, resources: StreamResources) -> Result<Self, StatelessTask> {
+    /// The route of a stateless task, which forwards watermarks if it writes a shuffle.
+    pub(crate) fn route(source: StatelessTask, resources: StreamResources) -> Arc<dyn Route> {
         let plan = Plan::new(&resources.ends.declared, std::slice::from_ref(&source.schemas), &[], &[]);
-        if plan.has_shuffles() { Ok(Self { source, plan: Arc::new(plan), resources }) } else { Err(source) }
+        if plan.has_shuffles() { Arc::new(Self { source, plan: Arc::new(plan), resources }) } else { Arc::new(source) }
     }
 }
 
