@@ -50,7 +50,7 @@ impl Story {
     /// The running system; started if a claim runs alone or an earlier one stopped it.
     pub(crate) fn up(&mut self) -> &mut Up {
         let shop = self.shop();
-        // The first `up` has a console; the next one, of a claim, ends it.
+        // It has a console, until a claim runs `up` again.
         let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
         self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
     }

@@ -10,7 +10,8 @@ ifeq ($(CARGO_PKG_NAME) $(origin topology_flags),rdkafka-sys undefined)
 topology_flags = $(if $(filter 0,$(OPT_LEVEL)),-O0) $(if $(filter false,$(DEBUG)),-g0)
 %.o: CPPFLAGS += $(topology_flags)
 # Every statistics event walks all histograms, which would be a large part of a debug service's CPU time.
-rdhdrhistogram.o: CPPFLAGS += -O2
+topology_histogram_flags = -O2
+rdhdrhistogram.o: CPPFLAGS += $(topology_histogram_flags)
 
 topology_sha256 := $(shell command -v sha256sum || { command -v shasum && echo -a 256; })
 
@@ -35,7 +36,7 @@ librdkafka.a:
 	checksum() { echo "$$key" | cat - "$$1" | digest; }; \
 	$(CC) $(topology_all_flags) $(addprefix -include ,$(topology_headers)) -E -dM -x c /dev/null -o macros.txt; \
 	words() { for word; do case $$word in -I*) ;; *) printf '%s\n' "$$word" ;; esac; done; }; \
-	key=$$({ words $(TARGET) $(AR) $(CC) $(topology_all_flags); $(CC) --version; \
+	key=$$({ words $(TARGET) $(AR) $(CC) $(topology_all_flags) $(topology_histogram_flags); $(CC) --version; \
 		LC_ALL=C sort macros.txt; cat $(sort $(SRCS) $(wildcard *.h */*.h)); } | digest); \
 	case "$$XDG_CACHE_HOME" in /*) cache=$$XDG_CACHE_HOME ;; *) cache=$$HOME/.cache ;; esac; \
 	entries=$$cache/topology/librdkafka/$$key; \
