@@ -62,7 +62,7 @@ pub(crate) fn run(words: &[&str]) -> Result<ExitCode, String> {
         match waitpid(None, None) {
             Ok(WaitStatus::Exited(pid, code)) if pid == child => break code == 0,
             Ok(WaitStatus::Signaled(pid, signal, _)) if pid == child => {
-                eprintln!("`{program}` was killed by {signal}");
+                eprintln!("the process was killed by {signal}");
                 break false;
             }
             Err(nix::Error::ECHILD) => break false,

@@ -79,9 +79,12 @@ impl Job {
             self.command.envs(variables);
             self.follow().map_err(|error| format!("{:?} could not be run: {error}", self.command))
         });
-        let (has_succeeded, output, boundaries) = ended.unwrap_or_else(|reason| (false, reason, Vec::new()));
+        let (has_succeeded, mut output, boundaries) = ended.unwrap_or_else(|reason| (false, reason, Vec::new()));
         let has_passed = has_succeeded && self.expected.is_met_by(&output);
         let timings = self.timings(has_passed, &output, &boundaries);
+        if has_succeeded && !has_passed && matches!(self.expected, Expected::Tests { .. }) {
+            output += "\nThe process exited with 0 before all of its tests had passed.\n";
+        }
         Outcome { timings, has_succeeded, failure: (!has_passed).then_some(output) }
     }
 

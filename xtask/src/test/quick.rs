@@ -35,15 +35,22 @@ pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
         let is_selected = prefixes.is_none_or(|prefixes| prefixes.iter().any(|prefix| test.name.starts_with(prefix)));
         is_selected && test.tier == Tier::Default && test.values("lock").all(|lock| lock != plan::CARGO)
     };
-    run_suites(&names, only.map(|_| BUDGET), is_quick)
+    run_suites(&names, only.map(|_| BUDGET), &[], is_quick)
 }
 
 /// Runs the tests of a suite whose names contain one of the filters, each as its own tier would.
 pub(crate) fn only(suite: &str, filters: &[&str]) -> Result<(), String> {
-    run_suites(&[suite], None, |test| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter)))
+    let is_selected = |test: &Test<'_>| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter));
+    run_suites(&[suite], None, filters, is_selected)
 }
 
-fn run_suites(names: &[&str], budget: Option<Duration>, is_selected: impl Fn(&Test<'_>) -> bool) -> Result<(), String> {
+/// Fails unless each of the `filters` matches a selected test.
+fn run_suites(
+    names: &[&str],
+    budget: Option<Duration>,
+    filters: &[&str],
+    is_selected: impl Fn(&Test<'_>) -> bool,
+) -> Result<(), String> {
     let (rules, packages) = (Rules::read()?, workspace::packages()?);
     let commands: Vec<Vec<&str>> = names.iter().map(|name| build_command(&packages, name)).collect::<Result<_, _>>()?;
     programs::require(Tier::Default)?;
@@ -54,6 +61,9 @@ fn run_suites(names: &[&str], budget: Option<Duration>, is_selected: impl Fn(&Te
     }
     let mut tests = rules.assign(&suites)?;
     tests.retain(is_selected);
+    if let Some(filter) = filters.iter().find(|filter| !tests.iter().any(|test| test.name.contains(**filter))) {
+        return Err(format!("no test of {} has `{filter}` in its name; a filter has no wildcards", names.join(" or ")));
+    }
     let highest = tests.iter().map(|test| test.tier).max().ok_or("no test matches")?;
     programs::require(highest)?;
     let mut jobs = Vec::new();

@@ -30,6 +30,8 @@ pub(super) struct Timing {
 /// A run, from before its build.
 pub(super) struct Report {
     began: Instant,
+    /// A process inherits the CPU time of the children of a shell that has replaced itself with it.
+    cpu_before: Duration,
     budget: Option<Duration>,
     timings: Vec<Timing>,
     path: PathBuf,
@@ -46,7 +48,8 @@ impl Report {
             Ok(file)
         });
         let times = times.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))?;
-        Ok(Self { began: Instant::now(), budget, timings: Vec::new(), path, times })
+        let (began, cpu_before) = (Instant::now(), supervisor::cpu_time_of_children());
+        Ok(Self { began, cpu_before, budget, timings: Vec::new(), path, times })
     }
 
     /// Records the outcome of a job. `remaining` jobs have not ended yet.
@@ -73,7 +76,7 @@ impl Report {
     pub(super) fn finish(self) -> Result<(), String> {
         let elapsed = self.began.elapsed();
         eprint!("{}", over_budget(&self.timings, elapsed, self.budget).unwrap_or_default());
-        let cpu = minutes(supervisor::cpu_time_of_children());
+        let cpu = minutes(supervisor::cpu_time_of_children().saturating_sub(self.cpu_before));
         eprintln!("\n== {}, and {cpu} of CPU time; each test is in {}", minutes(elapsed), self.path.display());
         let failed = self.timings.iter().filter(|test| !test.has_passed);
         let failed: Vec<String> = failed.map(|test| format!("{} {}", test.suite, test.name)).collect();

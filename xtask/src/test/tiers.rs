@@ -92,6 +92,9 @@ impl Rules {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
+        // A misspelt lock would exclude nothing, so only those that the header describes exist.
+        let header = text.lines().skip_while(|line| *line != "# The locks:").take_while(|line| !line.is_empty());
+        let locks: Vec<&str> = header.filter_map(|line| line.strip_prefix("#   ")?.split(' ').next()).collect();
         let mut rules = Vec::new();
         for (line, text) in (1..).zip(text.lines()) {
             let words: Vec<&str> = text.split('#').next().unwrap_or_default().split_whitespace().collect();
@@ -100,7 +103,7 @@ impl Rules {
                 [suite, patterns, options @ ..] if !options.is_empty() => (suite, patterns, options),
                 _ => return Err(format!("{FILE}:{line}: a rule has the form `SUITE PATTERN OPTION...`")),
             };
-            if let Some(option) = options.iter().find(|option| !is_option(option)) {
+            if let Some(option) = options.iter().find(|option| !is_option(option, &locks)) {
                 return Err(format!("{FILE}:{line}: there is no option `{option}`; the top of the file lists them"));
             }
             rules.extend(patterns.split('|').map(|pattern| Rule {
@@ -117,8 +120,9 @@ impl Rules {
     pub(super) fn assign<'a>(&'a self, suites: &'a [Suite]) -> Result<Vec<Test<'a>>, String> {
         let (mut tests, mut violations) = (Vec::new(), Vec::new());
         for suite in suites {
-            let ignored = suite.ignored.iter();
-            violations.extend(ignored.map(|name| format!("`{} {name}` is ignored, so no tier runs it", suite.name)));
+            violations.extend(suite.ignored.iter().map(|name| {
+                format!("`{} {name}` is ignored, so no tier runs it; give it a tier in {FILE} instead", suite.name)
+            }));
             for name in &suite.tests {
                 let rules = self.0.iter().filter(|rule| rule.applies_to(suite, name));
                 let options: BTreeSet<&str> = rules.flat_map(|rule| &rule.options).map(String::as_str).collect();
@@ -145,9 +149,10 @@ impl Rules {
     }
 }
 
-fn is_option(word: &str) -> bool {
+fn is_option(word: &str, locks: &[&str]) -> bool {
     match word.split_once('=') {
-        Some(("serial" | "lock", name)) => !name.is_empty(),
+        Some(("serial", name)) => !name.is_empty(),
+        Some(("lock", name)) => locks.contains(&name),
         Some(("kafka", size)) => ["single", "cluster"].contains(&size),
         Some(_) => false,
         None => ["scales", "all-seeds", "portable-host"].contains(&word) || Tier::parse(word).is_some(),
@@ -171,7 +176,7 @@ mod tests {
 
     #[test]
     fn a_test_is_in_the_default_tier_unless_a_rule_names_another() {
-        let text = "# comment\ntests/it *_kafka interop\ntests/it plan::*|lint::a lock=jvm # why\nruntime * soak";
+        let text = "# The locks:\n#   jvm  Java\n\ntests/it *_kafka interop\ntests/it plan::*|lint::a lock=jvm # why\nruntime * soak";
         let (rules, suites) = (Rules::parse(text).unwrap(), suites());
         let tests = rules.assign(&suites).unwrap();
         let found: Vec<_> = tests.iter().map(|test| (test.tier, test.values("lock").next())).collect();
@@ -183,7 +188,7 @@ mod tests {
         let mut suites = suites();
         suites[0].ignored.push("lint::a".to_owned());
         let rules = Rules::parse("tests/it *_kafka interop\ntests/it plan::* soak").unwrap();
-        let expected = "`tests/it lint::a` is ignored, so no tier runs it\n\
+        let expected = "`tests/it lint::a` is ignored, so no tier runs it; give it a tier in tests/tiers.txt instead\n\
                         tests/tiers.txt puts `tests/it plan::on_kafka` in interop and soak";
         assert_eq!(rules.assign(&suites).unwrap_err(), expected);
     }
@@ -193,6 +198,8 @@ mod tests {
         let unused = Rules::parse("\ntests/it lint::a|lint::b soak").unwrap().check_patterns(&suites());
         assert_eq!(unused.unwrap_err(), "tests/tiers.txt:2: `tests/it` has no test `lint::b`");
         assert!(Rules::parse("tests/it * nightly").unwrap_err().contains(":1: there is no option `nightly`"));
+        let misspelt = Rules::parse("# The locks:\n#   cargo  builds\n\ntests/it * lock=crago");
+        assert!(misspelt.unwrap_err().contains(":4: there is no option `lock=crago`"));
         assert!(Rules::parse("tests/it soak").unwrap_err().contains("SUITE PATTERN OPTION"));
     }
 }
