@@ -36,7 +36,7 @@ pub struct Watermark {
     pub stage: StageId,
     /// What the watermark depends on.
     pub dependencies: Dependencies,
-    /// The longest time for which upstream stages delay a record.
+    /// The longest time for which upstream stages delay a record, or accept one out of order beyond this stage's grace period.
     pub delay: Duration,
 }
 

@@ -31,9 +31,56 @@ impl Operation {
             _ => None,
         }
     }
+
+    /// By how much its input may be out of order, if its result is wrong beyond that.
+    pub(crate) fn grace(&self) -> Option<Duration> {
+        match self {
+            Self::Aggregate(Aggregate { window: Some(window), .. }) => Some(window.grace),
+            Self::Join(Join { within: Some(within), .. }) => Some(within.grace),
+            Self::Join(Join { grace: Some(grace), .. }) => Some(grace.value),
+            Self::Dedupe { .. } => Some(Duration::ZERO),
+            _ => None,
+        }
+    }
+}
+
+/// How far the records that a stage receives can be behind the watermark of the sources.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Lag {
+    /// For how long upstream stages delay them.
+    pub(crate) delay: Duration,
+    /// The longest grace period of an upstream stage that forwards out-of-order records at once.
+    pub(crate) disorder: Duration,
+}
+
+impl Lag {
+    /// By how much the watermark of a stage trails: its own grace period covers as much of the disorder.
+    fn of_watermark(self, operation: &Operation) -> Duration {
+        let uncovered = operation.grace().map(|grace| self.disorder.saturating_sub(grace));
+        self.delay.saturating_add(uncovered.unwrap_or_default())
+    }
+
+    /// The lag of a stage's output.
+    fn after(self, operation: &Operation) -> Self {
+        let (held, grace) = (operation.holds_back(), operation.grace());
+        match held {
+            Some(held) if grace.is_some() => {
+                Self { delay: self.of_watermark(operation).saturating_add(held), disorder: Duration::ZERO }
+            }
+            _ => Self {
+                delay: self.delay.saturating_add(held.unwrap_or_default()),
+                disorder: self.disorder.max(grace.unwrap_or_default()),
+            },
+        }
+    }
 }
 
 impl Window {
+    /// Whether its windows start at multiples of their advance interval since the Unix epoch.
+    pub(crate) fn is_aligned(&self) -> bool {
+        self.offset.is_zero() && self.time_zone.is_none()
+    }
+
     /// The window size, or the inactivity gap of sessions.
     pub fn length(&self) -> Duration {
         let (WindowShape::Regular { size: length, .. } | WindowShape::Sliding(length) | WindowShape::Session(length)) =
@@ -104,21 +151,28 @@ impl Processor {
         sees
     }
 
-    /// For each stage, the longest time for which upstream stages delay its input. Each internal topic adds `idle`,
-    /// which is how long the upstream sub-topology may take to advance its stream time.
+    /// For each stage, by how much its watermark trails the sources: the longest time for which upstream stages delay its input, or
+    /// accept it out of order. Each internal topic adds `idle`, which is how long the upstream sub-topology may take to advance its
+    /// stream time.
     pub fn delays(&self, idle: Duration) -> Vec<Duration> {
+        self.lags(idle).into_iter().zip(&self.flow).map(|(lag, stage)| lag.of_watermark(&stage.operation)).collect()
+    }
+
+    /// For each stage, the lag of its input.
+    pub(crate) fn lags(&self, idle: Duration) -> Vec<Lag> {
         let repartitions = self.repartitions();
-        let mut delays: Vec<Duration> = Vec::with_capacity(self.flow.len());
+        let mut lags: Vec<Lag> = Vec::with_capacity(self.flow.len());
         for (index, stage) in self.flow.iter().enumerate() {
-            let of_input = |input: StageId| {
-                let held = self.stage(input).operation.holds_back().unwrap_or_default();
-                let delay = delays[input.0].saturating_add(held);
+            let mut lag = Lag::default();
+            for input in stage.inputs.iter().map(|input| input.value) {
+                let Lag { delay, disorder } = lags[input.0].after(&self.stage(input).operation);
                 let is_apart = repartitions.get(&input).is_some_and(|readers| readers.contains(&StageId(index)));
-                if is_apart && !delay.is_zero() { delay.saturating_add(idle) } else { delay }
-            };
-            delays.push(stage.inputs.iter().map(|input| of_input(input.value)).max().unwrap_or_default());
+                let delay = if is_apart && !delay.is_zero() { delay.saturating_add(idle) } else { delay };
+                lag = Lag { delay: lag.delay.max(delay), disorder: lag.disorder.max(disorder) };
+            }
+            lags.push(lag);
         }
-        delays
+        lags
     }
 
     /// Its `enrich` stages.
