@@ -31,6 +31,7 @@ topics:
     doc: Payments, keyed by order id.
     key: string
     value: payment
+    partitions: 12                # as many as `orders`, so that each partition stays in event-time order for `report`
     retention: 30d
     owner: revenue
     traffic: { rate: 400/s, peak: 3, size: 200B }

@@ -64,6 +64,10 @@ groups:
         expr: increase(topology_process_restarts_total[10m]) > 3
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.process }} is restarting repeatedly" }
+      - alert: RecordsAhead
+        expr: increase(topology_records_ahead_total[5m]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "Records in {{ $labels.topic }} are ahead of the clock of {{ $labels.instance }} by more than `max_clock_skew`, and do not advance its watermarks; check the clocks" }
       - alert: RecordsGivenUp
         expr: increase(topology_records_dead_total[5m]) > 0
         labels: { severity: warning }

@@ -18,7 +18,9 @@ use crate::failure::Failure;
 
 pub use self::repartition::{Repartition, RepartitionReport};
 pub use self::reset::{ProcessorReset, ResetReport};
-pub use self::watermarks::{InputPartition, Instances, Watermark, watermarks};
+pub use self::watermarks::{
+    EventTimeProgress, InputPartition, Instances, Wait, Watermark, event_time_progress, watermarks,
+};
 
 /// The report of `topology processors describe`.
 #[derive(Debug, Serialize)]

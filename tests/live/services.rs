@@ -44,7 +44,7 @@ pub(crate) fn a_schema_waits_for_the_services_that_use_it(story: &mut Story) {
 pub(crate) fn partitions_that_up_adds_are_read_within_seconds(story: &mut Story) {
     story.up();
     let manifest = story.shop().join("topology.yaml");
-    edit(&manifest, "    value: payment\n", "    value: payment\n    partitions: 8\n");
+    edit(&manifest, "    value: payment\n    partitions: 12", "    value: payment\n    partitions: 14");
     story.run(&["up"]).expect_code(0);
     let url = format!("{}/metrics", story.http("billing"));
     poll::until("billing reads the new partitions", 30, || {
@@ -53,7 +53,7 @@ pub(crate) fn partitions_that_up_adds_are_read_within_seconds(story: &mut Story)
         let reads = |partition: u32| {
             metrics.contains(&format!("topology_consumer_lag{{topic=\"payments\",partition=\"{partition}\"}}"))
         };
-        if reads(6) && reads(7) { Ok(()) } else { Err(metrics) }
+        if reads(12) && reads(13) { Ok(()) } else { Err(metrics) }
     });
 }
 

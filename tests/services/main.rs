@@ -370,8 +370,32 @@ const CLAIMS: &[Claim] = &[
         watermarks::inputs::a_partition_that_is_added_while_running_loses_nothing,
     ),
     (
-        "watermarks::a_final_window_follows_its_closing_record_within_a_second",
-        watermarks::inputs::a_final_window_follows_its_closing_record_within_a_second,
+        "watermarks::a_short_producer_delay_closes_a_window_within_a_second",
+        watermarks::inputs::a_short_producer_delay_closes_a_window_within_a_second,
+    ),
+    (
+        "watermarks::producers::batching_and_a_fast_clock_make_no_record_late_on_the_embedded_cluster",
+        watermarks::producers::batching_and_a_fast_clock_make_no_record_late_on_the_embedded_cluster,
+    ),
+    (
+        "watermarks::producers::batching_and_a_fast_clock_make_no_record_late_on_apache_kafka",
+        watermarks::producers::batching_and_a_fast_clock_make_no_record_late_on_apache_kafka,
+    ),
+    (
+        "watermarks::producers::a_quiet_partition_follows_its_peers",
+        watermarks::producers::a_quiet_partition_follows_its_peers,
+    ),
+    (
+        "watermarks::producers::a_tombstone_takes_effect_no_later_than_the_next_row",
+        watermarks::producers::a_tombstone_takes_effect_no_later_than_the_next_row,
+    ),
+    (
+        "watermarks::producers::overlapping_transactions_of_a_table_delay_a_lookup_and_are_reported",
+        watermarks::producers::overlapping_transactions_of_a_table_delay_a_lookup_and_are_reported,
+    ),
+    (
+        "watermarks::producers::the_idle_timeout_runs_while_a_table_is_updated",
+        watermarks::producers::the_idle_timeout_runs_while_a_table_is_updated,
     ),
     (
         "watermarks::tests_of_the_manifest_run_on_real_partitions",

@@ -41,7 +41,7 @@ impl Service {
         for (name, _) in std::env::vars_os().filter(|(name, _)| is_setting(&name.to_string_lossy())) {
             command.env_remove(name);
         }
-        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers()).env("TOPOLOGY_MAX_PRODUCER_DELAY", "5s");
         command.envs(environment.iter().chain(cluster.variables()).copied());
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the service starts");

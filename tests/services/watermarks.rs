@@ -5,6 +5,7 @@
 //! * [`disk`]: the same with all state on disk, whose files are damaged too.
 //! * [`inputs`]: bad and missing input.
 //! * [`manifest`]: `topology test`.
+//! * [`producers`]: batching, pauses, transactions and wrong clocks.
 //! * [`standalone`]: admin commands of the binaries, without the CLI.
 //! * [`upgrade`]: state and repartition topics that a release without watermarks has written.
 
@@ -13,6 +14,7 @@ mod batch;
 pub(crate) mod disk;
 pub(crate) mod inputs;
 pub(crate) mod manifest;
+pub(crate) mod producers;
 pub(crate) mod standalone;
 pub(crate) mod upgrade;
 
@@ -81,8 +83,13 @@ fn producer(cluster: &dyn Servers) -> BaseProducer {
     config.set("queue.buffering.max.messages", "1000000").create().expect("a client can be made")
 }
 
-/// Writes the orders to the partitions that they name, and the payments to those of their customers.
 fn write(producer: &BaseProducer, input: &Input) {
+    enqueue(producer, input);
+    producer.flush(WRITE_TIMEOUT).expect("the records are written");
+}
+
+/// Sends the orders to the partitions that they name, and the payments to those of their customers.
+fn enqueue(producer: &BaseProducer, input: &Input) {
     for Order { partition, time, customer } in &input.orders {
         let id = format!("order-{time}");
         let record = BaseRecord::to("orders").partition(*partition).timestamp(*time).key(&id).payload(customer);
@@ -93,7 +100,6 @@ fn write(producer: &BaseProducer, input: &Input) {
         let record = BaseRecord::to("payments").timestamp(payment.time).key(&payment.customer).payload(&receipt);
         producer.send(record).expect("the queue has room");
     }
-    producer.flush(WRITE_TIMEOUT).expect("the records are written");
 }
 
 /// Waits until every output topic has exactly the results of the batch computation. `log` is shown if they never do.

@@ -73,6 +73,8 @@ pub fn command() -> Command {
             command.env_remove(name);
         }
     }
+    // The services that it starts inherit this.
+    command.env("TOPOLOGY_MAX_PRODUCER_DELAY", "2s");
     // Most tests look at no console, and each would take its time.
     command.env("NO_COLOR", "1").env("COLUMNS", "100").env("TOPOLOGY_NO_CONSOLE", "1").stdin(Stdio::null());
     command

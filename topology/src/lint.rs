@@ -18,6 +18,7 @@ mod cycle;
 mod stages;
 mod state;
 mod time;
+mod ordering;
 mod sources;
 mod sinks;
 mod aggregates;
@@ -71,6 +72,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         config::check(view, &mut findings);
         services::check(view, &mut findings);
         time::check(view, &mut findings);
+        ordering::check(view, &mut findings);
         sources::check(view, &mut findings);
         aggregates::check(view, &flows, &mut findings);
         joins::check(view, &mut findings);
@@ -115,6 +117,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         stages::RULES,
         state::RULES,
         time::RULES,
+        ordering::RULES,
         sources::RULES,
         sinks::RULES,
         aggregates::RULES,

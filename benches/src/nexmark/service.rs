@@ -97,6 +97,8 @@ impl Project {
     }
 
     fn connect<'c>(&self, command: &'c mut Command, node: &Node) -> &'c mut Command {
+        // The input is complete, so there are no producers to wait for.
+        command.env("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms");
         command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry_url)
     }
 

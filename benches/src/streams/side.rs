@@ -90,7 +90,8 @@ impl Service {
         let address = ports::free_address().to_string();
         let mut command = Command::new(generated::executable(name));
         command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_HTTP_LISTEN", &address);
-        command.envs(environment.iter().copied());
+        // The input is complete, and the wait for producers would be a constant in every duration.
+        command.env("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms").envs(environment.iter().copied());
         let log = fs::File::create(node.folder().join(name)).expect("a temporary folder is writable");
         let process = command.stdin(Stdio::null()).stderr(log).spawn().expect("the service is built");
         let meter = Meter::begin(process.id());

@@ -3,9 +3,10 @@
 use operate::context::ClusterContext;
 use operate::local;
 use operate::processor::{
-    self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Watermark,
+    self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Wait, Watermark,
 };
 use records::moment;
+use serde::Serialize;
 use topology::Topology;
 use topology::ir::{FlowRole, FlowTopic, Service};
 
@@ -31,17 +32,26 @@ pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatu
     Ok(ExitStatus::Clean)
 }
 
+/// The JSON document of `describe`.
+#[derive(Serialize)]
+struct Description<'a> {
+    #[serde(flatten)]
+    report: &'a ProcessorReport,
+    waits: &'a [Wait],
+}
+
 fn describe(args: &ProcessorsDescribeArgs, scope: &Scope) -> Result<(), Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
     let (topology, service) = find(&context, &args.processor)?;
-    let mut report = processor::describe(&context, topology, service)?;
+    let (mut report, mut waits) = (processor::describe(&context, topology, service)?, Vec::new());
     if args.format != FlowFormat::Mermaid {
         let instances = instances(&context, topology, args, scope)?;
-        report.watermarks = processor::watermarks(service, &instances, &scope.terminal)?;
+        let progress = processor::event_time_progress(service, &instances, &scope.terminal)?;
+        (report.watermarks, waits) = (progress.watermarks, progress.waits);
     }
     scope.terminal.result(&match args.format {
-        FlowFormat::Json => reports::json(&report),
-        FlowFormat::Human => topic_table(&report) + &watermark_table(&report.watermarks),
+        FlowFormat::Json => reports::json(&Description { report: &report, waits: &waits }),
+        FlowFormat::Human => topic_table(&report) + &watermark_table(&report.watermarks) + &wait_table(&waits),
         FlowFormat::Mermaid => diagram(topology, service, &report),
     });
     Ok(())
@@ -138,6 +148,18 @@ fn watermark_table(watermarks: &[Watermark]) -> String {
             held_by.unwrap_or_else(|| "-".to_owned()),
             watermark.instance.clone(),
         ]);
+    }
+    format!("\n{table}")
+}
+
+/// A table that follows other output; empty if no task waits.
+fn wait_table(waits: &[Wait]) -> String {
+    if waits.is_empty() {
+        return String::new();
+    }
+    let mut table = Table::new(&["WAITING", "INSTANCE", "REASON"]);
+    for wait in waits {
+        table.row(vec![format!("{} s", wait.seconds), wait.instance.clone(), harmless(&wait.message)]);
     }
     format!("\n{table}")
 }

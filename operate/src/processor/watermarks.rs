@@ -1,4 +1,4 @@
-//! Collects the watermarks of a running processor from `/ready` of its instances.
+//! Collects the watermarks of a running processor, and what its tasks wait for, from `/ready` of its instances.
 //!
 //! Each instance reports only the partitions that it owns, so all of them are queried.
 
@@ -40,6 +40,36 @@ pub struct Watermark {
     pub instance: String,
 }
 
+/// An input of a task whose next record or watermark waits for another partition.
+#[derive(Debug, Deserialize, Serialize)]
+#[non_exhaustive]
+pub struct Wait {
+    /// The input.
+    #[serde(flatten)]
+    pub input: InputPartition,
+    /// The partition that it waits for.
+    pub waits_for: InputPartition,
+    /// `producer_delay`, `unread_input` or `pending_results`.
+    pub reason: String,
+    /// For how long nothing has changed.
+    pub seconds: u64,
+    /// The same as a sentence.
+    pub message: String,
+    /// The address of the instance that reported it.
+    #[serde(skip_deserializing)]
+    pub instance: String,
+}
+
+/// What the instances of a processor report about event time.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct EventTimeProgress {
+    /// In the order of the flow.
+    pub watermarks: Vec<Watermark>,
+    /// The longest first.
+    pub waits: Vec<Wait>,
+}
+
 /// A partition that a stage reads.
 #[derive(Debug, Deserialize, Serialize)]
 pub struct InputPartition {
@@ -57,28 +87,40 @@ struct Readiness {
     reasons: Vec<String>,
     #[serde(default)]
     watermarks: Vec<Watermark>,
+    #[serde(default)]
+    waits: Vec<Wait>,
 }
 
-/// The watermarks that instances report, in the order of the flow. Notices explain why any may be missing.
+/// The watermarks of [`event_time_progress`].
 pub fn watermarks(
     service: &Service,
     instances: &Instances,
     observer: &dyn Observer,
 ) -> Result<Vec<Watermark>, Failure> {
-    let Some(processor) = service.processor() else { return Ok(Vec::new()) };
+    event_time_progress(service, instances, observer).map(|progress| progress.watermarks)
+}
+
+/// The watermarks and waits that instances report. Notices explain why any may be missing.
+pub fn event_time_progress(
+    service: &Service,
+    instances: &Instances,
+    observer: &dyn Observer,
+) -> Result<EventTimeProgress, Failure> {
+    let Some(processor) = service.processor() else { return Ok(EventTimeProgress::default()) };
     let (Instances::Named(addresses) | Instances::Supervised(addresses)) = instances;
     let notice = |text: &str| observer.notify(Event::Notice(text));
     if addresses.is_empty() && processor.has_state() {
         notice("no watermarks: `up` runs no instance on this cluster; pass `--at HOST:PORT` to query another instance");
     }
-    let mut watermarks = Vec::new();
+    let (mut watermarks, mut waits) = (Vec::new(), Vec::new());
     for address in addresses {
         match (readiness(address), instances) {
-            (Ok(Readiness { ready, reasons, watermarks: reported }), _) => {
+            (Ok(Readiness { ready, reasons, watermarks: reported, waits: waiting }), _) => {
                 if !ready {
                     notice(&format!("the instance at {address} is not ready: {}", harmless(&reasons.join("; "))));
                 }
                 watermarks.extend(reported.into_iter().map(|it| Watermark { instance: address.clone(), ..it }));
+                waits.extend(waiting.into_iter().map(|it| Wait { instance: address.clone(), ..it }));
             }
             (Err(_), Instances::Supervised(_)) => {
                 notice(&format!("the instance at {address} does not answer, so its watermarks are missing"));
@@ -92,7 +134,8 @@ pub fn watermarks(
     }
     let position = |name: &str| processor.flow.iter().position(|stage| stage.name.as_str() == name);
     watermarks.sort_by_key(|watermark| (position(&watermark.stage), watermark.partition));
-    Ok(watermarks)
+    waits.sort_by_key(|wait| std::cmp::Reverse(wait.seconds));
+    Ok(EventTimeProgress { watermarks, waits })
 }
 
 fn readiness(address: &str) -> Result<Readiness, ureq::Error> {

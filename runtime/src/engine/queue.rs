@@ -202,10 +202,10 @@ impl Records {
         0
     }
 
-    /// Whether the batch shows that the input has advanced, which a repeated marker does not.
+    /// Whether the batch shows that event time has advanced, which a repeated marker or a row of a table does not.
     pub(crate) fn has_news(&self) -> bool {
         if let RecordSource::Sequenced(batch) = &self.from {
-            return batch.has_news();
+            return batch.has_news;
         }
         true
     }

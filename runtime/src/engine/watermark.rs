@@ -47,7 +47,7 @@ pub(crate) struct Marker {
     pub(crate) hold: i64,
     /// The sum of the source offsets that it has processed, directly or through other tasks.
     pub(crate) position: i64,
-    /// Whether it only repeats the previous marker.
+    /// Whether it repeats the previous marker, except for offsets without a record that has an event time.
     pub(crate) is_repeat: bool,
 }
 

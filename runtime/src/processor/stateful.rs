@@ -6,12 +6,14 @@ pub(crate) mod offline;
 mod start;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::Processor;
 use crate::engine::Route;
 use crate::engine::stateless::{RecordFn, StatelessTask};
 use crate::eventsourcing::event_log::EventLog;
 use crate::eventsourcing::gateway::CommandTopic;
+use crate::record::time::milliseconds;
 use crate::schema::format::{Bytes, Format, Nullable};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
@@ -148,6 +150,21 @@ impl Processor {
     #[must_use]
     pub fn event_time<K: Format, V: Format>(mut self, topic: Topic<K, V>, time: EventTime<K, V>) -> Self {
         self.streams.event_time.extract(topic, time, self.application.enrich_config.settings.clone());
+        self
+    }
+
+    /// Sets how long after its peers in other partitions a record may reach Kafka without being late. A partition without new records
+    /// holds back the others for this long. `TOPOLOGY_MAX_PRODUCER_DELAY` replaces it. Default: 10 s.
+    #[must_use]
+    pub fn max_producer_delay(mut self, delay: Duration) -> Self {
+        self.streams.event_time.limits.producer_delay = milliseconds(delay);
+        self
+    }
+
+    /// Sets how far ahead of the wall clock the event time of a record may be, and still advance a watermark. Default: 2 s.
+    #[must_use]
+    pub fn max_clock_skew(mut self, skew: Duration) -> Self {
+        self.streams.event_time.limits.clock_skew = milliseconds(skew);
         self
     }
 

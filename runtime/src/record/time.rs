@@ -75,6 +75,10 @@ impl MaxClockSkew {
     /// A limit of one day ahead of the wall clock.
     pub(crate) const ONE_DAY: Self = Self { known: i64::MIN };
 
+    pub(crate) fn is_unlimited(self) -> bool {
+        self.known == i64::MAX
+    }
+
     #[inline]
     pub(crate) fn allows(&mut self, time: i64) -> bool {
         if time > self.known {

@@ -66,6 +66,7 @@ async fn ready(State((readiness, metrics)): State<(Arc<Readiness>, Arc<Metrics>)
         "lag": metrics.lag(),
         "stuck": stuck,
         "watermarks": watermarks,
+        "waits": metrics.watermarks.waits_to_json(),
     });
     (status, [(header::CONTENT_TYPE, "application/json")], format!("{body}\n")).into_response()
 }

@@ -29,6 +29,8 @@ pub(crate) struct Metrics {
     stages: Series<&'static str, AtomicU64>,
     /// Late records dropped, by stage.
     late: Series<&'static str, AtomicU64>,
+    /// Records that were too far ahead of the wall clock to advance a watermark, by topic.
+    ahead: Series<&'static str, AtomicU64>,
     /// The watermarks of the tasks that this instance runs.
     pub(crate) watermarks: watermarks::Watermarks,
     /// Commands rejected by an aggregate.
@@ -131,6 +133,16 @@ impl Metrics {
     /// Exposes the late-record counter of a stage before its first record, so that an alert sees it rise.
     pub(crate) fn expect_late(&self, stage: &'static str) {
         self.late.get(stage);
+    }
+
+    /// Counts a record that is ahead of the wall clock. Returns whether it was the first of its topic.
+    pub(crate) fn ahead(&self, topic: &'static str) -> bool {
+        self.ahead.get(topic).fetch_add(1, Relaxed) == 0
+    }
+
+    /// Exposes that counter before its first record, so that an alert sees it rise.
+    pub(crate) fn expect_ahead(&self, topic: &'static str) {
+        self.ahead.get(topic);
     }
 
     /// Sets the number of keys in a store partition. `None` removes the series.

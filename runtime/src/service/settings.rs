@@ -44,6 +44,7 @@ pub(crate) struct Settings {
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
     on_gap: OnGap,
+    max_producer_delay: Option<Duration>,
     state_dir: Option<PathBuf>,
     state_memory: usize,
     log: String,
@@ -152,6 +153,7 @@ impl Settings {
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
+            max_producer_delay: env.max_producer_delay(),
             state_dir: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
             state_memory: env.state_memory(),
             log: env.log(),
@@ -208,6 +210,11 @@ impl Settings {
 
     pub(crate) fn on_gap(&self) -> OnGap {
         self.on_gap
+    }
+
+    /// The value that replaces a processor's `max_producer_delay`.
+    pub(crate) fn max_producer_delay(&self) -> Option<Duration> {
+        self.max_producer_delay
     }
 
     /// The memory budget of the state stores on disk, in bytes.

@@ -146,7 +146,7 @@ impl Task for StreamTask {
         if has_clock {
             output.horizon = self.resources.horizon;
         }
-        let tracker = Tracker::new(&self.plan, &self.resources.ends, 0, self.resources.horizon);
+        let tracker = Tracker::new(&self.plan, &self.resources, 0);
         StreamTaskState {
             stores,
             tracker,

@@ -79,7 +79,8 @@ impl TaskFactory {
                 .iter()
                 .filter(|stage| stage.drops_late)
                 .for_each(|stage| resources.engine.metrics.expect_late(stage.stage));
-            let plan = Arc::new(Plan::new(&resources.ends.declared, &schemas, &state_type.changelogs(), watermarks));
+            let plan = Plan::new(&resources.ends.declared, &schemas, &state_type.changelogs(), watermarks);
+            let plan = Arc::new(plan.with_idle_timeout(idle.as_ref().map(|(timeout, _)| *timeout)));
             resources.ends.is_needed.fetch_or(plan.needs_snapshots(), Ordering::Relaxed);
             Arc::new(StreamTask {
                 part: self.number,
@@ -117,7 +118,7 @@ impl Route for InputRoute {
     }
 
     fn passes_time(&self) -> bool {
-        self.factory.part.idle.is_some()
+        self.factory.task.get().is_some_and(|task| task.idle.is_some() && task.plan.advances_time(self.input))
     }
 
     fn needs_ends(&self) -> bool {

@@ -136,7 +136,7 @@ pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {
     service.end_well();
 }
 
-pub(crate) fn a_final_window_follows_its_closing_record_within_a_second() {
+pub(crate) fn a_short_producer_delay_closes_a_window_within_a_second() {
     let (cluster, producer) = prepared();
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("group.id", "reader").set("fetch.wait.max.ms", "10");
@@ -145,7 +145,7 @@ pub(crate) fn a_final_window_follows_its_closing_record_within_a_second() {
     partitions.add_partition_range("counts", 0, 5);
     partitions.set_all_offsets(Offset::Beginning).expect("it is an offset");
     consumer.assign(&partitions).expect("it is a topic");
-    let service = Project::shared().start(&cluster, &[]);
+    let service = Project::shared().start(&cluster, &[("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms")]);
     service.wait_ready();
 
     // Each order closes the window of the one before, which is of another customer and arrived in another partition.

@@ -118,6 +118,16 @@ pub(crate) const PROCESSOR: Shape = Shape {
         STANDBY,
         key("idle", Type::Duration, "The idle timeout, after which windows close and timers fire without records."),
         key(
+            "max_producer_delay",
+            Type::Duration,
+            "How long after its peers in other partitions a record may reach Kafka without being late. Default: 10s.",
+        ),
+        key(
+            "max_clock_skew",
+            Type::Duration,
+            "How far ahead of the wall clock a record may be and still advance a watermark. Default: 2s.",
+        ),
+        key(
             "flow",
             Type::Map(MapKey::Declaration(Symbol::Stage), &Type::Mapping(&STAGE)),
             "The stages, by name and in any order. Required.",

@@ -102,7 +102,7 @@ impl FlowRole {
 
 impl Processor {
     /// For each stage whether its records are in other partitions than those of their keys.
-    fn with_new_keys(&self) -> Vec<bool> {
+    pub(crate) fn with_new_keys(&self) -> Vec<bool> {
         let mut has: Vec<bool> = Vec::with_capacity(self.flow.len());
         for stage in &self.flow {
             has.push(match stage.operation {

@@ -108,6 +108,10 @@ pub struct Processor {
     pub standby: Option<Location>,
     /// The idle timeout, after which stream time advances without records. Default: none.
     pub idle: Option<Spanned<Duration>>,
+    /// How long after its peers in other partitions a record may reach Kafka, if declared.
+    pub max_producer_delay: Option<Duration>,
+    /// How far ahead of the wall clock a record may be and still advance a watermark, if declared.
+    pub max_clock_skew: Option<Duration>,
     /// Its manifest tests.
     pub tests: Vec<Test>,
 }

@@ -95,15 +95,12 @@ fn in_loop(join: &Stage) -> Diagnostic {
     LOOP.finding(format!("stage `{}` cannot merge its stream and its table by event time", join.name))
         .label(join.declared, "one side is repartitioned from records that this task processes")
         .note("On a backlog, a record then finds a row that is newer or older than the record.")
-        .help(
-            "write the repartitioned side to a declared topic and join it in a second processor, or join a `global` \
-             table",
-        )
+        .help("join a `global` table, or read the table from a copy of its topic, which has tasks of its own")
 }
 
 fn mutual(join: &Stage) -> Diagnostic {
     LOOP.finding(format!("stage `{}` misses a row that has the same event time as its record", join.name))
         .label(join.declared, "another join has its stream as the table, and its table as the stream")
         .note("Of two records with the same event time, only one can be processed first.")
-        .help("move one of the two joins to a second processor")
+        .help("move one of the two joins to a second processor that reads the same topics")
 }

@@ -5,6 +5,7 @@ mod environments;
 mod expressions;
 mod formats;
 mod lookups;
+mod ordering;
 mod updates;
 
 use std::fmt::Write as _;

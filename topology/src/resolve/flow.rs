@@ -69,6 +69,11 @@ pub(super) fn processor<'t>(
     let standby = standby(fields, findings);
     let idle = fields.get("idle");
     let idle = idle.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));
+    let mut limit = |key: &str, max: &str, why: &str| time::at_most(&fields.get(key)?, max, why, findings);
+    let max_producer_delay =
+        limit("max_producer_delay", "1h", "A partition without new records holds back all results for this long.");
+    let max_clock_skew =
+        limit("max_clock_skew", "1d", "A record that is more than a day ahead of the wall clock fails.");
     let functions = fields.get("functions").map(|field| functions::resolve(&field, project, findings));
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
@@ -83,6 +88,8 @@ pub(super) fn processor<'t>(
         state,
         standby,
         idle,
+        max_producer_delay,
+        max_clock_skew,
         tests: tests.unwrap_or_default(),
     }))
 }

@@ -23,6 +23,18 @@ pub(super) fn duration(field: &Field<'_>, findings: &mut Findings) -> Option<Dur
     Some(length)
 }
 
+/// A duration above 0 and up to `max`, which is written as in a manifest. `why` explains that limit.
+pub(super) fn at_most(field: &Field<'_>, max: &str, why: &str, findings: &mut Findings) -> Option<Duration> {
+    let length = duration(field, findings)?;
+    if unit::duration(max).is_ok_and(|max| length > max) {
+        let message = format!("`{}` of {} is longer than {max}", field.key_name(), field.subject);
+        let finding = field.point(Diagnostic::error("manifest::out-of-range", message), "too long");
+        findings.push(finding.note(why).help(format!("write a duration of at most `{max}`, such as `10s`")));
+        return None;
+    }
+    Some(length)
+}
+
 /// A duration that may be 0.
 pub(super) fn length(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
     let text = field.text("a duration such as `1m`", findings)?.value;

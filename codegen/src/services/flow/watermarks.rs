@@ -64,7 +64,10 @@ impl Flow<'_> {
             let (input, awaited) = (self.topic_name(*input), awaited.iter().map(|input| self.topic_name(*input)));
             quote!(.waits_for(#input, &[#(#awaited),*]))
         });
-        extractors.chain(shuffles).chain(tables.map(|table| quote!(.table_input(#table)))).chain(waits).collect()
+        let delay = self.processor.max_producer_delay.map(head::duration).map(|it| quote!(.max_producer_delay(#it)));
+        let skew = self.processor.max_clock_skew.map(head::duration).map(|it| quote!(.max_clock_skew(#it)));
+        let tables = tables.map(|table| quote!(.table_input(#table)));
+        extractors.chain(shuffles).chain(tables).chain(waits).chain(delay).chain(skew).collect()
     }
 
     /// The event time of a topic's records, if a source has `time`. Where several read the topic, it is the earliest of theirs.
@@ -76,8 +79,12 @@ impl Flow<'_> {
             match (&stage.time, self.facts[source.0].tombstones, &stage.operation) {
                 (None, ..) => quote!(Some(timestamp)),
                 (_, false, _) => quote!(Some(#time)),
-                // A deletion changes a table at the time of its record.
-                (_, true, Operation::Table { .. }) => quote!(Some(event.map_or(timestamp, |event| #time))),
+                // A tombstone has no value for the expression. The runtime moves its timestamp back to the next row.
+                (Some(expression), true, Operation::Table { .. }) => {
+                    let constant = expression.parse().ok().filter(|parsed| matches!(parsed, syn::Expr::Lit(_)));
+                    let deleted = constant.map_or_else(|| quote!(timestamp), |constant| quote!(#constant));
+                    quote!(Some(event.map_or(#deleted, |event| #time)))
+                }
                 (_, true, _) => quote!(event.map(|event| #time)),
             }
         };

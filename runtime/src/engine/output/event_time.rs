@@ -9,7 +9,10 @@ impl Output {
     /// Starts processing a record. A record without a timestamp, as from brokers before 0.10, gets the current time.
     pub(crate) fn begin(&mut self, raw: &RawRecord<'_>) {
         self.clear();
-        self.time = Some(raw.timestamp.unwrap_or_else(time::now));
+        let timestamp = raw.timestamp.unwrap_or_else(time::now);
+        // A tombstone has no value to extract a time from, so it happens at the time by which it was merged.
+        let merged = raw.sequence.filter(|_| raw.value.is_none() && raw.is_in_order()).map(|it| it.item().time);
+        self.time = Some(merged.filter(|time| *time > 0).map_or(timestamp, |time| time.min(timestamp)));
     }
 
     /// The current event time, in milliseconds since the Unix epoch: the time of the current record, or of the latest

@@ -55,6 +55,8 @@ pub(crate) struct MergedBatch {
     /// One bound per input for each item; empty if the task does not track event time.
     pub(crate) bounds: Vec<Bound>,
     pub(crate) partition: i32,
+    /// Whether it restarts the idle timeout.
+    pub(crate) has_news: bool,
 }
 
 /// A record or a control event of an input.
@@ -88,7 +90,7 @@ pub(crate) enum Kind {
     Marker(Marker),
     /// A control record of a shuffle that is skipped.
     Skipped,
-    /// The end of a direct input.
+    /// The end of a direct input. It has an event time if the input follows its peers.
     End,
     /// A record whose schema must be fetched before its event time is known. It is delivered again afterwards.
     Probe,
@@ -131,6 +133,18 @@ impl Kind {
     }
 }
 
+impl Item {
+    /// Whether it shows that a source has had a new record with an event time. For the records of a shuffle, their marker does.
+    #[inline]
+    pub(crate) fn is_news(&self) -> bool {
+        match self.kind {
+            Kind::Direct | Kind::End | Kind::Shuffled(None) => self.time != UNKNOWN,
+            Kind::Marker(Marker { is_repeat, .. }) => !is_repeat,
+            Kind::Shuffled(Some(_)) | Kind::Skipped | Kind::Probe => false,
+        }
+    }
+}
+
 impl MergedBatch {
     pub(crate) fn len(&self) -> usize {
         self.items.len()
@@ -138,11 +152,6 @@ impl MergedBatch {
 
     pub(crate) fn input(&self, index: usize) -> usize {
         self.items.get(index).map_or(0, |item| item.input)
-    }
-
-    /// Whether any item shows that the input has advanced.
-    pub(crate) fn has_news(&self) -> bool {
-        self.items.iter().any(|item| !matches!(item.kind, Kind::Marker(Marker { is_repeat: true, .. })))
     }
 
     #[inline]

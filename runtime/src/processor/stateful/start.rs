@@ -55,7 +55,10 @@ impl Processor {
         embed::spawn(info, config, routes, async move |service| self.join_group(endpoints, &service).await)
     }
 
-    async fn join_group(self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {
+    async fn join_group(mut self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {
+        if let Some(delay) = service.settings().max_producer_delay() {
+            self = self.max_producer_delay(delay);
+        }
         let config = reading_whole(config::consumer_config(service, self.application.group));
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
@@ -101,7 +104,7 @@ impl Processor {
         // Building the routes finds out whether any task needs the poller.
         let routes = application.take_routes(&resources);
         let inputs = application.inputs.iter().map(|schemas| schemas.topic).collect();
-        poller::spawn(&resources.ends, inputs, &config, service.ending())?;
+        poller::spawn(&resources.ends, inputs, &config, service)?;
         let outcome = tokio::select! {
             outcome = group::run(service, membership, routes) => outcome,
             never = memory_limit::watch(service), if has_state => match never {},

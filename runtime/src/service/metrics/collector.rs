@@ -81,6 +81,8 @@ impl Metrics {
         out.counter("topology_purges_failed_total", help, &self.purges_failed)?;
         let help = "Records that a window or a stream join dropped as late.";
         out.counters("topology_records_late_total", help, ("stage", &self.late), |count| count)?;
+        let help = "Records whose event time was ahead of the wall clock by more than `max_clock_skew`.";
+        out.counters("topology_records_ahead_total", help, ("topic", &self.ahead), |count| count)?;
         let rows = self.watermarks.rows();
         let rows = rows.iter().map(|row| (partition_labels("stage", (row.stage, row.partition)), row));
         let times = rows.clone().filter_map(|(labels, row)| Some((labels, Seconds(row.watermark? as f64 / 1000.0))));

@@ -1,5 +1,6 @@
-//! The watermark of each stage, and the input that holds it back, for `/metrics` and `/ready`.
+//! The watermark of each stage, the input that holds it back, and what tasks wait for, for `/metrics` and `/ready`.
 
+use std::fmt;
 use std::sync::{Mutex, PoisonError, Weak};
 
 use serde_json::{Value, json};
@@ -7,6 +8,55 @@ use serde_json::{Value, json};
 /// A task that has watermarks.
 pub(crate) trait WatermarkSource: Send + Sync {
     fn rows(&self) -> Vec<StageWatermark>;
+
+    fn waits(&self) -> Vec<Wait>;
+}
+
+/// An input of a task whose next record or watermark waits for another partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Wait {
+    pub(crate) topic: &'static str,
+    pub(crate) partition: i32,
+    pub(crate) cause: Cause,
+    /// For how long nothing has changed.
+    pub(crate) seconds: i64,
+}
+
+/// The partition that is waited for: an input of the task, or the input of an upstream task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Cause {
+    pub(crate) topic: &'static str,
+    pub(crate) partition: i32,
+    pub(crate) reason: WaitReason,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum WaitReason {
+    ProducerDelay,
+    UnreadInput,
+    PendingResults,
+}
+
+impl WaitReason {
+    fn code(self) -> &'static str {
+        match self {
+            Self::ProducerDelay => "producer_delay",
+            Self::UnreadInput => "unread_input",
+            Self::PendingResults => "pending_results",
+        }
+    }
+}
+
+impl fmt::Display for Wait {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { topic, partition, cause, .. } = self;
+        write!(f, "{topic}[{partition}] waits for {}[{}], ", cause.topic, cause.partition)?;
+        f.write_str(match cause.reason {
+            WaitReason::ProducerDelay => "which can still receive earlier records within `max_producer_delay`",
+            WaitReason::UnreadInput => "which has unprocessed records, an open transaction or no leader",
+            WaitReason::PendingResults => "which is idle, and has results that are not emitted yet",
+        })
+    }
 }
 
 /// A partition that limits a watermark: an input of the task, or the input of an upstream task.
@@ -44,6 +94,24 @@ impl Watermarks {
             all.iter().filter_map(Weak::upgrade).flat_map(|report| report.rows()).collect();
         rows.sort_unstable();
         rows
+    }
+
+    /// The field `waits` of `/ready`.
+    pub(crate) fn waits_to_json(&self) -> Value {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waits: Vec<Wait> = all.iter().filter_map(Weak::upgrade).flat_map(|report| report.waits()).collect();
+        waits.sort_unstable();
+        let document = |wait: Wait| {
+            json!({
+                "topic": wait.topic,
+                "partition": wait.partition,
+                "waits_for": { "topic": wait.cause.topic, "partition": wait.cause.partition },
+                "reason": wait.cause.reason.code(),
+                "seconds": wait.seconds,
+                "message": wait.to_string(),
+            })
+        };
+        waits.into_iter().map(document).collect()
     }
 
     /// The field `watermarks` of `/ready`.

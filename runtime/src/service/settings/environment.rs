@@ -248,6 +248,16 @@ impl Environment {
         time
     }
 
+    pub(super) fn max_producer_delay(&mut self) -> Option<Duration> {
+        const DELAY: &str = "TOPOLOGY_MAX_PRODUCER_DELAY";
+        let text = self.take(DELAY)?;
+        let time = duration(&text).filter(|time| (Duration::from_millis(1)..=Duration::from_hours(1)).contains(time));
+        if time.is_none() {
+            self.problem(DELAY, format!("expected a duration from 1ms to 1h, such as 10s, found `{text}`"));
+        }
+        time
+    }
+
     pub(super) fn stuck_after(&mut self) -> Option<Duration> {
         const AFTER: &str = "TOPOLOGY_STUCK_AFTER";
         match self.take(AFTER).as_deref() {

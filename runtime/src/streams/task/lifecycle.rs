@@ -94,7 +94,7 @@ impl Lifecycle for StreamTask {
     fn open(&self, task_state: &mut StreamTaskState, partition: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
         let topics: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
         task_state.checkpoint.align(&topics, &mut inputs);
-        task_state.tracker = Tracker::new(&self.plan, &self.resources.ends, partition, self.resources.horizon);
+        task_state.tracker = Tracker::new(&self.plan, &self.resources, partition);
         task_state.tracker.restore(&mut task_state.stores);
         // A test has a task for each step, and counts the idle time itself.
         if let Changelogs::Cluster(_) = self.resources.changelogs {

@@ -11,7 +11,9 @@
 //! * `faults`: runs with only one or two kinds of fault, for the rules that concern them.
 //! * `drawn`: flows that are generated from the seed too; `plain` is their reference implementation. `collections`: one of their stages.
 //! * `pipelines`: drawn flows with repartitions and watermarks; `batch` computes their results from the complete input.
+//! * `arrivals`: producers that batch, pause, retry and have wrong clocks.
 
+mod arrivals;
 mod batch;
 mod broker;
 mod client;
@@ -40,6 +42,7 @@ use crate::engine::failure_router::{FailureTopics, restored};
 use crate::engine::policy::{OnError, Then};
 use crate::service::ServiceError;
 use crate::testing::Written;
+use arrivals::Arrivals;
 use broker::Place;
 use client::PARTITIONS;
 use files::Files;
@@ -73,6 +76,8 @@ struct Simulation {
     topics: Vec<&'static str>,
     /// The input that was not written yet.
     input: Vec<(&'static str, OwnedRecord)>,
+    /// The same for input that is written at certain times.
+    arrivals: Arrivals,
     /// The task that gets no records for now.
     stalled: Option<Place>,
     /// How many steps are taken with faults.
@@ -89,8 +94,20 @@ impl Simulation {
         let runtime = runtime.expect("a test may have a runtime");
         let (places, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
         let (input, stalled, storm) = (of_sales(input()), None, STORM);
-        let mut new =
-            Self { world, runtime, files, service, places, instances, processes: 0, topics, input, stalled, storm };
+        let mut new = Self {
+            world,
+            runtime,
+            files,
+            service,
+            places,
+            instances,
+            processes: 0,
+            topics,
+            input,
+            arrivals: Arrivals::default(),
+            stalled,
+            storm,
+        };
         for slot in 0..INSTANCES {
             let instance = new.process(slot);
             new.instances.push(instance);
@@ -162,6 +179,7 @@ impl Simulation {
     }
 
     fn step(&mut self) {
+        self.arrivals.write_due(&self.world);
         let slot = self.world.below(INSTANCES);
         match self.world.below(8) {
             0 | 1 => self.work(),
@@ -237,6 +255,7 @@ impl Simulation {
     fn is_done(&self) -> bool {
         let broker = self.world.broker();
         self.input.is_empty()
+            && self.arrivals.is_empty()
             && self.partitions().all(|place| {
                 let end = broker.end_of(place);
                 broker.stable_end_of(place) == end
@@ -268,8 +287,11 @@ impl Simulation {
     fn run(mut self, topics: &[&'static str]) -> BTreeMap<&'static str, Vec<OwnedRecord>> {
         (0..self.storm).for_each(|_| self.step());
         self.world.is_calm.store(true, Ordering::Relaxed);
-        let mut steps = 0;
-        while !self.is_done() {
+        let (mut steps, mut busy_at) = (0, self.world.elapsed());
+        while !self.is_done() || self.world.elapsed() < busy_at + self.arrivals.aftermath {
+            if !self.is_done() {
+                busy_at = self.world.elapsed();
+            }
             self.step();
             steps += 1;
             assert!(steps < CALM, "nothing fails any more, and still it does not get done: {}", self.describe());

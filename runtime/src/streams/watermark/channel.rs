@@ -2,16 +2,12 @@
 
 use std::collections::VecDeque;
 
+use super::catch_up::{CatchUp, Positions, Settled};
+use super::recency::Recency;
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::queue::merged::Kind;
 use crate::engine::watermark::{Marker, Stamp, TaskId};
 use crate::record::owned::OwnedRecord;
-
-/// For how long a channel stays active after its input last moved, in milliseconds, if the other channels run ahead of it faster
-/// than real time. That is a bulk load, whose producer can pause on one partition for a while.
-const BULK_LOAD_PAUSE: i64 = 5000;
-/// By how much event time may outrun real time without being taken for a bulk load, in milliseconds.
-const BULK_LOAD_LEAD: i64 = 1000;
 
 /// How far a channel is processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,44 +84,75 @@ pub(super) struct Channel {
     pub(super) gap: Option<i64>,
     /// None for a task that the flow does not have, which nothing waits for.
     pub(super) upstream: Option<UpstreamTask>,
+    pub(super) catch_up: CatchUp,
+    pub(super) recency: Recency,
 }
 
-/// What the end offsets say about an upstream task.
+/// The task that writes a channel.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UpstreamTask {
     /// The topic that it reads.
     pub(super) topic: &'static str,
-    /// The position at which it has processed all its input.
-    pub(super) end: Option<i64>,
-    /// Whether that end has stood still for a while.
-    pub(super) is_quiet: bool,
-    /// When it was last seen to move.
-    pub(super) moved_at: Option<i64>,
+    pub(super) positions: Positions,
 }
 
 impl Channel {
     pub(super) fn new(progress: Progress) -> Self {
-        let queue = VecDeque::new();
-        Self { released: progress, received: progress, seen: 0, queue, bytes: 0, gap: None, upstream: None }
+        Self {
+            released: progress,
+            received: progress,
+            seen: 0,
+            queue: VecDeque::new(),
+            bytes: 0,
+            gap: None,
+            upstream: None,
+            catch_up: CatchUp::default(),
+            recency: Recency::after(progress.next),
+        }
+    }
+
+    /// Moves past the item that has left the queue.
+    #[inline]
+    pub(super) fn release(&mut self, offset: i64, kind: &Kind) {
+        let before = self.released.time;
+        self.released.pass(offset, kind);
+        let has_advanced = self.released.time > before;
+        if has_advanced || matches!(kind, Kind::Marker(Marker { is_repeat: false, .. })) {
+            self.recency.pass(offset, has_advanced);
+        }
+        if let Kind::Marker(_) = kind {
+            self.note_progress();
+        }
+    }
+
+    /// Compares the position of its task with the snapshots.
+    pub(super) fn note_progress(&mut self) {
+        if let Some(upstream) = self.upstream {
+            self.catch_up.advance(self.released.position, upstream.positions);
+        }
+    }
+
+    /// Whether all of its items that were read have left the queue.
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.queue.is_empty() && self.seen <= self.received.next
     }
 
     /// Whether its task has processed all its input, and all that it wrote has left the queue.
     #[inline]
     pub(super) fn is_caught_up(&self) -> bool {
-        self.queue.is_empty()
-            && self.seen <= self.received.next
-            && self.upstream.is_none_or(|upstream| upstream.end == Some(self.released.position))
+        self.is_empty() && (self.upstream.is_none() || self.catch_up.end() == Some(self.released.position))
     }
 
-    /// Whether other channels may go ahead of it. While their input is moving, `load` has the time of the snapshot and their latest
-    /// event time.
+    /// The snapshot that it has caught up with, if it had been without a new record for `max_producer_delay` then. `input` is the index
+    /// of its topic.
     #[inline]
-    pub(super) fn is_idle(&self, load: Option<(i64, i64)>) -> bool {
-        let Some(upstream) = self.upstream else { return self.is_caught_up() };
-        let is_outrun = load.zip(upstream.moved_at).is_some_and(|((now, newest), moved_at)| {
-            let (pause, lead) = (now - moved_at, newest.saturating_sub(self.released.time));
-            pause < BULK_LOAD_PAUSE && lead > pause + BULK_LOAD_LEAD
-        });
-        self.is_caught_up() && upstream.is_quiet && !is_outrun
+    pub(super) fn idle_in(&self, input: usize) -> Option<&Settled> {
+        self.catch_up.reached().filter(|settled| self.is_empty() && settled.covers(input, self.recency.active_until))
+    }
+
+    /// Whether it is idle as of the latest snapshot.
+    pub(super) fn is_idle(&self, input: usize) -> bool {
+        self.is_caught_up() && (self.upstream.is_none() || self.idle_in(input).is_some())
     }
 }

@@ -1,34 +1,54 @@
 //! An input that is one partition, processed in offset order: a source topic, or an internal topic without watermarks.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::UNKNOWN;
+use super::catch_up::{CatchUp, Positions, Settled};
 use super::plan::InputPlan;
+use super::recency::Recency;
+use super::skew::SkewGuard;
+use crate::engine::Failure;
 use crate::engine::queue::merged::{Item, Kind, Payload};
 use crate::engine::queue::{RecordQueue, Records};
-use crate::engine::{Failure, RawRecord, header};
-use crate::record::time::{self, MaxClockSkew};
+use crate::record::time::MaxClockSkew;
 
 /// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
+/// How many consecutive tombstones are buffered to find the row after them.
+const MAX_TOMBSTONES: usize = 1 << 16;
 
 #[derive(Debug)]
 pub(super) struct Direct {
     pub(super) record_queue: RecordQueue,
+    /// Its index among the inputs of the task.
+    input: usize,
     records: Arc<Records>,
     index: usize,
+    /// The tombstones before `head`, in a table with a `time` expression. They have only a Kafka timestamp, which can be much later than
+    /// the event times around it, so each takes effect no later than the next row, unless that is out of order.
+    tombstones: VecDeque<(Head, Payload)>,
+    has_overflowed: bool,
     head: Option<Head>,
     /// Whether the next record has been a probe.
     is_probed: bool,
     /// Whether the partition has reported its end, and has had no record since.
     pub(super) is_at_end: bool,
     /// The offset after the last item.
-    pub(super) position: Option<i64>,
+    position: Option<i64>,
     /// Where the partition last reported its end.
-    pub(super) end: Option<i64>,
+    end: Option<i64>,
+    /// The latest event time of its items, and of those that are not buffered tombstones.
+    latest: i64,
+    latest_row: i64,
+    pub(super) recency: Recency,
+    pub(super) catch_up: CatchUp,
+    /// The latest snapshot.
+    settled: Option<Arc<Settled>>,
     horizon: MaxClockSkew,
+    skew: SkewGuard,
 }
 
 /// The next item.
@@ -41,36 +61,84 @@ pub(super) struct Head {
 }
 
 impl Direct {
-    pub(super) fn new(record_queue: RecordQueue, horizon: MaxClockSkew) -> Self {
-        let records = Arc::new(Records::none());
+    pub(super) fn new(record_queue: RecordQueue, input: usize, horizon: MaxClockSkew, skew: SkewGuard) -> Self {
         Self {
             record_queue,
-            records,
+            input,
+            records: Arc::new(Records::none()),
             index: 0,
+            tombstones: VecDeque::new(),
+            has_overflowed: false,
             head: None,
             is_probed: false,
             is_at_end: false,
             position: None,
             end: None,
+            latest: UNKNOWN,
+            latest_row: UNKNOWN,
+            recency: Recency::after(0),
+            catch_up: CatchUp::default(),
+            settled: None,
             horizon,
+            skew,
         }
     }
 
-    pub(super) fn head(&self) -> Option<&Head> {
-        self.head.as_ref()
+    /// Takes a new snapshot, in which the partition ends at `end`.
+    pub(super) fn observe(&mut self, settled: &Arc<Settled>, end: Option<i64>) {
+        self.catch_up.observe(settled, end);
+        self.settled = Some(Arc::clone(settled));
+    }
+
+    /// The next item, if its time is known.
+    #[inline]
+    pub(super) fn head(&self) -> Option<Head> {
+        let Some((tombstone, _)) = self.tombstones.front() else { return self.head };
+        match self.head {
+            // A probe or an error has to be handled before the row is known.
+            Some(head) if head.kind == Kind::Probe || head.offset < 0 => Some(head),
+            Some(row) if row.time == UNKNOWN => Some(*tombstone),
+            Some(row) => Some(Head { time: tombstone.time.min(row.time.max(self.latest_row)), ..*tombstone }),
+            None => (self.is_at_end || !self.needs_records()).then_some(*tombstone),
+        }
+    }
+
+    /// The time of the next item. While it [needs records](Self::needs_records), one that is still to come can make that earlier.
+    #[inline]
+    pub(super) fn next_time(&self) -> Option<i64> {
+        self.head().or_else(|| self.tombstones.front().map(|(tombstone, _)| *tombstone)).map(|head| head.time)
+    }
+
+    /// Whether it has to read on to know what comes next.
+    #[inline]
+    pub(super) fn needs_records(&self) -> bool {
+        self.head.is_none() && self.tombstones.len() < MAX_TOMBSTONES
+    }
+
+    /// The offset of the first record that has reached the event time of an item.
+    #[inline]
+    pub(super) fn first_offset(&self, head: Head) -> i64 {
+        if head.time > self.latest { head.offset } else { self.recency.advanced_at }
+    }
+
+    /// The snapshot that it has caught up with, if it had been without a record for `max_producer_delay` then.
+    #[inline]
+    pub(super) fn idle_in(&self) -> Option<&Settled> {
+        self.catch_up.reached().filter(|settled| settled.covers(self.input, self.recency.active_until))
     }
 
     /// Finds the next item, if one has arrived.
     #[inline]
     pub(super) fn refill(&mut self, plan: &InputPlan) {
-        while self.head.is_none() {
+        while self.needs_records() {
             if self.index >= self.records.len() {
                 (self.records, self.index) = (Arc::new(self.record_queue.take(BATCH_SIZE)), 0);
             }
             match self.records.get(self.index) {
                 Some(Ok(raw)) => {
-                    self.is_at_end = false;
-                    self.head = Some(head(&raw, plan, self.is_probed, &mut self.horizon));
+                    let (offset, found) = (raw.offset, plan.event_time(&raw));
+                    let is_tombstone = raw.value.is_none() && plan.extractor.is_some();
+                    self.receive(offset, found, is_tombstone);
                 }
                 Some(Err(RDKafkaErrorCode::PartitionEOF)) => {
                     let end = self.records.offset(self.index);
@@ -84,53 +152,114 @@ impl Direct {
                         Some(end) => self.reach_end(end, plan),
                         None => self.is_at_end &= self.record_queue.is_fetched(),
                     }
-                    return;
+                    return self.note_progress();
                 }
             }
+        }
+    }
+
+    #[inline]
+    fn receive(&mut self, offset: i64, found: Result<Option<i64>, Failure>, is_tombstone: bool) {
+        self.is_at_end = false;
+        self.note_offset(offset);
+        if matches!(found, Err(Failure::UnknownSchema { .. })) && !self.is_probed {
+            self.head = Some(Head { time: UNKNOWN, offset, kind: Kind::Probe });
+            return;
+        }
+        self.is_probed = false;
+        // A time far in the future would hold back the rest of the partition, or close every window.
+        let time = found.ok().flatten().filter(|time| self.horizon.allows(*time));
+        let written_by = self.settled.as_ref().and_then(|settled| settled.written_by(self.input, offset));
+        let time = time.map_or(UNKNOWN, |time| self.skew.admit(time, written_by));
+        let head = Head { time, offset, kind: Kind::Direct };
+        if is_tombstone && time != UNKNOWN {
+            self.tombstones.push_back((head, Payload::Fetched(Arc::clone(&self.records), self.index)));
+            self.index += 1;
+            if !self.needs_records() && !std::mem::replace(&mut self.has_overflowed, true) {
+                tracing::warn!(
+                    offset,
+                    "a table has {MAX_TOMBSTONES} consecutive tombstones, so the first take effect at their Kafka timestamps, and \
+                     lookups before that time do not find the rows after them"
+                );
+            }
+        } else {
+            self.head = Some(head);
+        }
+    }
+
+    /// Forgets the offsets of a topic that has been recreated, which no snapshot would reach.
+    #[inline]
+    fn note_offset(&mut self, offset: i64) {
+        if offset < self.recency.active_until {
+            (self.recency, self.latest, self.end, self.position) = (Recency::after(0), UNKNOWN, None, None);
         }
     }
 
     /// Transaction markers and deleted records have offsets too, so only the end of the partition proves that all are
     /// processed.
     fn reach_end(&mut self, end: Option<i64>, plan: &InputPlan) {
+        end.into_iter().for_each(|end| self.note_offset(end));
         (self.is_at_end, self.end) = (true, end);
-        let end = end.filter(|end| plan.is_reported && self.position != Some(*end));
+        let end = end.filter(|end| plan.is_reported && self.tombstones.is_empty() && self.position != Some(*end));
         self.head = end.map(|offset| Head { time: UNKNOWN, offset, kind: Kind::End });
+    }
+
+    /// Compares what was read with the snapshots. The client reports an end once, and is silent while it fetches the next record or
+    /// cannot fetch at all, so only they prove that nothing is missing.
+    fn note_progress(&mut self) {
+        let buffered = self.tombstones.back().map(|(tombstone, _)| tombstone.offset + 1);
+        // The queue of a test has no offset for its end.
+        let read = if self.is_at_end { self.end.or(Some(i64::MAX)) } else { self.end };
+        if let Some((read, end)) = read.max(self.position).max(buffered).zip(self.catch_up.end()) {
+            self.catch_up.advance(read.min(end), Positions::Offsets);
+        }
     }
 
     /// Takes the next item.
     #[inline]
-    pub(super) fn pop(&mut self, input: usize) -> Option<Item> {
-        let Head { time, offset, kind } = self.head.take()?;
-        let payload = match kind {
-            Kind::End => Payload::None,
-            _ => Payload::Fetched(Arc::clone(&self.records), self.index),
+    pub(super) fn pop(&mut self, plan: &InputPlan) -> Option<Item> {
+        let Head { time, offset, kind } = self.head()?;
+        let mut resume = offset + i64::from(kind == Kind::Direct);
+        let payload = if let Some((_, payload)) = self.tombstones.pop_front_if(|(first, _)| first.offset == offset) {
+            payload
+        } else {
+            // A probe goes ahead of the tombstones, which must not be committed with it.
+            resume = self.tombstones.front().map_or(resume, |(first, _)| resume.min(first.offset));
+            let payload = match kind {
+                Kind::End => Payload::None,
+                _ => Payload::Fetched(Arc::clone(&self.records), self.index),
+            };
+            (self.head, self.is_probed, self.latest_row) = (None, kind == Kind::Probe, self.latest_row.max(time));
+            self.index += usize::from(kind == Kind::Direct);
+            payload
         };
-        self.is_probed = kind == Kind::Probe;
-        self.index += usize::from(kind == Kind::Direct);
-        let resume = offset + i64::from(kind == Kind::Direct);
         if offset >= 0 {
             self.position = Some(resume);
         }
-        Some(Item { input, payload, kind, offset, time, resume })
-    }
-}
-
-#[inline]
-fn head(raw: &RawRecord<'_>, plan: &InputPlan, is_probed: bool, horizon: &mut MaxClockSkew) -> Head {
-    let (offset, timestamp) = (raw.offset, raw.timestamp.unwrap_or_else(time::now));
-    let time = match &plan.extractor {
-        None => Some(timestamp),
-        Some(extractor) => {
-            header::show(raw);
-            match extractor(raw, &plan.schemas, timestamp) {
-                Err(Failure::UnknownSchema { .. }) if !is_probed => {
-                    return Head { time: UNKNOWN, offset, kind: Kind::Probe };
-                }
-                time => time.ok().flatten(),
-            }
+        if time != UNKNOWN {
+            self.recency.pass(offset, time > self.latest);
+            self.latest = self.latest.max(time);
         }
-    };
-    // A time far in the future would hold back the rest of the partition, or close every window.
-    Head { time: time.filter(|time| horizon.allows(*time)).unwrap_or(UNKNOWN), offset, kind: Kind::Direct }
+        if self.is_at_end && self.head.is_none() && kind == Kind::Direct && offset >= 0 {
+            self.reach_end(self.end, plan);
+        }
+        Some(Item { input: self.input, payload, kind, offset, time, resume })
+    }
+
+    /// Whether an item of this event time would advance the partition.
+    pub(super) fn is_behind(&self, time: i64) -> bool {
+        time > self.latest
+    }
+
+    /// An item that advances an idle partition to the event time of its peers.
+    pub(super) fn follow(&mut self, time: i64) -> Option<Item> {
+        let offset = self.position()?;
+        self.latest = self.latest.max(time);
+        Some(Item { input: self.input, payload: Payload::None, kind: Kind::End, offset, time, resume: offset })
+    }
+
+    /// The offset that may be committed once all its items so far are processed.
+    pub(super) fn position(&self) -> Option<i64> {
+        self.position.or(self.tombstones.front().map(|(tombstone, _)| tombstone.offset)).or(self.end)
+    }
 }

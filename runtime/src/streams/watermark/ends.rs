@@ -1,28 +1,25 @@
 //! The end offsets of a processor's topics, which decide whether an upstream task is idle.
 //!
-//! A task is idle for a record if, some time after that record was written, the task had processed all source offsets and those
-//! had not moved meanwhile. The downstream task checks this itself, so a dead or restoring task with unread input is never idle,
-//! and no clocks of different machines are compared.
+//! A record may go ahead of a task that has processed all that its source partitions held `max_producer_delay` after that record was
+//! written. The downstream task checks this itself, so a dead or restoring task with unread input holds it back, and no clocks of
+//! different machines are compared.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::Thread;
 use std::time::Instant;
 
 use tokio::sync::watch;
 
-use super::plan::{Declared, Writer};
-
-/// For how long the end of a source partition must stand still before its task is idle, in milliseconds. A producer's batches for
-/// different partitions arrive some time apart.
-const QUIET: i64 = 300;
+use super::peers::Sources;
+use super::plan::{Declared, Plan, Writer};
+use crate::record::time;
 
 /// The end offset of each partition, by topic; `None` if its leader has not responded.
 pub(crate) type Offsets = HashMap<&'static str, Vec<Option<i64>>>;
 
 /// What the tasks of an instance share about event time.
-#[derive(Debug)]
 pub(crate) struct Ends {
     pub(crate) declared: Declared,
     /// How many bytes of records a task buffers for each partition of a shuffle.
@@ -30,6 +27,10 @@ pub(crate) struct Ends {
     snapshots: watch::Sender<Option<Arc<Snapshot>>>,
     /// Whether a task waits for the next snapshot.
     is_wanted: AtomicBool,
+    /// The topics whose other partitions an idle task wants to follow.
+    wanted_peers: Mutex<Sources>,
+    /// Whether a wait for `max_producer_delay` has been logged.
+    pub(super) has_explained: AtomicBool,
     /// Whether any task needs snapshots at all.
     pub(crate) is_needed: AtomicBool,
     /// The thread that fetches them.
@@ -40,8 +41,12 @@ pub(crate) struct Ends {
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(super) latest: Arc<Offsets>,
-    /// From at least [`QUIET`] earlier.
-    pub(super) settled: Arc<Offsets>,
+    /// From at least `max_producer_delay` earlier.
+    pub(crate) settled: Arc<Offsets>,
+    /// The wall-clock time at which `settled` was received.
+    pub(super) written_by: Option<i64>,
+    /// The latest event time of the settled records of a topic, as far as it was read.
+    pub(crate) peers: HashMap<&'static str, i64>,
     /// How many partitions of each topic the producer knows.
     pub(super) writable: HashMap<&'static str, usize>,
     /// When `latest` was requested, in milliseconds on a monotonic clock.
@@ -57,7 +62,16 @@ impl Ends {
 
     pub(crate) fn new(declared: Declared, buffer: usize) -> Self {
         let (is_wanted, is_needed) = (AtomicBool::new(false), AtomicBool::new(!declared.shuffles.is_empty()));
-        Self { declared, buffer, snapshots: watch::Sender::new(None), is_wanted, is_needed, poller: OnceLock::new() }
+        Self {
+            declared,
+            buffer,
+            snapshots: watch::Sender::new(None),
+            is_wanted,
+            wanted_peers: Mutex::default(),
+            has_explained: AtomicBool::new(false),
+            is_needed,
+            poller: OnceLock::new(),
+        }
     }
 
     pub(crate) fn publish(&self, snapshot: Snapshot) {
@@ -77,6 +91,16 @@ impl Ends {
 
     pub(super) fn take_wanted(&self) -> bool {
         self.is_wanted.swap(false, Ordering::Relaxed)
+    }
+
+    /// Requests the event time of all partitions of an input's topic.
+    pub(super) fn want_peers(&self, plan: &Arc<Plan>, input: usize) {
+        let mut wanted = self.wanted_peers.lock().unwrap_or_else(PoisonError::into_inner);
+        wanted.insert(plan.inputs[input].schemas.topic, (Arc::clone(plan), input));
+    }
+
+    pub(super) fn take_wanted_peers(&self) -> Sources {
+        std::mem::take(&mut self.wanted_peers.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// The position that a task reports once it has processed everything up to `offsets`.
@@ -103,7 +127,8 @@ impl Snapshot {
     /// For topics that nothing else writes meanwhile: those of a test or a replay.
     pub(crate) fn fixed(offsets: Offsets) -> Self {
         let (writable, latest) = (counts(&offsets), Arc::new(offsets));
-        Self { settled: Arc::clone(&latest), latest, writable, at: 0, received: Instant::now(), is_fixed: true }
+        let (settled, peers, received) = (Arc::clone(&latest), HashMap::new(), Instant::now());
+        Self { latest, settled, written_by: None, peers, writable, at: 0, received, is_fixed: true }
     }
 }
 
@@ -117,18 +142,34 @@ fn counts(offsets: &Offsets) -> HashMap<&'static str, usize> {
 }
 
 /// Turns a series of end offsets into snapshots.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct History {
-    /// Each with when it was received, the oldest first.
-    offsets: VecDeque<(i64, Arc<Offsets>)>,
+    /// `max_producer_delay` in milliseconds.
+    delay: i64,
+    /// The oldest first.
+    offsets: VecDeque<Received>,
     /// The partition counts whenever they changed, the oldest first.
     counts: VecDeque<(i64, HashMap<&'static str, usize>)>,
 }
 
+#[derive(Debug)]
+struct Received {
+    /// On the monotonic clock, and on the wall clock.
+    at: i64,
+    time: i64,
+    offsets: Arc<Offsets>,
+}
+
 impl History {
+    /// How many snapshots are taken during `max_producer_delay`, at most.
+    pub(super) const RESOLUTION: i64 = 50;
     /// After how long every producer knows a new partition, in milliseconds: three metadata refreshes. Writing to a partition that it
     /// does not know is fatal.
     const METADATA_AGE: i64 = 15_000;
+
+    pub(crate) fn new(ends: &Ends) -> Self {
+        Self { delay: ends.declared.limits.producer_delay, offsets: VecDeque::new(), counts: VecDeque::new() }
+    }
 
     /// Adds offsets that were requested and received at these times.
     pub(crate) fn push(&mut self, offsets: Offsets, [requested, received]: [i64; 2]) -> Snapshot {
@@ -139,14 +180,24 @@ impl History {
         while self.counts.get(1).is_some_and(|(at, _)| at + Self::METADATA_AGE <= requested) {
             self.counts.pop_front();
         }
-        let is_settled = |(at, _): &(i64, Arc<Offsets>)| at + QUIET <= requested;
+        let is_settled = |earlier: &Received| earlier.at.saturating_add(self.delay) <= requested;
         while self.offsets.get(1).is_some_and(is_settled) {
             self.offsets.pop_front();
         }
-        let settled = self.offsets.front().filter(|first| is_settled(first)).map(|(_, offsets)| Arc::clone(offsets));
-        self.offsets.push_back((received, Arc::clone(&latest)));
-        let writable = self.counts.front().map(|(_, counts)| counts.clone()).unwrap_or_default();
-        let settled = settled.unwrap_or_default();
-        Snapshot { latest, settled, writable, at: requested, received: Instant::now(), is_fixed: false }
+        let first = self.offsets.front().filter(|first| is_settled(first));
+        let (settled, written_by) = first.map(|first| (Arc::clone(&first.offsets), first.time)).unzip();
+        if self.offsets.back().is_none_or(|last| last.at + self.delay / Self::RESOLUTION <= received) {
+            self.offsets.push_back(Received { at: received, time: time::now(), offsets: Arc::clone(&latest) });
+        }
+        Snapshot {
+            latest,
+            settled: settled.unwrap_or_default(),
+            written_by,
+            peers: HashMap::new(),
+            writable: self.counts.front().map(|(_, counts)| counts.clone()).unwrap_or_default(),
+            at: requested,
+            received: Instant::now(),
+            is_fixed: false,
+        }
     }
 }

@@ -90,9 +90,7 @@ impl Lifecycle for Forwarding {
     }
 
     fn open(&self, task_state: &mut ForwardingState, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {
-        let resources = &self.resources;
-        let tracker =
-            task_state.tracker.insert(Tracker::new(&self.plan, &resources.ends, partition, resources.horizon));
+        let tracker = task_state.tracker.insert(Tracker::new(&self.plan, &self.resources, partition));
         RecordQueue::Sequenced(Box::new(Sequencer::new(inputs, tracker, false)))
     }
 

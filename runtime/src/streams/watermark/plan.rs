@@ -4,9 +4,11 @@ use std::fmt;
 use std::hash::Hasher as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::engine::flow_settings::FlowSettings;
-use crate::engine::{Failure, RawRecord};
+use crate::engine::{Failure, RawRecord, header};
+use crate::record::time;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
@@ -92,9 +94,26 @@ impl Writer {
 pub(crate) type Extractor =
     Arc<dyn Fn(&RawRecord<'_>, &TopicSchemas, i64) -> Result<Option<i64>, Failure> + Send + Sync>;
 
+/// What a processor assumes about its producers, in milliseconds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ProducerLimits {
+    /// `max_producer_delay`: how long after its peers in other partitions a record may reach Kafka.
+    pub(crate) producer_delay: i64,
+    /// `max_clock_skew`: how far ahead of the wall clock a record may be, and still advance a watermark.
+    pub(crate) clock_skew: i64,
+}
+
+impl Default for ProducerLimits {
+    /// The delay covers batching, retries and a leader election. Within the skew, a record makes its partition out of order.
+    fn default() -> Self {
+        Self { producer_delay: 10_000, clock_skew: 2000 }
+    }
+}
+
 /// All that a processor declares about its topics.
 #[derive(Clone, Default)]
 pub(crate) struct Declared {
+    pub(crate) limits: ProducerLimits,
     pub(crate) shuffles: Vec<Shuffle>,
     pub(crate) extractors: Vec<(&'static str, Extractor)>,
     /// The topics that are read as tables.
@@ -135,6 +154,8 @@ pub(crate) struct Plan {
     /// In the order of the flow.
     pub(super) stages: Vec<StagePlan>,
     pub(super) outputs: Vec<OutputPlan>,
+    /// The idle timeout in milliseconds, or 0.
+    pub(super) idle: i64,
 }
 
 pub(super) struct InputPlan {
@@ -150,6 +171,23 @@ pub(super) struct InputPlan {
     pub(super) waits: Vec<usize>,
     /// Whether markers report its position.
     pub(super) is_reported: bool,
+    /// Whether its records advance the clock of a stage, in this task or downstream.
+    pub(super) has_clock: bool,
+    /// Whether its records advance any watermark. Those of a table that is only looked up do not.
+    pub(super) advances_time: bool,
+    /// Whether results that it delays hold back a downstream task.
+    pub(super) has_hold: bool,
+}
+
+impl InputPlan {
+    /// The event time of a record, if it has one.
+    #[inline]
+    pub(super) fn event_time(&self, raw: &RawRecord<'_>) -> Result<Option<i64>, Failure> {
+        let timestamp = raw.timestamp.unwrap_or_else(time::now);
+        let Some(extractor) = &self.extractor else { return Ok(Some(timestamp)) };
+        header::show(raw);
+        extractor(raw, &self.schemas, timestamp)
+    }
 }
 
 pub(super) struct StagePlan {
@@ -184,10 +222,10 @@ impl Plan {
         watermarks: &[WatermarkStage],
     ) -> Self {
         let topics: Vec<&str> = inputs.iter().map(|schemas| schemas.topic).collect();
-        let stages: Vec<&str> = watermarks.iter().map(|watermark| watermark.stage).collect();
+        let names: Vec<&str> = watermarks.iter().map(|watermark| watermark.stage).collect();
         let upstream = |inputs: &[&str], after: &[&str]| Upstream {
             inputs: positions(inputs, &topics),
-            after: positions(after, &stages),
+            after: positions(after, &names),
         };
         let stage = |watermark: &WatermarkStage| StagePlan {
             name: watermark.stage,
@@ -202,21 +240,36 @@ impl Plan {
             Some(OutputPlan { topic: shuffle.topic, writer: writer.id(), upstream, is_timed: shuffle.is_timed })
         };
         let outputs: Vec<OutputPlan> = declared.shuffles.iter().filter_map(output).collect();
+        let stages: Vec<StagePlan> = watermarks.iter().map(stage).collect();
         let input = |(index, schemas): (usize, &TopicSchemas)| {
-            let topic = schemas.topic;
+            let (topic, is_table) = (schemas.topic, declared.tables.contains(&schemas.topic));
+            let fed = || outputs.iter().filter(|output| output.upstream.inputs.contains(&index));
+            let has_store = stages.iter().any(|stage| stage.store.is_some() && stage.upstream.inputs.contains(&index));
             let waits = declared.waits.iter().find(|(of, _)| *of == topic).map_or(&topics[..], |(_, waits)| waits);
             InputPlan {
                 schemas: schemas.clone(),
                 writers: declared.shuffle(topic).map(|shuffle| shuffle.writers),
                 extractor: declared.extractors.iter().find(|(of, _)| *of == topic).map(|(_, time)| Arc::clone(time)),
-                is_table: declared.tables.contains(&topic),
+                is_table,
                 rank: declared.tables.iter().position(|table| *table == topic).unwrap_or(usize::MAX),
                 waits: positions(waits, &topics),
-                is_reported: outputs.iter().any(|output| output.upstream.inputs.contains(&index)),
+                is_reported: fed().next().is_some(),
+                has_clock: has_store || fed().any(|output| output.is_timed),
+                advances_time: !is_table || has_store || fed().next().is_some(),
+                has_hold: fed().any(|output| !output.upstream.after.is_empty()),
             }
         };
         let inputs = inputs.iter().enumerate().map(input).collect();
-        Self { inputs, stages: watermarks.iter().map(stage).collect(), outputs }
+        Self { inputs, stages, outputs, idle: 0 }
+    }
+
+    pub(crate) fn with_idle_timeout(self, timeout: Option<Duration>) -> Self {
+        Self { idle: timeout.map_or(0, time::milliseconds), ..self }
+    }
+
+    /// Whether a record of an input restarts the idle timeout.
+    pub(crate) fn advances_time(&self, input: usize) -> bool {
+        self.inputs[input].advances_time
     }
 
     /// Whether the task reads or writes a topic that carries watermarks.

@@ -1,4 +1,4 @@
-//! The thread that fetches end offsets from a cluster: once a second, and up to twenty times a second while a task waits for them.
+//! The thread that fetches end offsets from a cluster: once a second, and more often while a task waits for them.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,13 +10,16 @@ use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::runtime::Handle;
 
-use super::ends::{Ends, History, Offsets};
+use super::ends::{Ends, History, Offsets, Snapshot};
+use super::peers::{FetchSchema, PeerReader};
 use crate::record::time::milliseconds;
-use crate::service::{ServiceError, Shutdown};
-use crate::streams::operator::global_table::follow::count;
+use crate::service::{Service, ServiceError, Shutdown};
+use crate::streams::operator::global_table::follow::{count, learn};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
+/// The shortest time between two requests.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const METADATA_INTERVAL: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -26,7 +29,7 @@ pub(crate) fn spawn(
     ends: &Arc<Ends>,
     topics: Vec<&'static str>,
     config: &ClientConfig,
-    ending: &Shutdown,
+    service: &Service,
 ) -> Result<(), ServiceError> {
     if !ends.is_needed.load(Ordering::Relaxed) {
         return Ok(());
@@ -35,9 +38,18 @@ pub(crate) fn spawn(
     // Records of an open transaction count as unread input.
     config.set("isolation.level", "read_uncommitted");
     let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
-    let (poller, ends, ending) = (Poller { client, topics, counts: HashMap::new() }, Arc::clone(ends), ending.clone());
+    let (poller, peers) = (Poller { client, topics, counts: HashMap::new() }, PeerReader::new(schema_fetcher(service)));
+    let (ends, ending) = (Arc::clone(ends), service.ending().clone());
     let thread = thread::Builder::new().name("end-offsets".to_owned());
-    thread.spawn(move || poller.run(&ends, &ending)).map(drop).map_err(ServiceError::Threads)
+    thread.spawn(move || poller.run(peers, &ends, &ending)).map(drop).map_err(ServiceError::Threads)
+}
+
+fn schema_fetcher(service: &Service) -> FetchSchema {
+    let (runtime, registry, ending) = (Handle::current(), service.registry().clone(), service.ending().clone());
+    Box::new(move |schemas, id| {
+        let (registry, ending) = (registry.clone(), ending.clone());
+        runtime.spawn(async move { learn(&registry, &ending, &schemas, id).await });
+    })
 }
 
 struct Poller {
@@ -47,11 +59,14 @@ struct Poller {
 }
 
 impl Poller {
-    fn run(mut self, ends: &Ends, ending: &Shutdown) {
-        let (began, mut history, mut counted) = (Instant::now(), History::default(), None::<Instant>);
+    fn run(mut self, mut peers: PeerReader, ends: &Ends, ending: &Shutdown) {
+        let (began, mut history, mut counted) = (Instant::now(), History::new(ends), None::<Instant>);
+        let pause = Duration::from_millis((ends.declared.limits.producer_delay / History::RESOLUTION).unsigned_abs());
+        let pause = pause.clamp(POLL_INTERVAL, METADATA_INTERVAL);
+        let report = |error: KafkaError| tracing::debug!("cannot read the last records of a source now: {error}");
         ends.poller.get_or_init(thread::current);
         while !ending.is_set() {
-            self.client.poll(Duration::ZERO);
+            peers.poll(&self.client).unwrap_or_else(report);
             let requested = milliseconds(began.elapsed());
             let is_due = counted.is_none_or(|counted| counted.elapsed() >= METADATA_INTERVAL);
             if is_due {
@@ -62,9 +77,15 @@ impl Poller {
             }
             if counted.is_some() && (ends.take_wanted() || is_due) {
                 let offsets = self.offsets();
-                ends.publish(history.push(offsets, [requested, milliseconds(began.elapsed())]));
+                let snapshot = history.push(offsets, [requested, milliseconds(began.elapsed())]);
+                peers.begin(&self.client, ends, &snapshot).unwrap_or_else(report);
+                ends.publish(Snapshot { peers: peers.times.clone(), ..snapshot });
             }
-            thread::sleep(POLL_INTERVAL);
+            if peers.is_reading() {
+                thread::sleep(POLL_INTERVAL);
+                continue;
+            }
+            thread::sleep(pause);
             thread::park_timeout(
                 counted.map_or(POLL_INTERVAL, |counted| METADATA_INTERVAL.saturating_sub(counted.elapsed())),
             );

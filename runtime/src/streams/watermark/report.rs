@@ -1,13 +1,13 @@
-//! The watermarks that one task publishes for `/metrics` and `/ready`.
+//! The watermarks that one task publishes for `/metrics` and `/ready`, and what it waits for.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::UNKNOWN;
 use super::plan::Plan;
-use crate::service::metrics::watermarks::{StageWatermark, WatermarkSource};
+use super::{UNBOUNDED, UNKNOWN};
+use crate::service::metrics::watermarks::{StageWatermark, Wait, WatermarkSource};
 
-pub(super) use crate::service::metrics::watermarks::Holder;
+pub(super) use crate::service::metrics::watermarks::{Cause, Holder, WaitReason};
 
 /// What one task reports.
 pub(crate) struct Report {
@@ -17,6 +17,9 @@ pub(crate) struct Report {
     watermarks: Vec<AtomicI64>,
     /// By input.
     holders: Mutex<Vec<Option<Holder>>>,
+    waits: Mutex<Vec<Wait>>,
+    /// The event time at which a stage next has something to emit.
+    pub(super) due: AtomicI64,
 }
 
 impl Report {
@@ -24,7 +27,12 @@ impl Report {
         let holders =
             plan.inputs.iter().map(|input| Some(Holder { watermark: UNKNOWN, topic: input.schemas.topic, partition }));
         let watermarks = plan.stages.iter().map(|_| AtomicI64::new(UNKNOWN)).collect();
-        Self { plan: Arc::clone(plan), partition, watermarks, holders: Mutex::new(holders.collect()) }
+        let (holders, due) = (Mutex::new(holders.collect()), AtomicI64::new(UNBOUNDED));
+        Self { plan: Arc::clone(plan), partition, watermarks, holders, waits: Mutex::default(), due }
+    }
+
+    pub(super) fn set_waits(&self, waits: Vec<Wait>) {
+        *self.waits.lock().unwrap_or_else(PoisonError::into_inner) = waits;
     }
 
     pub(super) fn set_watermark(&self, stage: usize, watermark: i64) {
@@ -38,6 +46,10 @@ impl Report {
 }
 
 impl WatermarkSource for Report {
+    fn waits(&self) -> Vec<Wait> {
+        self.waits.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     fn rows(&self) -> Vec<StageWatermark> {
         let holders = self.holders.lock().unwrap_or_else(PoisonError::into_inner);
         let row = |(stage, watermark): (&super::plan::StagePlan, &AtomicI64)| StageWatermark {

@@ -1,17 +1,24 @@
 //! Merges the inputs of a task in event-time order.
 //!
-//! An item is released once every input that it waits for has reached its event time, or has nothing left to process.
+//! An item is released once every input that it waits for has reached its event time, or can no longer receive anything earlier
+//! within `max_producer_delay`.
+//!
+//! * `idle`: whether the task is idle, and how it then follows the other partitions.
+//! * `waits`: reports what the task waits for.
+
+mod idle;
+mod waits;
 
 use std::future::{pending, poll_fn};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::Duration;
 
 use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 
+use super::catch_up::Settled;
 use super::direct::Direct;
 use super::ends::{Ends, Snapshot, end_of};
 use super::plan::{InputPlan, Plan};
@@ -20,11 +27,11 @@ use super::shuffled::Shuffled;
 use super::tracker::Tracker;
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::partition_state::PartitionState;
-use crate::engine::queue::merged::{Bound, Kind, MergedBatch, MergedInputs};
+use crate::engine::queue::merged::{Bound, Item, Kind, MergedBatch, MergedInputs};
 use crate::engine::queue::{Closed, RecordQueue};
+use idle::Following;
+use waits::Waiting;
 
-/// How old end offsets may be for the idle timeout to run.
-const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
 /// How many bytes of each shuffle a task with a memory budget buffers at most.
 const MAX_BUFFER_WITH_BUDGET: usize = 2 << 20;
 
@@ -36,6 +43,7 @@ pub(crate) struct Sequencer {
     snapshots: watch::Receiver<Option<Arc<Snapshot>>>,
     snapshot: Option<Arc<Snapshot>>,
     report: Arc<Report>,
+    waiting: Vec<Waiting>,
     /// Whether items are released without waiting. Watermarks still wait.
     is_forced: bool,
 }
@@ -43,9 +51,7 @@ pub(crate) struct Sequencer {
 #[derive(Debug)]
 struct Input {
     reader: Reader,
-    /// The end of the partition in the latest snapshot, and in the settled one.
-    end: Option<i64>,
-    settled: Option<i64>,
+    following: Following,
     is_closed: bool,
 }
 
@@ -60,11 +66,17 @@ enum Reader {
 struct Candidate {
     input: usize,
     time: i64,
-    /// Whether the record is older than the latest snapshot.
-    is_seen: bool,
-    /// Whether it is older than the settled one, so that idle channels do not count for it.
-    is_settled: bool,
+    /// `None` for the time of an idle partition's peers.
+    offsets: Option<Offsets>,
     is_unstamped: bool,
+}
+
+/// Where an item is in its partition, which tells when it was written.
+#[derive(Clone, Copy, Debug)]
+struct Offsets {
+    own: i64,
+    /// That of the first item of its partition or channel that has reached its event time.
+    first: i64,
 }
 
 impl Sequencer {
@@ -72,18 +84,17 @@ impl Sequencer {
     pub(crate) fn new(record_queues: Vec<RecordQueue>, tracker: &Tracker, has_budget: bool) -> Self {
         let (plan, ends) = (Arc::clone(&tracker.plan), Arc::clone(&tracker.ends));
         let buffer = if has_budget { ends.buffer.min(MAX_BUFFER_WITH_BUDGET) } else { ends.buffer };
-        let input = |((record_queue, input), restored): ((RecordQueue, &InputPlan), _)| {
-            let reader = match input.writers {
-                Some(_) => {
-                    Reader::Shuffled(Box::new(Shuffled::new(record_queue, input.schemas.topic, restored, buffer)))
-                }
-                None => Reader::Direct(Box::new(Direct::new(record_queue, tracker.horizon))),
+        let input = |(index, (record_queue, input)): (usize, (RecordQueue, &InputPlan))| {
+            let reader = if input.writers.is_some() {
+                Reader::Shuffled(Box::new(Shuffled::new(record_queue, (index, input), &tracker.inputs[index], buffer)))
+            } else {
+                Reader::Direct(Box::new(Direct::new(record_queue, index, tracker.horizon, tracker.skew_guard(index))))
             };
-            Input { reader, end: None, settled: None, is_closed: false }
+            Input { reader, following: Following::default(), is_closed: false }
         };
-        let inputs = record_queues.into_iter().zip(&plan.inputs).zip(&tracker.inputs).map(input).collect();
+        let inputs = record_queues.into_iter().zip(&plan.inputs).enumerate().map(input).collect();
         let (snapshots, report, partition) = (ends.subscribe(), Arc::clone(&tracker.report), tracker.partition);
-        Self { plan, partition, inputs, ends, snapshots, snapshot: None, report, is_forced: false }
+        Self { plan, partition, inputs, ends, snapshots, snapshot: None, report, waiting: Vec::new(), is_forced: false }
     }
 
     /// Takes the latest snapshot. Returns whether it is a new one.
@@ -91,11 +102,15 @@ impl Sequencer {
         let latest = self.snapshots.borrow_and_update().clone().filter(|_| self.plan.needs_snapshots());
         let is_known = |latest: &Arc<Snapshot>| self.snapshot.as_ref().is_some_and(|known| Arc::ptr_eq(known, latest));
         let Some(snapshot) = latest.filter(|latest| !is_known(latest)) else { return false };
+        let settled = Arc::new(Settled::of(&snapshot, &self.plan, self.partition));
         for (input, plan) in self.inputs.iter_mut().zip(&self.plan.inputs) {
-            input.end = end_of(&snapshot.latest, plan.schemas.topic, self.partition);
-            input.settled = end_of(&snapshot.settled, plan.schemas.topic, self.partition);
-            if let (Reader::Shuffled(shuffled), Some(writers)) = (&mut input.reader, plan.writers) {
-                shuffled.observe(&snapshot, writers, &self.ends);
+            match &mut input.reader {
+                Reader::Direct(direct) => {
+                    direct.observe(&settled, end_of(&snapshot.latest, plan.schemas.topic, self.partition));
+                }
+                Reader::Shuffled(shuffled) => {
+                    shuffled.observe(&snapshot, &settled, plan.writers.unwrap_or_default(), &self.ends);
+                }
             }
         }
         self.snapshot = Some(snapshot);
@@ -134,14 +149,31 @@ impl Sequencer {
 
     #[inline]
     fn candidate(&self, input: usize) -> Option<Candidate> {
-        let Input { reader, end, settled, .. } = &self.inputs[input];
-        let (time, offset, is_unstamped) = match reader {
-            Reader::Direct(direct) => direct.head().map(|head| (head.time, Some(head.offset), false))?,
+        let Input { reader, following, .. } = &self.inputs[input];
+        let (time, offsets, is_unstamped) = match reader {
+            Reader::Direct(direct) => match direct.head() {
+                Some(head) => (head.time, Some(Offsets { own: head.offset, first: direct.first_offset(head) }), false),
+                None => (following.time?, None, false),
+            },
             Reader::Shuffled(shuffled) => {
-                shuffled.summary.head.map(|head| (head.time, Some(head.offset), head.is_unstamped()))?
+                let head = shuffled.summary.head?;
+                (head.time, Some(Offsets { own: head.offset, first: head.first_offset }), head.is_unstamped())
             }
         };
-        Some(Candidate { input, time, is_seen: offset < *end, is_settled: offset < *settled, is_unstamped })
+        Some(Candidate { input, time, offsets, is_unstamped })
+    }
+
+    /// Whether an item may go ahead of an input that has caught up with this snapshot.
+    #[inline]
+    fn is_settled(&self, candidate: &Candidate, input: usize, settled: Option<&Settled>) -> bool {
+        settled.is_some_and(|settled| {
+            let Some(Offsets { own, first }) = candidate.offsets else {
+                return candidate.time <= settled.peers[candidate.input];
+            };
+            // A lookup needs the rows that were written before its own record, also if that is out of order.
+            let is_lookup = self.plan.inputs[input].is_table && !self.plan.inputs[candidate.input].is_table;
+            Some(if is_lookup { own } else { first }) < settled.ends[candidate.input]
+        })
     }
 
     /// Whether nothing that belongs before an item can still come from an input.
@@ -149,11 +181,13 @@ impl Sequencer {
     fn allows(&self, input: usize, candidate: &Candidate) -> bool {
         let is_later = |time: i64| self.rank(input, time) >= self.rank(candidate.input, candidate.time);
         match &self.inputs[input].reader {
+            Reader::Direct(_) if input == candidate.input => true,
             Reader::Direct(direct) => {
-                direct.head().map_or_else(|| self.is_exhausted(input, direct, candidate), |head| is_later(head.time))
+                direct.next_time().is_none_or(is_later) && self.is_known(input, direct, candidate)
             }
             Reader::Shuffled(shuffled) => {
-                let awaited = shuffled.summary.awaited[usize::from(candidate.is_settled)];
+                let is_settled = self.is_settled(candidate, input, shuffled.idle_in());
+                let awaited = shuffled.summary.awaited[usize::from(is_settled)];
                 // Equal times have no order, and a busy channel can stay at one time for long.
                 let wins_ties = self.plan.inputs[input].rank < self.plan.inputs[candidate.input].rank;
                 let has_passed = awaited > candidate.time || (awaited == candidate.time && !wins_ties);
@@ -162,37 +196,40 @@ impl Sequencer {
         }
     }
 
-    /// Whether a direct input without a next record had none either when an item was written.
+    /// Whether a direct input has its next record, or has been read as far as an item needs.
     #[inline]
-    fn is_exhausted(&self, input: usize, direct: &Direct, candidate: &Candidate) -> bool {
-        if !direct.is_at_end || self.snapshot.is_none() {
+    fn is_known(&self, input: usize, direct: &Direct, candidate: &Candidate) -> bool {
+        if !direct.needs_records() {
+            return true;
+        }
+        if self.snapshot.is_none() {
             return direct.is_at_end;
         }
-        // The client reports an end once, and is silent while it fetches the next record or cannot fetch at all.
-        let Input { end, settled, .. } = self.inputs[input];
-        let is_read = end.is_some() && direct.end.is_none_or(|reached| Some(reached) >= end);
-        // A lookup needs the rows that were written before its record. Two streams race each other, as partitions do.
+        // A stream that still receives earlier records holds back the others. A table can do that forever, because its rows can have
+        // any time.
         let is_table = self.plan.inputs[input].is_table;
-        is_read && if is_table { candidate.is_seen } else { candidate.is_settled && settled == end }
+        self.is_settled(candidate, input, if is_table { direct.catch_up.reached() } else { direct.idle_in() })
     }
 
     #[inline]
     fn bound(&self, input: usize, candidate: &Candidate) -> Bound {
         match &self.inputs[input].reader {
-            Reader::Direct(direct) => match direct.head() {
-                Some(head) => Bound::at(head.time),
-                None if self.is_exhausted(input, direct, candidate) => Bound::NONE,
-                None => Bound::BLOCKED,
-            },
-            Reader::Shuffled(shuffled) => shuffled.summary.bound[usize::from(candidate.is_settled)],
+            Reader::Direct(_) if input == candidate.input => Bound::at(candidate.time),
+            Reader::Direct(direct) if self.is_known(input, direct, candidate) => {
+                direct.next_time().map_or(Bound::NONE, Bound::at)
+            }
+            Reader::Direct(_) => Bound::BLOCKED,
+            Reader::Shuffled(shuffled) => {
+                shuffled.summary.bound[usize::from(self.is_settled(candidate, input, shuffled.idle_in()))]
+            }
         }
     }
 
     fn holder(&self, input: usize) -> Option<Holder> {
         match &self.inputs[input].reader {
             Reader::Direct(direct) => {
-                let watermark =
-                    direct.head().map_or(if direct.is_at_end { UNBOUNDED } else { UNKNOWN }, |head| head.time);
+                let is_idle = direct.is_at_end && (self.snapshot.is_none() || direct.idle_in().is_some());
+                let watermark = direct.next_time().unwrap_or(if is_idle { UNBOUNDED } else { UNKNOWN });
                 let topic = self.plan.inputs[input].schemas.topic;
                 (watermark < UNBOUNDED).then_some(Holder { watermark, topic, partition: self.partition })
             }
@@ -209,7 +246,7 @@ impl Sequencer {
         let mut waiting: Vec<Pin<Box<dyn Future<Output = ()> + Send + '_>>> = Vec::new();
         for Input { reader, is_closed, .. } in self.inputs.iter_mut().filter(|input| !input.is_closed) {
             let record_queue = match reader {
-                Reader::Direct(direct) if direct.head().is_none() => &mut direct.record_queue,
+                Reader::Direct(direct) if direct.needs_records() => &mut direct.record_queue,
                 Reader::Shuffled(shuffled) if shuffled.is_starved => &mut shuffled.record_queue,
                 _ => continue,
             };
@@ -264,7 +301,10 @@ impl MergedInputs for Sequencer {
         if self.snapshot.is_none() && self.plan.needs_snapshots() {
             return batch;
         }
-        (0..self.inputs.len()).for_each(|input| self.refill(input));
+        for input in 0..self.inputs.len() {
+            self.refill(input);
+            self.follow_peers(input);
+        }
         let is_tracked = self.plan.is_tracked();
         while batch.len() < limit
             && let Some(next) = self.next()
@@ -272,10 +312,13 @@ impl MergedInputs for Sequencer {
             if is_tracked {
                 batch.bounds.extend((0..self.inputs.len()).map(|input| self.bound(input, &next)));
             }
-            let item = match &mut self.inputs[next.input].reader {
-                Reader::Direct(direct) => direct.pop(next.input),
-                Reader::Shuffled(shuffled) => shuffled.pop(next.input),
+            let (Input { reader, following, .. }, plan) = (&mut self.inputs[next.input], &self.plan.inputs[next.input]);
+            let item = match (reader, following.time.take()) {
+                (Reader::Direct(direct), Some(time)) => direct.follow(time),
+                (Reader::Direct(direct), None) => direct.pop(plan),
+                (Reader::Shuffled(shuffled), _) => shuffled.pop(),
             };
+            batch.has_news |= plan.advances_time && item.as_ref().is_some_and(Item::is_news);
             batch.items.extend(item);
             if batch.items.last().is_some_and(|item| item.kind == Kind::Probe) {
                 break;
@@ -290,6 +333,9 @@ impl MergedInputs for Sequencer {
         if is_tracked && (is_new || batch.len() < limit) {
             self.report.set_holders((0..self.inputs.len()).map(|input| self.holder(input)));
         }
+        if is_new {
+            self.report_waits();
+        }
         batch
     }
 
@@ -302,16 +348,12 @@ impl MergedInputs for Sequencer {
     }
 
     fn is_drained(&self) -> bool {
-        let is_current = self.snapshot.as_ref().is_some_and(|snapshot| snapshot.received.elapsed() < MAX_SNAPSHOT_AGE);
-        self.inputs.iter().all(|input| match &input.reader {
-            Reader::Direct(direct) => direct.is_at_end && direct.head().is_none(),
-            Reader::Shuffled(shuffled) => is_current && shuffled.is_drained(),
-        })
+        self.is_idle()
     }
 
     fn positions(&self) -> Vec<Option<i64>> {
         let position = |input: &Input| match &input.reader {
-            Reader::Direct(direct) => direct.position.or(direct.end),
+            Reader::Direct(direct) => direct.position(),
             Reader::Shuffled(shuffled) => shuffled.position(),
         };
         self.inputs.iter().map(position).collect()

@@ -4,15 +4,18 @@
 //! which later ones are. Memory is bounded too: the records of a channel that is far ahead are dropped as they are read, and read
 //! again when their turn comes.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
+use super::catch_up::{Positions, Settled};
 use super::channel::{self, Channel, Progress, Queued, UpstreamTask};
 use super::checkpoint::InputProgress;
 use super::ends::{self, Ends, Snapshot};
-use super::plan::Writer;
-use super::report::Holder;
+use super::plan::{InputPlan, Writer};
+use super::recency::Recency;
+use super::report::{Cause, Holder, WaitReason};
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::RawRecord;
 use crate::engine::queue::RecordQueue;
@@ -32,6 +35,10 @@ const SEEK_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Shuffled {
     pub(super) record_queue: RecordQueue,
     topic: &'static str,
+    /// Its index among the inputs of the task.
+    input: usize,
+    /// Whether it updates a table that is looked up, and advances no clock. A channel then yields to settled records even while it is active.
+    is_table: bool,
     /// The first one has the records without a stamp.
     channels: Vec<Channel>,
     /// The buffered bytes of all channels, and their limit.
@@ -40,8 +47,6 @@ pub(super) struct Shuffled {
     cursor: Cursor,
     /// Whether the upstream tasks are known.
     has_snapshot: bool,
-    /// When the snapshot was taken, if the input of any upstream task was moving then.
-    moving_at: Option<i64>,
     /// The latest event time of any channel.
     newest: i64,
     pub(super) summary: Summary,
@@ -78,13 +83,18 @@ pub(super) struct Summary {
     /// The earliest event time that can still arrive in an empty channel.
     pub(super) awaited: [i64; 2],
     pub(super) bound: [Bound; 2],
+    /// The idle channel that has caught up with the oldest snapshot.
+    oldest_idle: Option<usize>,
 }
 
 /// The next item.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Head {
     pub(super) time: i64,
+    /// For a marker, this is `first_offset` too: it has no record that could miss a row.
     pub(super) offset: i64,
+    /// The offset of the first item of its channel that has reached its event time.
+    pub(super) first_offset: i64,
     channel: usize,
 }
 
@@ -96,18 +106,24 @@ impl Head {
 }
 
 impl Shuffled {
-    pub(super) fn new(record_queue: RecordQueue, topic: &'static str, restored: &InputProgress, limit: usize) -> Self {
+    pub(super) fn new(
+        record_queue: RecordQueue,
+        (input, plan): (usize, &InputPlan),
+        restored: &InputProgress,
+        limit: usize,
+    ) -> Self {
         let mut new = Self {
             record_queue,
-            topic,
+            topic: plan.schemas.topic,
+            input,
+            is_table: plan.is_table && !plan.has_clock,
             channels: vec![Channel::new(Progress::new(TaskId::UNSTAMPED))],
             bytes: 0,
             limit,
             cursor: Cursor { committed: restored.position, ..Cursor::default() },
             has_snapshot: false,
-            moving_at: None,
             newest: restored.time,
-            summary: Summary { head: None, awaited: [UNKNOWN; 2], bound: [Bound::BLOCKED; 2] },
+            summary: Summary { head: None, awaited: [UNKNOWN; 2], bound: [Bound::BLOCKED; 2], oldest_idle: None },
             has_more: false,
             is_starved: false,
             errors: Vec::new(),
@@ -128,21 +144,20 @@ impl Shuffled {
     }
 
     /// Learns which upstream tasks there are, and where their input ends.
-    pub(super) fn observe(&mut self, snapshot: &Snapshot, writers: &[Writer], ends: &Ends) {
+    pub(super) fn observe(&mut self, snapshot: &Snapshot, settled: &Arc<Settled>, writers: &[Writer], ends: &Ends) {
         if self.cursor.sought_at.is_some_and(|at| at.elapsed() > SEEK_TIMEOUT) {
             self.seek_again();
         }
-        (self.has_snapshot, self.moving_at) = (true, None);
+        self.has_snapshot = true;
         for writer in writers {
+            let is_one_partition = matches!(writer.inputs, [topic] if ends.declared.shuffle(topic).is_none());
+            let positions = if is_one_partition { Positions::Offsets } else { Positions::Sums };
             for (task, partition) in (0..ends::tasks(&snapshot.latest, writer)).zip(0..) {
-                let end = ends.final_position(&snapshot.latest, writer, task);
-                let is_quiet = end.is_some() && end == ends.final_position(&snapshot.settled, writer, task);
                 let index = self.channel(TaskId { writer: writer.id(), partition });
-                let before = self.channels[index].upstream;
-                let moved_at =
-                    before.and_then(|before| if before.end == end { before.moved_at } else { Some(snapshot.at) });
-                self.channels[index].upstream = Some(UpstreamTask { topic: writer.topic(), end, is_quiet, moved_at });
-                self.moving_at = self.moving_at.or((!is_quiet).then_some(snapshot.at));
+                let channel = &mut self.channels[index];
+                channel.upstream = Some(UpstreamTask { topic: writer.topic(), positions });
+                channel.catch_up.observe(settled, ends.final_position(&snapshot.latest, writer, task));
+                channel.note_progress();
             }
         }
     }
@@ -271,6 +286,7 @@ impl Shuffled {
             self.cursor = Cursor::default();
             for channel in &mut self.channels {
                 (channel.received.next, channel.seen, channel.gap) = (0, 0, None);
+                channel.recency = Recency::after(0);
             }
         }
         let cursor = &mut self.cursor;
@@ -287,24 +303,31 @@ impl Shuffled {
 
     fn summarize(&mut self) {
         let unknown = if self.has_snapshot { UNBOUNDED } else { UNKNOWN };
-        let mut summary = Summary { head: None, awaited: [unknown; 2], bound: [Bound::at(unknown); 2] };
-        let load = self.moving_at.map(|at| (at, self.newest));
+        let (awaited, bound, mut oldest) = ([unknown; 2], [Bound::at(unknown); 2], i64::MAX);
+        let mut summary = Summary { head: None, awaited, bound, oldest_idle: None };
         for (index, channel) in self.channels.iter().enumerate() {
             let (watermark, counts) = match channel.queue.front() {
                 Some(first) => {
                     if summary.head.is_none_or(|head| !head.is_unstamped() && first.time < head.time) {
-                        summary.head = Some(Head { time: first.time, offset: first.offset, channel: index });
+                        let has_advanced = first.time > channel.released.time;
+                        let first_offset = if has_advanced { first.offset } else { channel.recency.advanced_at };
+                        let offset = if first.record.is_some() { first.offset } else { first_offset };
+                        summary.head = Some(Head { time: first.time, offset, first_offset, channel: index });
                     }
                     (first.watermark, 2)
                 }
                 None if channel.upstream.is_none() && channel.is_caught_up() => continue,
                 None => {
-                    let counts = if channel.is_idle(load) { 1 } else { 2 };
+                    let idle = self.yields_in(channel);
+                    let counts = if idle.is_some() { 1 } else { 2 };
                     for awaited in &mut summary.awaited[..counts] {
                         *awaited = channel.released.time.min(*awaited);
                     }
-                    if counts == 1 {
+                    if let Some(settled) = idle {
                         summary.bound[1].hold = summary.bound[1].hold.min(channel.released.hold);
+                        if settled.at < oldest {
+                            (summary.oldest_idle, oldest) = (Some(index), settled.at);
+                        }
                     }
                     (channel.released.watermark, counts)
                 }
@@ -320,14 +343,31 @@ impl Shuffled {
         self.summary = summary;
     }
 
+    /// The snapshot whose settled records may go ahead of an empty channel.
+    #[inline]
+    fn yields_in<'c>(&self, channel: &'c Channel) -> Option<&'c Settled> {
+        if self.is_table {
+            channel.catch_up.reached().filter(|_| channel.is_empty())
+        } else {
+            channel.idle_in(self.input)
+        }
+    }
+
+    /// The snapshot whose settled records may go ahead of all idle channels; `None` if there are none.
+    #[inline]
+    pub(super) fn idle_in(&self) -> Option<&Settled> {
+        self.channels[self.summary.oldest_idle?].catch_up.reached()
+    }
+
     /// Takes the next item.
-    pub(super) fn pop(&mut self, input: usize) -> Option<Item> {
+    pub(super) fn pop(&mut self) -> Option<Item> {
+        let input = self.input;
         let channel = &mut self.channels[self.summary.head?.channel];
         let queued = channel.queue.pop_front()?;
         let size = queued.size();
         (channel.bytes, self.bytes) = (channel.bytes - size, self.bytes - size);
         let (Queued { offset, time, kind, record, .. }, is_empty) = (queued, channel.queue.is_empty());
-        channel.released.pass(offset, &kind);
+        channel.release(offset, &kind);
         let resume = self.position().unwrap_or(offset + 1);
         self.cursor.committed = resume;
         if is_empty {
@@ -354,7 +394,36 @@ impl Shuffled {
 
     /// Whether every upstream task has processed all its input, and all that they wrote is released.
     pub(super) fn is_drained(&self) -> bool {
-        self.has_snapshot && self.channels.iter().all(|channel| channel.is_idle(None))
+        self.has_snapshot && self.channels.iter().all(|channel| channel.is_idle(self.input))
+    }
+
+    /// The offset after its last item that shows a new source record.
+    pub(super) fn active_until(&self) -> i64 {
+        self.channels.iter().map(|channel| channel.recency.active_until).max().unwrap_or_default()
+    }
+
+    /// Whether every upstream task has caught up with a snapshot that satisfies `is_recent`.
+    pub(super) fn has_reached(&self, is_recent: impl Fn(&Settled) -> bool) -> bool {
+        let mut channels = self.channels.iter().filter(|channel| channel.upstream.is_some());
+        self.has_snapshot && channels.all(|channel| channel.catch_up.reached().is_some_and(&is_recent))
+    }
+
+    /// The upstream task that an item of this event time waits for. One with unread input comes first, because that wait has no limit.
+    pub(super) fn awaited(&self, time: i64) -> Option<Cause> {
+        let behind = self.channels.iter().filter(|channel| channel.queue.is_empty() && channel.released.time <= time);
+        let channel = behind
+            .filter(|channel| channel.upstream.is_some())
+            .min_by_key(|channel| (channel.is_caught_up(), self.yields_in(channel).is_some(), channel.released.time))?;
+        let reason = if channel.is_caught_up() { WaitReason::ProducerDelay } else { WaitReason::UnreadInput };
+        Some(Cause { topic: channel.upstream?.topic, partition: channel.released.task.partition, reason })
+    }
+
+    /// The idle upstream task whose pending results hold back the watermark, with its hold.
+    pub(super) fn pending_results(&self) -> Option<(Cause, i64)> {
+        let idle = self.channels.iter().filter(|channel| channel.is_idle(self.input));
+        let channel = idle.filter(|channel| channel.released.hold < self.newest).min_by_key(|it| it.released.hold)?;
+        let (topic, partition) = (channel.upstream?.topic, channel.released.task.partition);
+        Some((Cause { topic, partition, reason: WaitReason::PendingResults }, channel.released.hold))
     }
 
     /// The upstream task that limits the watermark, if any does.
@@ -363,7 +432,7 @@ impl Shuffled {
             let (topic, Progress { task, watermark, hold, .. }) = (channel.upstream?.topic, channel.released);
             let watermark = match channel.queue.front() {
                 Some(first) => first.watermark,
-                None if channel.is_idle(None) => Some(hold).filter(|hold| *hold < self.newest)?,
+                None if channel.is_idle(self.input) => Some(hold).filter(|hold| *hold < self.newest)?,
                 None => watermark,
             };
             Some(Holder { watermark, topic, partition: task.partition })

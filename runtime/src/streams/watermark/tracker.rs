@@ -9,6 +9,7 @@ mod restore;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::sync::watch;
 
@@ -17,15 +18,18 @@ use super::checkpoint::InputProgress;
 use super::ends::{Ends, Snapshot};
 use super::plan::{Plan, Upstream};
 use super::report::Report;
+use super::skew::SkewGuard;
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::output::Output;
 use crate::engine::queue::merged::{Bound, Kind};
 use crate::engine::watermark::{Stamp, TaskId};
 use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::{self, MaxClockSkew};
+use crate::service::metrics::Metrics;
 use crate::service::panics;
 use crate::streams::erased::{AnyState, AnyTick};
+use crate::streams::resources::StreamResources;
 use crate::streams::state::store::{Store, UNLIMITED};
 use pacer::{Backlog, Pacer};
 
@@ -47,6 +51,11 @@ pub(crate) struct Tracker {
     /// The sequence number of the last checkpoint.
     sequence: i64,
     pub(super) horizon: MaxClockSkew,
+    metrics: Arc<Metrics>,
+    /// For the input of a task without a sequencer.
+    skew: Option<SkewGuard>,
+    /// For each input, whether it has shown a new source record since the last markers.
+    has_news: Vec<bool>,
     /// The stage that fired last.
     fired: &'static str,
     pacer: Pacer,
@@ -73,7 +82,8 @@ struct OutputState {
 }
 
 impl Tracker {
-    pub(crate) fn new(plan: &Arc<Plan>, ends: &Arc<Ends>, partition: i32, horizon: MaxClockSkew) -> Self {
+    pub(crate) fn new(plan: &Arc<Plan>, resources: &StreamResources, partition: i32) -> Self {
+        let StreamResources { ends, horizon, engine, .. } = resources;
         let output = |writer: u32| {
             let stamp = Stamp { task: TaskId { writer, partition }, time: UNKNOWN, watermark: UNKNOWN };
             OutputState { target: UNKNOWN, next: stamp, stamp, sent: None }
@@ -93,15 +103,34 @@ impl Tracker {
             idle_floors: vec![UNKNOWN; plan.inputs.len()],
             current: None,
             sequence: 0,
-            horizon,
+            horizon: *horizon,
+            metrics: Arc::clone(&engine.metrics),
+            skew: None,
+            has_news: vec![false; plan.inputs.len()],
             fired: "",
             pacer: Pacer::UNLIMITED,
         }
     }
 
+    /// A new guard for an input. A test may use any time.
+    pub(super) fn skew_guard(&self, input: usize) -> SkewGuard {
+        let limit = if self.horizon.is_unlimited() { i64::MAX } else { self.ends.declared.limits.clock_skew };
+        SkewGuard::new(&self.plan.inputs[input], self.partition, limit, &self.metrics)
+    }
+
+    /// The time by which a record advances the watermarks of a task without a sequencer.
+    #[inline]
+    fn admit(&mut self, timestamp: i64) -> i64 {
+        if self.skew.is_none() {
+            self.skew = Some(self.skew_guard(0));
+        }
+        self.skew.as_mut().map_or(timestamp, |skew| skew.admit(timestamp, None))
+    }
+
     /// Sets the targets for an item. `timestamp` is its event time if no sequencer has found one.
     #[inline]
     pub(crate) fn aim(&mut self, raw: &RawRecord<'_>, timestamp: i64) {
+        let timestamp = if raw.sequence.is_none() { self.admit(timestamp) } else { timestamp };
         let own = [Bound::at(timestamp)];
         let (time, bounds) = match raw.sequence {
             Some(sequence) => (sequence.item().time, sequence.bounds(self.inputs.len())),
@@ -123,11 +152,14 @@ impl Tracker {
     /// Sets the targets for a task whose inputs are drained: their latest event time plus `elapsed` milliseconds.
     pub(crate) fn aim_idle(&mut self, elapsed: i64) {
         let floors = self.idle_floors.clone();
+        // A task whose records were all ahead of the wall clock has results, but no event time.
+        let has_timed_out = elapsed >= 0 && !self.horizon.is_unlimited();
+        let without_records = if has_timed_out { time::now().saturating_sub(self.plan.idle) } else { UNKNOWN };
         self.current = None;
         self.set_targets(|inputs, upstream, _| {
             let latest = upstream.inputs.iter().map(|input| inputs[*input].time.max(floors[*input])).max();
             let latest = latest.filter(|latest| *latest > UNKNOWN);
-            latest.map_or(UNKNOWN, |latest| latest.saturating_add(elapsed)).min(hold(inputs, upstream))
+            latest.map_or(without_records, |latest| latest.saturating_add(elapsed)).min(hold(inputs, upstream))
         });
     }
 
@@ -335,6 +367,7 @@ impl Tracker {
     #[inline]
     pub(crate) fn consume(&mut self, raw: &RawRecord<'_>) {
         let Some(item) = raw.sequence.map(|sequence| sequence.item()) else { return };
+        self.has_news[raw.input] |= item.is_news();
         let input = &mut self.inputs[raw.input];
         if item.resume < input.position {
             input.channels.iter_mut().for_each(|channel| channel.next = 0);
@@ -368,6 +401,7 @@ impl Tracker {
     /// Updates the report.
     pub(crate) fn publish(&self) {
         self.stages.iter().enumerate().for_each(|(index, stage)| self.report.set_watermark(index, stage.watermark));
+        self.report.due.store(self.stages.iter().map(|stage| stage.due).min().unwrap_or(UNBOUNDED), Ordering::Relaxed);
     }
 }
 

@@ -40,6 +40,8 @@ pub(in crate::resolve) fn aggregate<'t>(
         state,
         standby,
         idle: None,
+        max_producer_delay: None,
+        max_clock_skew: None,
         tests,
     }))
 }

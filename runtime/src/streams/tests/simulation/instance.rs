@@ -9,6 +9,7 @@ use std::thread::JoinHandle;
 use tokio::runtime::Handle;
 use tokio::task;
 
+use super::arrivals::PRODUCER_DELAY;
 use super::broker::Place;
 use super::client::{Client, Process};
 use super::files::Files;
@@ -25,7 +26,7 @@ use crate::engine::worker::TaskContext;
 use crate::librdkafka::GroupMetadata;
 use crate::processor::Processor;
 use crate::processor::stateful::offline::OfflineConfig;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::{self, MaxClockSkew};
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::Shutdown;
 use crate::service::metrics::Metrics;
@@ -41,8 +42,8 @@ pub(super) struct Instance {
     pub(super) membership: Arc<Membership>,
     /// Whether the group has evicted it.
     pub(super) is_expelled: bool,
-    /// The end offsets that its tasks see, and how often they were fetched.
-    ends: (Arc<Ends>, History, i64),
+    /// The end offsets that its tasks see.
+    ends: (Arc<Ends>, History),
     process: Arc<Process>,
     producer: Producer,
     transactions: Arc<Transactions>,
@@ -128,7 +129,7 @@ impl Instance {
                 Box::new(move |turn| Box::new(Client::of(&process, turn.transactional_id(&process.transactional_id)))),
             )
         };
-        let parts = service.into_offline(
+        let parts = service.max_producer_delay(PRODUCER_DELAY).into_offline(
             connect,
             OfflineConfig {
                 changelogs: Some(Changelogs::Cluster(Arc::new(changelogs))),
@@ -155,7 +156,7 @@ impl Instance {
             places: BTreeMap::new(),
             membership,
             is_expelled: false,
-            ends: (parts.state.ends, History::default(), 0),
+            ends: (Arc::clone(&parts.state.ends), History::new(&parts.state.ends)),
             process,
             on_error: parts.application.on_error,
             failure_router: FailureRouter::new(
@@ -252,8 +253,7 @@ impl Instance {
 
     /// Fetches the end offsets, if its tasks need them.
     pub(super) fn poll_ends(&mut self) {
-        const POLL_INTERVAL: i64 = 200;
-        let ((ends, history, polls), world) = (&mut self.ends, &self.process.world);
+        let ((ends, history), world) = (&mut self.ends, &self.process.world);
         if !ends.is_needed.load(Ordering::Relaxed) {
             return;
         }
@@ -261,8 +261,14 @@ impl Instance {
         let of =
             |topic: &'static str| (0..world.partitions).map(|number| Some(broker.end_of((topic, number)))).collect();
         let offsets = self.routes.iter().map(|route| route.schemas().topic).map(|topic| (topic, of(topic)));
-        *polls += 1;
-        ends.publish(history.push(offsets.collect(), [*polls * POLL_INTERVAL; 2]));
+        let mut snapshot = history.push(offsets.collect(), [time::milliseconds(world.elapsed()); 2]);
+        for (topic, settled) in snapshot.settled.iter().filter(|(topic, _)| !topic.ends_with("-repartition")) {
+            let records =
+                (0..).zip(settled).flat_map(|(number, end)| broker.committed((*topic, number), 0, end.unwrap_or(0)));
+            let latest = records.filter_map(|record| record.timestamp).filter(|time| *time <= time::now()).max();
+            snapshot.peers.extend(latest.map(|latest| (*topic, latest)));
+        }
+        ends.publish(snapshot);
     }
 
     /// Asks the task of a partition to end, after its last commit.

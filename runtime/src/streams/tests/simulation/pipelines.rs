@@ -9,6 +9,7 @@ mod engine;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::arrivals::Arrivals;
 use super::batch::{Operator, evaluate};
 use super::drawn::Event;
 use super::world::{Fault, World};
@@ -121,7 +122,8 @@ fn rekeyed(event: &Event) -> Event {
 /// The events of each stage, in event-time order.
 type Emitted = BTreeMap<String, Vec<Event>>;
 
-/// The records of both sources in the order in which they are written, each with its topic and partition.
+/// The records of both sources in the order in which they are created, each with its topic and partition. Some are from a producer whose
+/// clock is an hour ahead.
 fn input(dice: &World, world: &World, pipeline: &Pipeline) -> Vec<(&'static str, i32, Event)> {
     let has_side = pipeline.side.is_some_and(|(_, side)| side != Side::Loop);
     // With few keys, some partitions never receive a record.
@@ -142,10 +144,19 @@ fn input(dice: &World, world: &World, pipeline: &Pipeline) -> Vec<(&'static str,
         used.extend((0..world.partitions).map(|partition| (engine::MAIN.name(), partition)));
         used.extend((0..world.partitions).filter(|_| has_side).map(|partition| (engine::SIDE.name(), partition)));
     }
+    // The other partitions then follow their peer.
+    if dice.below(3) == 0 {
+        used.clear();
+    }
     used.push((engine::MAIN.name(), 0));
     used.sort_unstable();
     used.dedup();
     let closing = Event { time: time + 100_000, key: String::new(), value: CLOSING };
+    for _ in 0..dice.below(3) {
+        let (topic, ..) = records[dice.below(records.len())];
+        let ahead = Event { time: crate::record::time::now() + 3_600_000, ..closing.clone() };
+        records.insert(dice.below(records.len()), (topic, below(dice, world.partitions as usize) as i32, ahead));
+    }
     records.extend(used.into_iter().map(|(topic, partition)| (topic, partition, closing.clone())));
     records
 }
@@ -176,8 +187,13 @@ fn simulate(seed: u64, has_watermarks: bool) -> (Pipeline, Emitted, Emitted) {
     let backlog = [input.len(), 0, dice.below(input.len())][dice.below(3)];
     input.drain(..backlog).for_each(|(topic, record)| world.broker().append(topic, record, None));
     let topics = engine::install(&pipeline);
-    let mut simulation =
-        Simulation { input, storm: 1500, ..Simulation::of(Arc::new(world), engine::processor, &topics) };
+    let arrivals = Arrivals::draw(&dice, input);
+    let mut simulation = Simulation {
+        input: Vec::new(),
+        arrivals,
+        storm: 1500,
+        ..Simulation::of(Arc::new(world), engine::processor, &topics)
+    };
     simulation.stall();
     let mut emitted = Emitted::new();
     for record in outputs(simulation.run(&[engine::EMITTED.name()])).take(&engine::EMITTED) {

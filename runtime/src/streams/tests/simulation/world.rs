@@ -88,6 +88,10 @@ impl World {
         self.began + Duration::from_millis(self.milliseconds.load(Ordering::Relaxed))
     }
 
+    pub(super) fn elapsed(&self) -> Duration {
+        self.now() - self.began
+    }
+
     pub(super) fn pass_time(&self, milliseconds: u64) {
         self.milliseconds.fetch_add(milliseconds, Ordering::Relaxed);
     }

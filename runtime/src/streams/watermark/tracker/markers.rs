@@ -40,22 +40,25 @@ impl Tracker {
             let delay = tracker.plan.stages[stage].delay;
             pending[stage] = store.pending().map_or(UNBOUNDED, |due| due.saturating_add(delay).saturating_sub(1));
         });
-        let (mut markers, mut is_repeat) = (Vec::new(), true);
+        let (mut markers, mut is_unchanged) = (Vec::new(), true);
         for (output, plan) in self.outputs.iter().zip(&self.plan.outputs) {
             let upstream = &plan.upstream;
             let hold =
                 upstream.after.iter().fold(hold(&self.inputs, upstream), |hold, stage| hold.min(pending[*stage]));
             let position = upstream.inputs.iter().fold(0_i64, |sum, input| sum.wrapping_add(self.position(*input)));
             let marker = Marker { stamp: output.stamp, hold, position, is_repeat: false };
-            is_repeat &= output.sent.is_some_and(|sent| sent.marker == marker);
-            markers.push(marker);
+            is_unchanged &= output.sent.is_some_and(|sent| sent.marker == marker);
+            let is_repeat = !upstream.inputs.iter().any(|input| self.has_news[*input])
+                && output.sent.is_some_and(|sent| Marker { position, ..sent.marker } == marker);
+            markers.push((marker, is_repeat));
         }
-        if is_repeat && !self.owes_markers() {
+        if is_unchanged && !self.owes_markers() {
             return Vec::new();
         }
+        self.has_news.fill(false);
         let mut broadcasts = Vec::new();
         let outputs = self.outputs.iter_mut().zip(&self.plan.outputs);
-        for ((output, plan), marker) in outputs.zip(markers) {
+        for ((output, plan), (marker, is_repeat)) in outputs.zip(markers) {
             let (partitions, mut value) = (snapshot.writable.get(plan.topic).copied().unwrap_or_default(), Vec::new());
             Marker { is_repeat, ..marker }.write(&mut value);
             output.sent = Some(Sent { marker, partitions, at: Some(snapshot.at) });

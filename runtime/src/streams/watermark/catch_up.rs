@@ -1,0 +1,150 @@
+//! Tracks the newest snapshot of end offsets that a partition or an upstream task has caught up with.
+//!
+//! A busy input may never be at its latest end offset, and one with overlapping transactions never is. It does reach the end of an
+//! earlier snapshot, and that proves as much for the records that were settled in it.
+
+use std::sync::Arc;
+
+use super::UNKNOWN;
+use super::ends::{Snapshot, end_of};
+use super::plan::Plan;
+
+/// What a snapshot says about the inputs of one task. A record is settled if it was written at least `max_producer_delay` before the
+/// snapshot was taken.
+#[derive(Debug)]
+pub(super) struct Settled {
+    /// When the snapshot was taken.
+    pub(super) at: i64,
+    /// For each input, the offset after its settled records.
+    pub(super) ends: Vec<Option<i64>>,
+    /// For each input, the latest event time of a settled record in any partition of its topic, as far as it is known.
+    pub(super) peers: Vec<i64>,
+    /// The wall-clock time by which the settled records were written.
+    written_by: Option<i64>,
+    is_fixed: bool,
+}
+
+impl Settled {
+    pub(super) fn of(snapshot: &Snapshot, plan: &Plan, partition: i32) -> Self {
+        let topics = || plan.inputs.iter().map(|input| input.schemas.topic);
+        Self {
+            at: snapshot.at,
+            ends: topics().map(|topic| end_of(&snapshot.settled, topic, partition)).collect(),
+            peers: topics().map(|topic| snapshot.peers.get(topic).copied().unwrap_or(UNKNOWN)).collect(),
+            written_by: snapshot.written_by,
+            is_fixed: snapshot.is_fixed,
+        }
+    }
+
+    /// Whether all records of an input before offset `next` are settled.
+    #[inline]
+    pub(super) fn covers(&self, input: usize, next: i64) -> bool {
+        self.is_fixed || Some(next) <= self.ends[input]
+    }
+
+    /// The wall-clock time by which a record was written, if it is settled.
+    #[inline]
+    pub(super) fn written_by(&self, input: usize, offset: i64) -> Option<i64> {
+        self.written_by.filter(|_| Some(offset) < self.ends[input])
+    }
+}
+
+/// How positions compare with the end of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Positions {
+    /// They are offsets of one partition.
+    Offsets,
+    /// They are sums of offsets. One term can exceed its end while another falls short, so only the latest end can be reached.
+    Sums,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct CatchUp {
+    latest: Option<Goal>,
+    /// An earlier snapshot, which stays the goal until it is reached.
+    pending: Option<Goal>,
+    reached: Option<Arc<Settled>>,
+}
+
+#[derive(Clone, Debug)]
+struct Goal {
+    end: i64,
+    settled: Arc<Settled>,
+}
+
+impl CatchUp {
+    /// Takes a new snapshot, in which the input ends at `end` unless its leader has not responded.
+    pub(super) fn observe(&mut self, settled: &Arc<Settled>, end: Option<i64>) {
+        // In a fixed snapshot every record is settled, so an earlier one proves nothing about later records.
+        if settled.is_fixed {
+            *self = Self::default();
+        }
+        self.latest = end.map(|end| Goal { end, settled: Arc::clone(settled) });
+    }
+
+    /// Notes that the input is processed up to `position`.
+    pub(super) fn advance(&mut self, position: i64, positions: Positions) {
+        let Some(latest) = self.latest.as_ref().filter(|_| !self.is_current()) else { return };
+        if position == latest.end {
+            (self.reached, self.pending) = (Some(Arc::clone(&latest.settled)), None);
+        } else if positions == Positions::Offsets {
+            // A position beyond the latest end can be from before the topic was recreated.
+            if let Some(pending) = self.pending.take_if(|pending| (pending.end..=latest.end).contains(&position)) {
+                self.reached = Some(pending.settled);
+            }
+            if self.pending.as_ref().is_none_or(|pending| pending.end > latest.end) {
+                self.pending = Some(latest.clone());
+            }
+        }
+    }
+
+    /// Where the input ends in the latest snapshot.
+    #[inline]
+    pub(super) fn end(&self) -> Option<i64> {
+        self.latest.as_ref().map(|latest| latest.end)
+    }
+
+    /// The newest snapshot whose end the input has reached.
+    #[inline]
+    pub(super) fn reached(&self) -> Option<&Settled> {
+        self.reached.as_deref()
+    }
+
+    /// Whether that is the latest snapshot.
+    pub(super) fn is_current(&self) -> bool {
+        self.latest
+            .as_ref()
+            .zip(self.reached.as_ref())
+            .is_some_and(|(goal, reached)| Arc::ptr_eq(&goal.settled, reached))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The snapshot that is reached after each pair of an end offset and a position.
+    fn reached(steps: &[(i64, i64)], positions: Positions) -> Vec<Option<i64>> {
+        let mut catch_up = CatchUp::default();
+        let step = |(at, (end, position)): (i64, &(i64, i64))| {
+            let settled = Settled { at, ends: Vec::new(), peers: Vec::new(), written_by: None, is_fixed: false };
+            catch_up.observe(&Arc::new(settled), Some(*end));
+            catch_up.advance(*position, positions);
+            catch_up.reached().map(|settled| settled.at)
+        };
+        (0..).zip(steps).map(step).collect()
+    }
+
+    #[test]
+    fn an_input_that_is_never_at_its_end_reaches_earlier_snapshots() {
+        let steps = [(10, 5), (20, 8), (30, 15), (40, 25), (50, 35), (50, 50)];
+        assert_eq!(reached(&steps, Positions::Offsets), [None, None, Some(0), Some(0), Some(2), Some(5)]);
+        assert_eq!(reached(&steps, Positions::Sums), [None, None, None, None, None, Some(5)]);
+    }
+
+    #[test]
+    fn a_position_in_a_deleted_topic_reaches_nothing_in_its_successor() {
+        let steps = [(900, 900), (5, 900), (8, 900), (9, 6)];
+        assert_eq!(reached(&steps, Positions::Offsets), [Some(0), Some(0), Some(0), Some(1)]);
+    }
+}

@@ -1,0 +1,157 @@
+//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last records of each.
+//!
+//! An idle task that still has results to emit holds back all downstream tasks. It follows this time, so that it emits them although
+//! its own partition gets no record. The other partitions can belong to any instance, so only the topic itself has the answer.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::KafkaResult;
+use rdkafka::message::{BorrowedMessage, Headers as _, Message as _};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use super::ends::{Ends, Snapshot};
+use super::plan::Plan;
+use crate::engine::{Failure, RawRecord};
+use crate::record::owned::OwnedRecord;
+use crate::schema::topic_schemas::SideSchemas;
+use crate::streams::state::restore::StandaloneConsumer;
+
+/// How many offsets are read at the end of each partition. Some of them can be transaction markers.
+const TAIL: i64 = 16;
+/// The shortest time between two rounds, and the longest that one takes.
+const ROUND: Duration = Duration::from_secs(2);
+
+/// The topics whose event time a task needs, each as an input of that task.
+pub(super) type Sources = BTreeMap<&'static str, (Arc<Plan>, usize)>;
+
+/// Starts to fetch a schema by its id.
+pub(super) type FetchSchema = Box<dyn Fn(Arc<SideSchemas>, u32) + Send>;
+
+pub(super) struct PeerReader {
+    /// The latest event time of a settled record, by topic.
+    pub(super) times: HashMap<&'static str, i64>,
+    /// The end offset up to which each partition was read.
+    read: HashMap<(&'static str, i32), i64>,
+    /// The event time of a record that was ahead of the wall clock, unless its topic has had another kind since. It counts once it has
+    /// passed, as it does for the task that processes it.
+    ahead: HashMap<&'static str, i64>,
+    round: Option<Round>,
+    began: Option<Instant>,
+    fetch_schema: FetchSchema,
+    /// The schemas that were requested, each with its topic.
+    requested: HashSet<(&'static str, u32)>,
+}
+
+struct Round {
+    sources: Sources,
+    /// The settled end of each partition that is still being read.
+    ends: HashMap<(&'static str, i32), i64>,
+    /// Later event times are from a wrong clock.
+    limit: i64,
+}
+
+impl PeerReader {
+    pub(super) fn new(fetch_schema: FetchSchema) -> Self {
+        let (times, read, ahead, requested) = Default::default();
+        Self { times, read, ahead, round: None, began: None, fetch_schema, requested }
+    }
+
+    pub(super) fn is_reading(&self) -> bool {
+        self.round.is_some()
+    }
+
+    /// Starts to read the partitions that have new settled records, if a task needs them and a round is due.
+    pub(super) fn begin(&mut self, client: &StandaloneConsumer, ends: &Ends, snapshot: &Snapshot) -> KafkaResult<()> {
+        let limits = ends.declared.limits;
+        let interval = ROUND.max(Duration::from_millis(limits.producer_delay.unsigned_abs()));
+        let is_due = self.round.is_none() && self.began.is_none_or(|began| began.elapsed() >= interval);
+        let Some(written_by) = snapshot.written_by.filter(|_| is_due) else { return Ok(()) };
+        for (topic, time) in self.ahead.extract_if(|_, time| *time <= written_by) {
+            advance(&mut self.times, topic, time);
+        }
+        let (sources, mut moved, mut assignment) =
+            (ends.take_wanted_peers(), HashMap::new(), TopicPartitionList::new());
+        for topic in sources.keys().copied() {
+            for (partition, end) in (0..).zip(snapshot.settled.get(topic).into_iter().flatten()) {
+                if let Some(end) = end.filter(|end| *end > 0 && self.read.get(&(topic, partition)) != Some(end)) {
+                    assignment.add_partition_offset(topic, partition, Offset::Offset((end - TAIL).max(0)))?;
+                    moved.insert((topic, partition), end);
+                }
+            }
+        }
+        if !moved.is_empty() {
+            client.assign(&assignment)?;
+            let round = Round { sources, ends: moved, limit: written_by.saturating_add(limits.clock_skew) };
+            (self.round, self.began) = (Some(round), Some(Instant::now()));
+        }
+        Ok(())
+    }
+
+    /// Serves the client, and takes the records that have arrived.
+    pub(super) fn poll(&mut self, client: &StandaloneConsumer) -> KafkaResult<()> {
+        while let Some(polled) = client.poll(Duration::ZERO) {
+            if let Ok(message) = polled
+                && self.receive(&message)
+            {
+                let mut finished = TopicPartitionList::new();
+                finished.add_partition(message.topic(), message.partition());
+                client.incremental_unassign(&finished)?;
+            }
+            if self.is_over() {
+                break;
+            }
+        }
+        if self.is_over() && self.round.take().is_some() { client.unassign() } else { Ok(()) }
+    }
+
+    fn is_over(&self) -> bool {
+        self.round.as_ref().is_none_or(|round| round.ends.is_empty())
+            || self.began.is_some_and(|began| began.elapsed() >= ROUND)
+    }
+
+    /// Returns whether the record is the last one to read in its partition.
+    fn receive(&mut self, message: &BorrowedMessage<'_>) -> bool {
+        let Some(round) = &mut self.round else { return false };
+        let Some((topic, (plan, input))) = round.sources.get_key_value(message.topic()) else { return false };
+        let place = (*topic, message.partition());
+        let Some(end) = round.ends.get(&place).copied() else { return false };
+        let time = match plan.inputs[*input].event_time(&RawRecord::given(&owned(message))) {
+            // The partition is read again in the next round.
+            Err(Failure::UnknownSchema { schemas, id }) => {
+                if self.requested.insert((topic, id)) {
+                    (self.fetch_schema)(schemas, id);
+                }
+                self.read.remove(&place);
+                return round.ends.remove(&place).is_some();
+            }
+            time => time.ok().flatten().filter(|_| message.offset() < end),
+        };
+        self.read.insert(place, end);
+        if let Some(time) = time.filter(|time| *time > round.limit) {
+            self.ahead.entry(topic).or_insert(time);
+        } else if let Some(time) = time {
+            self.ahead.remove(topic);
+            advance(&mut self.times, topic, time);
+        }
+        message.offset() + 1 >= end && round.ends.remove(&place).is_some()
+    }
+}
+
+fn advance(times: &mut HashMap<&'static str, i64>, topic: &'static str, time: i64) {
+    times.entry(topic).and_modify(|known| *known = time.max(*known)).or_insert(time);
+}
+
+fn owned(message: &BorrowedMessage<'_>) -> OwnedRecord {
+    let headers = message.headers().into_iter().flat_map(|headers| headers.iter());
+    OwnedRecord {
+        partition: message.partition(),
+        offset: message.offset(),
+        timestamp: message.timestamp().to_millis(),
+        key: message.key().map(<[u8]>::to_vec),
+        value: message.payload().map(<[u8]>::to_vec),
+        headers: headers.map(|header| (header.key.into(), header.value.map(<[u8]>::to_vec))).collect(),
+    }
+}

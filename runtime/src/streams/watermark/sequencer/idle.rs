@@ -1,0 +1,72 @@
+//! Decides whether a task is idle, and lets an idle partition with pending results follow the event time of its peers.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::{Input, Reader, Sequencer};
+use crate::streams::watermark::UNBOUNDED;
+use crate::streams::watermark::catch_up::Settled;
+
+/// How old end offsets may be for the idle timeout to run.
+const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
+
+/// What a direct input needs to follow its peers.
+#[derive(Debug, Default)]
+pub(super) struct Following {
+    /// The offset after its last record, and since when that is known, on the clock of the snapshots.
+    quiet_since: Option<(i64, i64)>,
+    /// The event time that it may advance to without a record.
+    pub(super) time: Option<i64>,
+}
+
+impl Sequencer {
+    /// Whether the idle timeout may run: all inputs and their upstream tasks have processed their records.
+    pub(super) fn is_idle(&self) -> bool {
+        let is_current = self.snapshot.as_ref().is_some_and(|snapshot| snapshot.received.elapsed() < MAX_SNAPSHOT_AGE);
+        // The rows of a table wait for its streams until those are idle, so time must not advance before.
+        let is_alone = self.inputs.len() == 1 || self.snapshot.is_none();
+        let inputs = || self.inputs.iter().zip(&self.plan.inputs).enumerate();
+        let has_streams = |settled: &Settled| {
+            let mut streams = inputs().filter(|(_, (_, plan))| plan.advances_time);
+            streams.all(|(index, (input, _))| settled.covers(index, input.active_until()))
+        };
+        inputs().all(|(index, (input, plan))| match &input.reader {
+            // A table only has to be ahead of the streams.
+            _ if !plan.advances_time && self.candidate(index).is_some() => true,
+            Reader::Direct(direct) if !plan.advances_time => direct.catch_up.reached().is_some_and(has_streams),
+            Reader::Shuffled(shuffled) if !plan.advances_time => shuffled.has_reached(has_streams),
+            Reader::Direct(direct) => {
+                direct.is_at_end && direct.next_time().is_none() && (is_alone || direct.idle_in().is_some())
+            }
+            Reader::Shuffled(shuffled) => is_current && shuffled.is_drained(),
+        })
+    }
+
+    /// Finds the time that an idle input advances to: that of its peers minus the idle timeout, once it has had no record for as long,
+    /// and only if that makes a result due.
+    pub(super) fn follow_peers(&mut self, input: usize) {
+        let Input { reader: Reader::Direct(direct), following, .. } = &mut self.inputs[input] else { return };
+        following.time = None;
+        let Some(now) = self.snapshot.as_ref().filter(|_| self.plan.inputs[input].has_hold).map(|it| it.at) else {
+            return;
+        };
+        let (active_until, due) = (direct.recency.active_until, self.report.due.load(Ordering::Relaxed));
+        following.quiet_since.take_if(|(offset, _)| *offset != active_until);
+        let (_, since) = *following.quiet_since.get_or_insert((active_until, now));
+        let is_quiet = direct.next_time().is_none() && direct.catch_up.is_current() && now - since >= self.plan.idle;
+        if let Some(settled) = direct.idle_in().filter(|_| is_quiet && due < UNBOUNDED) {
+            self.ends.want_peers(&self.plan, input);
+            let time = settled.peers[input].saturating_sub(self.plan.idle);
+            following.time = Some(time).filter(|time| *time >= due && direct.is_behind(*time));
+        }
+    }
+}
+
+impl Input {
+    fn active_until(&self) -> i64 {
+        match &self.reader {
+            Reader::Direct(direct) => direct.recency.active_until,
+            Reader::Shuffled(shuffled) => shuffled.active_until(),
+        }
+    }
+}

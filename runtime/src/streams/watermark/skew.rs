@@ -1,0 +1,118 @@
+//! Keeps records from producers with a fast clock from advancing a watermark.
+//!
+//! Such a record is processed at its place in the partition, and has no effect on event time. A partition that gets no other records
+//! would then never emit a result. So once the wall clock has passed the first of them, they count with their clock corrected.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::UNKNOWN;
+use super::plan::InputPlan;
+use crate::record::time;
+use crate::service::metrics::Metrics;
+
+/// Checks the event times of one partition.
+#[derive(Debug)]
+pub(super) struct SkewGuard {
+    topic: &'static str,
+    partition: i32,
+    /// `max_clock_skew` in milliseconds.
+    limit: i64,
+    /// A recent reading of the wall clock.
+    now: i64,
+    /// Whether a record that is ahead keeps its time. A stream that only looks up tables needs one to find their rows, unless an
+    /// earlier record has given it a place.
+    keeps_time: bool,
+    /// The records that were ahead since the last one that was not.
+    run: Option<Run>,
+    metrics: Arc<Metrics>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Run {
+    /// The event time of its first record.
+    first: i64,
+    /// The furthest that any of its records was ahead.
+    lead: i64,
+}
+
+impl SkewGuard {
+    pub(super) fn new(plan: &InputPlan, partition: i32, limit: i64, metrics: &Arc<Metrics>) -> Self {
+        let (topic, keeps_time) = (plan.schemas.topic, !plan.has_clock && !plan.is_table);
+        metrics.expect_ahead(topic);
+        Self { topic, partition, limit, now: 0, keeps_time, run: None, metrics: Arc::clone(metrics) }
+    }
+
+    /// The time by which a record advances event time; unknown if it does not. `written_by` is a wall-clock time at which the record
+    /// existed, if one before the present is known.
+    #[inline]
+    pub(super) fn admit(&mut self, time: i64, written_by: Option<i64>) -> i64 {
+        if written_by.is_none() && time > self.now.saturating_add(self.limit) {
+            self.now = time::now();
+        }
+        let now = written_by.unwrap_or(self.now);
+        if time > now.saturating_add(self.limit) {
+            return self.ahead(time, now);
+        }
+        (self.keeps_time, self.run) = (false, None);
+        time
+    }
+
+    #[cold]
+    fn ahead(&mut self, time: i64, now: i64) -> i64 {
+        let lead = time.saturating_sub(now);
+        if self.metrics.ahead(self.topic) {
+            let [lead, limit] = [lead, self.limit].map(|length| Duration::from_millis(length.unsigned_abs()));
+            tracing::warn!(
+                topic = self.topic,
+                partition = self.partition,
+                "a record is {lead:?} ahead of this machine's clock, and `max_clock_skew` is {limit:?}. It is processed, but does \
+                 not advance the watermark; `topology_records_ahead_total` counts all such records. Check the clocks of the \
+                 producer and of this machine, or raise `max_clock_skew` if times in the future are intended"
+            );
+        }
+        let run = self.run.get_or_insert(Run { first: time, lead });
+        run.lead = run.lead.max(lead);
+        if self.keeps_time {
+            time
+        } else if run.first <= now {
+            time - run.lead
+        } else {
+            UNKNOWN
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What a guard with a limit of 10 makes of records, each with its event time and the time when it is written.
+    fn admitted<const N: usize>(records: [(i64, i64); N], keeps_time: bool) -> [i64; N] {
+        let metrics = Metrics::new();
+        let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, keeps_time, run: None, metrics };
+        records.map(|(time, now)| guard.admit(time, Some(now)))
+    }
+
+    #[test]
+    fn a_record_beyond_the_limit_advances_nothing() {
+        let records = [(100, 100), (111, 101), (113, 102), (103, 103), (900, 500), (501, 501)];
+        assert_eq!(admitted(records, false), [100, 111, UNKNOWN, 103, UNKNOWN, 501]);
+    }
+
+    #[test]
+    fn a_partition_with_only_a_fast_clock_follows_the_wall_clock() {
+        let records = [(200, 100), (250, 150), (300, 200), (349, 251)];
+        assert_eq!(admitted(records, false), [UNKNOWN, UNKNOWN, 200, 249]);
+    }
+
+    #[test]
+    fn a_wall_clock_that_jumps_back_advances_nothing() {
+        assert_eq!(admitted([(1000, 1000), (1001, 401), (1002, 402)], false), [1000, UNKNOWN, UNKNOWN]);
+    }
+
+    #[test]
+    fn a_lookup_keeps_its_time_unless_an_earlier_record_gives_it_a_place() {
+        assert_eq!(admitted([(200, 100), (101, 101), (202, 102)], true), [200, 101, UNKNOWN]);
+    }
+}

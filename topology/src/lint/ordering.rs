@@ -1,0 +1,207 @@
+//! Checks that a stage which drops late records does not read a topic that another processor writes out of event-time order.
+//!
+//! Watermarks cross only the internal topics of one processor. In a declared topic, the order of a partition is all that a reader has.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::explain::Rule;
+use crate::ir::{
+    Aggregate, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology, WindowShape,
+};
+
+/// A manifest in which one processor copies clicks, and another counts the copies.
+macro_rules! copies {
+    ($partitions:literal) => {
+        concat!(
+            "topics:\n  clicks: { key: string, value: string, partitions: 4 }\n",
+            "  copies: { key: string, value: string, partitions: ",
+            $partitions,
+            " }\n  counts: { key: string, value: long }\n",
+            "producers: { web: { topics: [clicks] } }\n",
+            "processors:\n  copy:\n    flow:\n      clicks: { source: clicks }\n",
+            "      out: { from: clicks, sink: copies }\n",
+            "  count:\n    flow:\n      copies: { source: copies }\n",
+            "      counts: { from: copies, window: { tumbling: 1m }, aggregate: count(), into: long }\n",
+            "      out: { from: counts, sink: counts }\n",
+            "consumers: { log: { topics: [counts] } }\n",
+        )
+    };
+}
+
+const UNORDERED: Rule = Rule {
+    code: "flow::unordered-source",
+    severity: Severity::Warning,
+    summary: "A window or stream-stream join over a topic that a processor writes out of event-time order.",
+    why: "Watermarks do not cross declared topics. If several tasks write one partition, each at its own pace, a backlog \
+          is out of order by as much as they are apart, and most of its records are dropped as late.",
+    example: copies!("2"),
+    fix: copies!("4"),
+};
+
+pub(super) const RULES: &[Rule] = &[UNORDERED];
+
+/// A sink of a processor.
+#[derive(Clone, Copy)]
+struct Writer<'t> {
+    service: &'t Service,
+    processor: &'t Processor,
+    sink: StageId,
+}
+
+/// Why the partitions of a topic are out of order.
+enum Disorder {
+    /// The sink chooses partitions by new keys or by an expression, or follows an internal topic without watermarks.
+    Repartitioned,
+    /// The topic's partition count is not a multiple of this one.
+    Partitions(u32),
+    /// Several tasks write the same partition from different inputs.
+    Writers,
+    /// Stages delay some records by up to this long.
+    Delayed(Duration),
+}
+
+pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    let mut writers: BTreeMap<TopicId, Vec<Writer<'_>>> = BTreeMap::new();
+    for (service, processor) in topology.processors() {
+        for (index, stage) in processor.flow.iter().enumerate() {
+            for topic in stage.operation.sinks() {
+                writers.entry(topic.value).or_default().push(Writer { service, processor, sink: StageId(index) });
+            }
+        }
+    }
+    for (_, processor) in topology.processors() {
+        for (index, stage) in processor.flow.iter().enumerate().filter(|(_, stage)| drops_late(stage)) {
+            // A stage behind another one that drops late records has the same remedy.
+            let upstream = processor.walk_back(StageId(index), |other| other.name == stage.name || !drops_late(other));
+            let found = upstream.into_iter().map(|id| processor.stage(id)).find_map(|source| {
+                let Operation::Source { topic } = &source.operation else { return None };
+                let kind = topology[topic.value].config.get("message.timestamp.type").filter(|_| source.time.is_none());
+                let is_ordered = kind.is_some_and(|kind| kind.value == "LogAppendTime");
+                if is_ordered { None } else { unordered(topology, &writers, stage, topic.value) }
+            });
+            findings.extend(found);
+        }
+    }
+}
+
+/// The first writer of a topic, or of the topics that it is derived from, whose records are too far out of order for `reader`.
+fn unordered(
+    topology: &Topology,
+    writers: &BTreeMap<TopicId, Vec<Writer<'_>>>,
+    reader: &Stage,
+    topic: TopicId,
+) -> Option<Diagnostic> {
+    let (mut seen, mut open) = (BTreeSet::from([topic]), vec![topic]);
+    while let Some(id) = open.pop() {
+        let all = writers.get(&id).map(Vec::as_slice).unwrap_or_default();
+        for writer in all {
+            if let Some(disorder) = writer.interleaving(topology, &topology[id], all).or_else(|| writer.delay(reader)) {
+                return Some(finding(reader, &topology[id], *writer, &disorder));
+            }
+            // Such a stage has a finding of its own.
+            if !writer.upstream().any(drops_late) {
+                open.extend(writer.sources().into_iter().filter(|source| seen.insert(*source)));
+            }
+        }
+    }
+    None
+}
+
+fn drops_late(stage: &Stage) -> bool {
+    matches!(
+        stage.operation,
+        Operation::Aggregate(Aggregate { window: Some(_), .. }) | Operation::Join(Join { within: Some(_), .. })
+    )
+}
+
+/// The size of a stage's windows, if they are tumbling ones from the Unix epoch.
+fn tumbling(stage: &Stage) -> Option<u128> {
+    let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &stage.operation else { return None };
+    let WindowShape::Regular { size, every } = window.shape else { return None };
+    (size == every && window.is_aligned()).then_some(size.as_millis())
+}
+
+impl Writer<'_> {
+    fn upstream(&self) -> impl Iterator<Item = &Stage> {
+        self.processor.leading_to(self.sink).into_iter().map(|id| self.processor.stage(id))
+    }
+
+    /// The partitioned topics whose records reach the sink.
+    fn sources(&self) -> BTreeSet<TopicId> {
+        let partitioned = self.upstream().filter(|stage| !matches!(stage.operation, Operation::Global { .. }));
+        partitioned.filter_map(|stage| Some(stage.operation.source()?.value)).collect()
+    }
+
+    /// Why more than one task writes a partition of `topic`, if that is so. `all` are the topic's writers.
+    fn interleaving(&self, topology: &Topology, topic: &Topic, all: &[Self]) -> Option<Disorder> {
+        let (processor, sources) = (self.processor, self.sources());
+        let is_other = |other: &Self| other.service.name != self.service.name || other.sources() != sources;
+        // Without state, each source topic has tasks of its own.
+        let is_merged = sources.len() == 1 || self.upstream().any(|stage| stage.operation.has_state());
+        if !is_merged || all.iter().any(is_other) {
+            return Some(Disorder::Writers);
+        }
+        let counts = sources.iter().map(|source| topology[*source].known_partitions().map(u32::from));
+        let tasks = counts.collect::<Option<Vec<u32>>>().and_then(|counts| counts.into_iter().max());
+        if tasks == Some(1) {
+            return None;
+        }
+        let (upstream, shuffles) = (processor.leading_to(self.sink), processor.event_time().shuffles);
+        let is_unordered = |(from, readers): (&StageId, &Vec<StageId>)| {
+            readers.iter().any(|reader| upstream.contains(reader))
+                && shuffles.iter().all(|shuffle| shuffle.role != FlowRole::Repartition(*from))
+        };
+        if processor.with_new_keys()[self.sink.0]
+            || matches!(&processor.stage(self.sink).operation, Operation::Sink(sink) if sink.partition.is_some())
+            || self.upstream().any(|stage| stage.operation.refers())
+            || processor.repartitions().iter().any(is_unordered)
+        {
+            return Some(Disorder::Repartitioned);
+        }
+        let partitions = topic.known_partitions()?.get();
+        tasks.filter(|tasks| !partitions.is_multiple_of(*tasks)).map(Disorder::Partitions)
+    }
+
+    /// By how much the sink's records are out of order, if that is more than `reader` waits for.
+    fn delay(&self, reader: &Stage) -> Option<Disorder> {
+        let mut delaying = self.upstream().filter(|stage| stage.operation.holds_back().is_some());
+        // Final windows are emitted in the order of their ends, so none is late for a window that consists of whole ones.
+        let is_nested = |stage: &Stage| {
+            tumbling(stage).zip(tumbling(reader)).is_some_and(|(inner, outer)| outer.is_multiple_of(inner))
+        };
+        let lag = self.processor.lags(Duration::ZERO)[self.sink.0];
+        let delay = if delaying.all(is_nested) { lag.disorder } else { lag.delay.saturating_add(lag.disorder) };
+        (delay > reader.operation.grace()?).then_some(Disorder::Delayed(delay))
+    }
+}
+
+fn finding(stage: &Stage, topic: &Topic, writer: Writer<'_>, disorder: &Disorder) -> Diagnostic {
+    let (name, service) = (&topic.name, &writer.service.name);
+    let moved = format!("move stage `{}` into processor `{service}`, where watermarks reach it", stage.name);
+    let (label, help) = match disorder {
+        Disorder::Repartitioned => ("records of several partitions are interleaved here".to_owned(), moved),
+        Disorder::Partitions(tasks) => (
+            format!("{tasks} tasks write the {} partitions", topic.partitions.value),
+            format!("give topic `{name}` {tasks} partitions or a multiple of that, or {moved}"),
+        ),
+        Disorder::Writers => (
+            "tasks with other inputs write the same partitions".to_owned(),
+            format!("write each input to a topic of its own, and `merge` those ahead of stage `{}`", stage.name),
+        ),
+        Disorder::Delayed(delay) => (
+            format!("records are out of order by up to {delay:?} here"),
+            format!("give stage `{}` a `grace` of at least {delay:?}, or {moved}", stage.name),
+        ),
+    };
+    UNORDERED
+        .finding(format!(
+            "stage `{}` depends on topic `{name}`, which processor `{service}` writes out of event-time order",
+            stage.name
+        ))
+        .label(stage.declared, "this stage drops late records")
+        .label(writer.processor.stage(writer.sink).declared, label)
+        .note("Watermarks do not cross declared topics, so records are dropped as late, most of all on a backlog.")
+        .help(help)
+}

@@ -1,0 +1,93 @@
+//! Topics between two processors, and the delay of stages behind a grace period.
+
+use std::time::Duration;
+
+use super::found;
+use crate::testing::load_section;
+
+/// The help for a processor that windows `middle` with these settings, which `first` writes from four partitions.
+fn help(partitions: u32, first: &str, window: &str) -> Option<String> {
+    let manifest = format!(
+        "topics:\n  a: {{ key: string, value: long, partitions: 4 }}\n  b: {{ key: string, value: long, partitions: 4 }}\n  \
+         middle: {{ key: string, value: long, partitions: {partitions} }}\n  sums: {{ key: string, value: long }}\n\
+         processors:\n  first:\n    flow: {{ a: {{ source: a }}, {first}, out: {{ from: last, sink: middle }} }}\n  \
+         second:\n    flow:\n      middle: {{ source: middle }}\n      \
+         sums: {{ from: middle, window: {{ {window} }}, aggregate: sum(event), into: long }}\n      \
+         out: {{ from: sums, sink: sums }}\n"
+    );
+    let finding = found(&manifest).into_iter().find(|finding| finding.code == "flow::unordered-source")?;
+    Some(format!("{:?}", finding.help))
+}
+
+#[test]
+fn a_topic_is_ordered_if_one_task_writes_each_partition() {
+    let (filter, minute) = ("last: { from: a, filter: event > 0 }", "tumbling: 1m");
+    assert_eq!((help(4, filter, minute), help(8, filter, minute)), (None, None));
+    for (partitions, first, expected) in [
+        (6, filter, "4 partitions or a multiple"),
+        (4, "last: { from: a, key_by: event.to_string() }", "move stage `sums` into processor `first`"),
+        (4, "k: { from: a, key_by: event.to_string() }, last: { from: k, aggregate: count(), into: long }", "move"),
+        (4, "b: { source: b }, last: { merge: [a, b] }", "a topic of its own"),
+    ] {
+        assert!(help(partitions, first, minute).is_some_and(|help| help.contains(expected)), "{first}");
+    }
+}
+
+#[test]
+fn disorder_passes_through_a_processor_that_only_copies() {
+    let manifest = "\
+defaults: { topics: { partitions: 4 } }
+topics: { a: &t { key: string, value: long }, b: *t, c: *t, sums: *t }
+processors:
+  first: { flow: { a: { source: a }, k: { from: a, key_by: event.to_string() }, out: { from: k, sink: b } } }
+  second: { flow: { b: { source: b }, out: { from: b, sink: c } } }
+  third:
+    flow:
+      c: { source: c }
+      sums: { from: c, window: { tumbling: 1m }, aggregate: sum(event), into: long }
+      out: { from: sums, sink: sums }
+";
+    let findings = found(manifest).into_iter().filter(|finding| finding.code == "flow::unordered-source");
+    let expected = "stage `sums` depends on topic `b`, which processor `first` writes out of event-time order";
+    assert_eq!(findings.map(|finding| finding.message).collect::<Vec<_>>(), [expected]);
+}
+
+#[test]
+fn delayed_results_need_a_grace_period_unless_their_windows_nest() {
+    let minutes = "last: { from: a, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }";
+    assert_eq!((help(4, minutes, "tumbling: 1h"), help(4, minutes, "tumbling: 90s, grace: 1m")), (None, None));
+    assert!(help(4, minutes, "tumbling: 90s").is_some_and(|help| help.contains("at least 60s")));
+}
+
+#[test]
+fn a_window_waits_for_the_grace_period_of_an_eager_window_upstream() {
+    let delay = |grace: &str| {
+        let loaded = load_section(&format!(
+            "topics: {{ a: {{ key: string, value: long }}, b: {{ key: string, value: long }} }}\n\
+             processors:\n  p:\n    flow:\n      a: {{ source: a }}\n      \
+             hours: {{ from: a, window: {{ tumbling: 1h, grace: 10m }}, aggregate: count(), into: long }}\n      \
+             all: {{ from: hours, key_by: '\"all\"' }}\n      \
+             most: {{ from: all, window: {{ tumbling: 1h, {grace}emit: final }}, aggregate: max(event), into: long }}\n      \
+             out: {{ from: most, sink: b }}\n"
+        ));
+        let topology = loaded.topology.expect("it is a manifest");
+        let (_, processor) = topology.processors().next().expect("it has a processor");
+        processor.event_time().watermarks.last().map(|watermark| watermark.delay)
+    };
+    let minutes = |count| Some(Duration::from_mins(count));
+    assert_eq!(["", "grace: 4m, ", "grace: 20m, "].map(delay), [minutes(10), minutes(6), minutes(0)]);
+}
+
+#[test]
+fn producer_limits_are_in_their_ranges() {
+    let codes = |key: &str| -> Vec<&str> {
+        let topics = "topics: { a: { key: string, value: long }, b: { key: string, value: long } }";
+        let flow = "flow: { a: { source: a }, out: { from: a, sink: b } }";
+        let loaded = load_section(&format!("{topics}\nprocessors: {{ p: {{ {key}, {flow} }} }}\n"));
+        loaded.diagnostics.iter().map(|finding| finding.code).collect()
+    };
+    assert!(codes("max_producer_delay: 1h, max_clock_skew: 1d").is_empty());
+    for key in ["max_producer_delay: 0s", "max_producer_delay: 365d", "max_clock_skew: 0s", "max_clock_skew: 2d"] {
+        assert_eq!(codes(key).len(), 1, "{key}");
+    }
+}
