@@ -7,7 +7,7 @@
 //! * [`fetch`]: takes fetched records in batches.
 //! * [`write`](mod@write): a producer with batched delivery reports.
 //! * [`outgoing`], [`report`]: its records and its delivery reports.
-//! * [`transactions`]: its transactions.
+//! * [`transactions`]: the offsets in its transactions.
 //! * [`headers`]: record headers as bytes.
 //! * [`topic_ids`]: fetches topic ids. [`group_members`](mod@group_members): describes a consumer group.
 //! * [`delete_records`]: deletes processed records.
@@ -32,6 +32,7 @@ mod topic_ids;
 mod transactions;
 mod write;
 
+pub(crate) use auth::kafka::TransactionError;
 pub(crate) use delete_records::DeleteRecords;
 pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
@@ -43,5 +44,5 @@ pub(crate) use outgoing::CombineFn;
 pub(crate) use outgoing::{Compaction, Outgoing};
 pub(crate) use report::{Receipt, Report, Reports};
 pub(crate) use topic_ids::{TopicId, TopicIds};
-pub(crate) use transactions::{GroupMetadata, TransactionError};
+pub(crate) use transactions::GroupMetadata;
 pub(crate) use write::{Refused, Writer, WriterContext};

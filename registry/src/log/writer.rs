@@ -5,7 +5,7 @@
 //! schemas.
 //!
 //! A transaction is never aborted by hand: a session that failed is dropped, and the next one to open settles what it
-//! left behind.
+//! left behind. A session also fails when one of its requests may still reach a broker: the next session fences that request.
 //!
 //! # After a writer that was killed
 //!
@@ -20,16 +20,16 @@
 //! reports of the deliveries are not all collected: so a session collects them, on a thread of its own, before it
 //! commits.
 
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
-use std::thread;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use auth::kafka::Authenticated;
+use auth::kafka::{RawProducer, TransactionError};
 use rdkafka::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
-use rdkafka::error::{KafkaError, RDKafkaErrorCode};
-use rdkafka::message::{DeliveryResult, Message as _, OwnedHeaders};
-use rdkafka::producer::{BaseRecord, Producer as _, ProducerContext, ThreadedProducer};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::message::OwnedHeaders;
 
 use super::reader::Replica;
 use super::{PARTITION, Quiet, client_config, denied, transactional_id};
@@ -52,6 +52,9 @@ const IMPATIENT: usize = 4;
 /// How long a delivery that is reported may still count as under way: the time of a few instructions.
 const COLLECTING: Duration = Duration::from_micros(20);
 
+/// The maximum time that the thread of a session blocks in one poll.
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
+
 /// A message for the log.
 #[derive(Debug)]
 pub(crate) struct Message {
@@ -61,8 +64,20 @@ pub(crate) struct Message {
 
 /// The one writer of the log, until another one opens.
 pub(crate) struct Session {
-    producer: Authenticated<ThreadedProducer<Acks>>,
+    producer: Arc<RawProducer<Acks>>,
+    /// The thread that collects the delivery reports.
+    poller: Option<JoinHandle<()>>,
     config: ServerConfig,
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.producer.purge();
+        self.acks().is_closed.store(true, Ordering::Release);
+        self.producer.wake();
+        // A panic of the thread has already been reported.
+        self.poller.take().map(JoinHandle::join);
+    }
 }
 
 impl std::fmt::Debug for Session {
@@ -75,7 +90,8 @@ impl Session {
     /// Fences every other session on the topic, and settles the transaction that it may have left open.
     pub(crate) fn open(config: &ServerConfig, deadline: Instant) -> Result<Self, Failure> {
         let opened = (0..IMPATIENT).find_map(|_| match Self::opened(config, deadline, PATIENCE) {
-            Err(Failure::Kafka(error)) if is_not_yet(&error) => None,
+            // Nobody answered in time, or the last response was to ask again.
+            Err(Failure::Transaction(error)) if error.is_retryable => None,
             opened => Some(opened),
         });
         let opened = opened.unwrap_or_else(|| Self::opened(config, deadline, Duration::MAX));
@@ -83,18 +99,32 @@ impl Session {
     }
 
     fn opened(config: &ServerConfig, deadline: Instant, patience: Duration) -> Result<Self, Failure> {
-        let producer: Authenticated<ThreadedProducer<Acks>> = client_config(config)
+        let mut client = client_config(config);
+        client
             .set("transactional.id", transactional_id(config))
             .set("transaction.timeout.ms", TRANSACTION_TIMEOUT_MS)
             .set("message.timeout.ms", config.write_timeout.as_millis().min(15_000).to_string())
             .set("message.max.bytes", MESSAGE_MAX_BYTES)
             .set("linger.ms", "0")
-            .set("retry.backoff.ms", "20")
-            .create_with_context(Acks::default())?;
+            .set("retry.backoff.ms", "20");
+        let producer = Arc::new(RawProducer::new(&client, Acks::default())?);
+        let polled = Arc::clone(&producer);
+        let poller = thread::Builder::new().name("log-producer".to_owned()).spawn(move || {
+            let acks = polled.client().context();
+            while !acks.is_closed.load(Ordering::Acquire) {
+                polled.poll_offsets(POLL_TIMEOUT, |outcome| acks.report(outcome));
+            }
+        });
+        let poller = poller.map_err(|error| KafkaError::ClientCreation(format!("cannot start a thread: {error}")))?;
+        let session = Self { producer, poller: Some(poller), config: config.clone() };
         // Looked up first: without a broker at hand the search for the coordinator pauses for half a second.
-        producer.client().fetch_metadata(Some(&config.topic), remaining(deadline)?)?;
-        producer.init_transactions(remaining(deadline)?.min(patience))?;
-        Ok(Self { producer, config: config.clone() })
+        session.producer.client().fetch_metadata(Some(&config.topic), remaining(deadline)?)?;
+        session.producer.init_transactions(remaining(deadline)?.min(patience))?;
+        Ok(session)
+    }
+
+    fn acks(&self) -> &Acks {
+        self.producer.client().context()
     }
 
     /// Commits the messages as one transaction, and gives the offset of the last one.
@@ -126,20 +156,14 @@ impl Session {
 
     fn append(&self, messages: &[Message], replica: &Replica, deadline: Instant) -> Result<i64, Failure> {
         self.producer.begin_transaction()?;
-        let acks = self.producer.context();
+        let acks = self.acks();
         acks.expect(messages.len());
         for Message { encoded, headers } in messages {
-            let mut record = BaseRecord::to(&self.config.topic).partition(PARTITION).key(&encoded.key);
-            if let Some(value) = &encoded.value {
-                record = record.payload(value);
-            }
-            if let Some(headers) = headers {
-                record = record.headers(headers.clone());
-            }
-            self.producer.send(record).map_err(|(error, _)| error)?;
+            let place = (self.config.topic.as_str(), PARTITION);
+            self.producer.send(place, &encoded.key, encoded.value.as_deref(), headers.as_ref())?;
         }
         let offset = acks.wait(replica, deadline)?;
-        while self.producer.in_flight_count() > 0 {
+        while self.producer.in_flight() > 0 {
             remaining(deadline)?;
             thread::sleep(COLLECTING);
         }
@@ -173,23 +197,27 @@ pub(crate) enum Failure {
     /// The cluster does not allow it; what to do about that.
     Denied(String),
     Kafka(KafkaError),
+    Transaction(TransactionError),
 }
 
 impl Failure {
+    fn code(&self) -> Option<RDKafkaErrorCode> {
+        match self {
+            Self::Kafka(error) => error.rdkafka_error_code(),
+            Self::Transaction(error) => Some(error.code),
+            Self::Fenced | Self::Late | Self::Denied(_) => None,
+        }
+    }
+
     fn with_advice(self, config: &ServerConfig) -> Self {
-        let advice = match &self {
-            Self::Kafka(error) => error.rdkafka_error_code().and_then(|code| denied::advice(config, code)),
-            _ => None,
-        };
-        advice.map_or(self, Self::Denied)
+        self.code().and_then(|code| denied::advice(config, code)).map_or(self, Self::Denied)
     }
 
     /// Whether what was to be written is the reason.
     pub(crate) fn is_of_the_records(&self) -> bool {
         use RDKafkaErrorCode as Code;
-        let Self::Kafka(error) = self else { return false };
         matches!(
-            error.rdkafka_error_code(),
+            self.code(),
             Some(Code::MessageSizeTooLarge | Code::InvalidMessageSize | Code::InvalidRecord | Code::PolicyViolation)
         )
     }
@@ -201,10 +229,10 @@ impl Failure {
             Self::Fenced => unwritten("another registry keeps writing to the same topic"),
             Self::Late => unwritten("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => unwritten(&advice),
-            Self::Kafka(error) => match error.rdkafka_error_code() {
+            Self::Kafka(_) | Self::Transaction(_) => match self.code() {
                 Some(RDKafkaErrorCode::MessageSizeTooLarge) => Refusal::SchemaTooLarge,
                 Some(RDKafkaErrorCode::OperationTimedOut) => unwritten("the Kafka cluster does not answer"),
-                _ => unwritten(&error.to_string()),
+                _ => unwritten(&self.to_string()),
             },
         }
     }
@@ -217,24 +245,21 @@ impl std::fmt::Display for Failure {
             Self::Late => f.write_str("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => f.write_str(advice),
             Self::Kafka(error) => error.fmt(f),
+            Self::Transaction(error) => write!(f, "Transaction error: {error}"),
         }
     }
 }
 
 impl From<KafkaError> for Failure {
     fn from(error: KafkaError) -> Self {
-        let code = match &error {
-            KafkaError::Transaction(error) => Some(error.code()),
-            other => other.rdkafka_error_code(),
-        };
-        if code.is_some_and(is_fencing) { Self::Fenced } else { Self::Kafka(error) }
+        if error.rdkafka_error_code().is_some_and(is_fencing) { Self::Fenced } else { Self::Kafka(error) }
     }
 }
 
-/// Whether a session did not open in its time: nobody answered, or what was answered last is to ask again.
-fn is_not_yet(error: &KafkaError) -> bool {
-    // The metadata come first and have their own limit: only the session is asked for again.
-    matches!(error, KafkaError::Transaction(error) if error.is_retriable())
+impl From<TransactionError> for Failure {
+    fn from(error: TransactionError) -> Self {
+        if is_fencing(error.code) { Self::Fenced } else { Self::Transaction(error) }
+    }
 }
 
 fn is_fencing(code: RDKafkaErrorCode) -> bool {
@@ -252,6 +277,7 @@ fn remaining(deadline: Instant) -> Result<Duration, Failure> {
 struct Acks {
     progress: Mutex<Delivery>,
     moved: Condvar,
+    is_closed: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -276,6 +302,20 @@ impl Acks {
         *self.lock() = Delivery { outstanding: messages, ..Delivery::default() };
     }
 
+    /// Records the offset or the error of one message.
+    fn report(&self, outcome: KafkaResult<i64>) {
+        let mut delivery = self.lock();
+        delivery.outstanding = delivery.outstanding.saturating_sub(1);
+        match outcome {
+            Ok(offset) => delivery.last_offset = delivery.last_offset.max(offset),
+            // The first failure is the cause; what is purged after it names the purge.
+            Err(error) => delivery.failure = delivery.failure.take().or(Some(error)),
+        }
+        if delivery.is_done() {
+            self.moved.notify_all();
+        }
+    }
+
     /// Waits until all messages are delivered, for the offset of the last one.
     fn wait(&self, replica: &Replica, deadline: Instant) -> Result<i64, Failure> {
         let mut delivery = self.lock();
@@ -298,22 +338,5 @@ impl ClientContext for Acks {
 
     fn error(&self, error: KafkaError, reason: &str) {
         Quiet.error(error, reason);
-    }
-}
-
-impl ProducerContext for Acks {
-    type DeliveryOpaque = ();
-
-    fn delivery(&self, result: &DeliveryResult<'_>, (): ()) {
-        let mut delivery = self.lock();
-        delivery.outstanding = delivery.outstanding.saturating_sub(1);
-        match result {
-            Ok(message) => delivery.last_offset = delivery.last_offset.max(message.offset()),
-            // The first failure is the cause; what is purged after it names the purge.
-            Err((error, _)) => delivery.failure = delivery.failure.take().or_else(|| Some(error.clone())),
-        }
-        if delivery.is_done() {
-            self.moved.notify_all();
-        }
     }
 }

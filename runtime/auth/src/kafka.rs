@@ -2,11 +2,14 @@
 //!
 //! librdkafka reads a certificate only once, and the Rust client refreshes a token only while it is polled, without SASL
 //! extensions. `handshake` and `oauthbearer` close these gaps, and `rebootstrap` reconnects a client that has lost all of its
-//! brokers. These three modules are the only `unsafe` code of the crate.
+//! brokers. `producer` is the client of every transactional writer, and `epoch` protects it from delayed requests. These
+//! modules are the only `unsafe` code of the crate.
 
+mod epoch;
 #[cfg(feature = "tls")]
 mod handshake;
 mod oauthbearer;
+mod producer;
 mod rebootstrap;
 
 use std::ffi::CString;
@@ -20,6 +23,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext, StreamCons
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::producer::{FutureProducer, Producer as _, ProducerContext, ThreadedProducer};
 
+pub use self::producer::{RawProducer, TransactionError};
 use crate::Credentials;
 use crate::token::Subscription;
 

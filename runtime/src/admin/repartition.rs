@@ -60,7 +60,8 @@ pub(super) async fn run(
     let inputs = layout.inputs.clone();
     let recovery = blocking(|| Recovery::new(layout, &driver.config, driver.service.ending()))?;
     // What is read from here on must not change, so the group is locked first.
-    let transactions = if request.dry_run { None } else { Some(Transactions::begin(&processor, &inputs, &driver)?) };
+    let mut transactions =
+        if request.dry_run { None } else { Some(Transactions::begin(&processor, &inputs, &driver)?) };
     let (offsets, mut grown) = (blocking(|| recovery.offsets())?, Vec::new());
     for topics in &processor.streams.topics {
         grown.extend(Growth::find(&processor, topics, &recovery, &driver)?);
@@ -71,6 +72,9 @@ pub(super) async fn run(
     for growth in &grown {
         let mut entries = vec![0; growth.topics.changelogs.len()];
         for (&partition, &placement) in &growth.pending {
+            if let Some(open) = transactions.as_mut().filter(|open| open.transaction.needs_new_epoch()) {
+                (open.writer, open.transaction) = Transactions::connect(&processor, &driver)?;
+            }
             let split = Split { growth, partition, placement, writer: transactions.as_ref().map(|open| &open.writer) };
             let write = async || if request.no_move { split.accept() } else { split.copy(&driver, &mut entries).await };
             Transactions::run(transactions.as_ref(), &offsets, write).await?;
@@ -168,15 +172,23 @@ impl Transactions {
         driver: &Driver<RepartitionRequest>,
     ) -> Result<Self, ServiceError> {
         driver.require_inactive_group()?;
+        let partitions = driver.partitions(inputs)?.len();
+        let (writer, transaction) = Self::connect(processor, driver)?;
+        let lock = block_in_place(|| GroupLock::join(&driver.config, inputs, partitions, driver.service.ending()))?;
+        Ok(Self { writer, transaction, lock })
+    }
+
+    /// Creates a producer with a new epoch. This also aborts the transaction of a run that was killed.
+    fn connect(
+        processor: &Processor,
+        driver: &Driver<RepartitionRequest>,
+    ) -> Result<(StateWriter, TransactionWriter), ServiceError> {
         let outputs = processor.application.outputs();
         let mut config = config::transactional_config(&driver.service, &outputs, driver.group);
         config.set("transaction.timeout.ms", TRANSACTION_TIMEOUT).set("message.timeout.ms", TRANSACTION_TIMEOUT);
-        let (writer, partitions) =
-            (StateWriter::connect(&config, &outputs, &driver.service)?, driver.partitions(inputs)?.len());
-        // This also aborts the transaction of a run that was killed.
+        let writer = StateWriter::connect(&config, &outputs, &driver.service)?;
         let transaction = block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map_err(not_moved)?;
-        let lock = block_in_place(|| GroupLock::join(&driver.config, inputs, partitions, driver.service.ending()))?;
-        Ok(Self { writer, transaction, lock })
+        Ok((writer, transaction))
     }
 
     /// Commits what `write` writes. A dry run has no transactions.

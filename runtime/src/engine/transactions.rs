@@ -8,11 +8,13 @@
 //! * `writers`: the two transactional clients.
 //! * `refused`: finds the record that a broker refuses.
 //! * `fenced`: replaces clients that are fenced or have failed.
+//! * `torn`: stops the service if a transaction has ended too early.
 //! * `memory`: bounds the pending commits while the brokers are slow.
 
 mod fenced;
 mod memory;
 mod refused;
+mod torn;
 mod writers;
 
 use std::collections::BTreeMap;
@@ -442,8 +444,23 @@ impl Committing {
         Ok(())
     }
 
+    /// Begins a transaction. If a request of the client may still reach a broker, a new client fences that request first.
+    fn begin(&mut self) -> Result<(), Aborted> {
+        self.attempted = 0;
+        if self.writer().needs_new_epoch() {
+            tracing::info!(
+                "a transactional request was repeated or got no response; continuing with a new producer epoch"
+            );
+            self.writers.replace_current(&self.producer).map_err(Aborted::Fatal)?;
+            self.with_retries(|| self.writer().init(CALL_TIMEOUT)).map_err(|error| Aborted::Fatal(fatal(&error)))?;
+        }
+        Ok(self.writer().begin()?)
+    }
+
     fn abort(&self) -> Result<(), ServiceError> {
-        self.with_retries(|| self.writer().abort(CALL_TIMEOUT)).map_err(|error| fatal(&error))?;
+        let aborted = self.with_retries(|| self.writer().abort(CALL_TIMEOUT));
+        self.require_intact()?;
+        aborted.map_err(|error| fatal(&error))?;
         self.forget_failures();
         Ok(())
     }
@@ -456,8 +473,7 @@ impl Committing {
 
     /// Runs one transaction. Returns the number of pending commits that it included.
     fn try_commit(&mut self, extent: TransactionExtent) -> Result<usize, Aborted> {
-        self.attempted = 0;
-        self.writer().begin()?;
+        self.begin()?;
         match extent {
             TransactionExtent::All => self.write_all()?,
             TransactionExtent::First { singly_from } => self.write_first(singly_from)?,

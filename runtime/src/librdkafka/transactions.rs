@@ -1,11 +1,11 @@
-//! The transactions of a writer, which include a consumer's offsets.
+//! Adds a consumer's offsets to the transaction of a writer.
 
 use std::ffi::CStr;
-use std::fmt;
 use std::ptr::NonNull;
 use std::time::Duration;
 
-use rdkafka::bindings::{self, rd_kafka_consumer_group_metadata_t, rd_kafka_error_t};
+use auth::kafka::TransactionError;
+use rdkafka::bindings::{self, rd_kafka_consumer_group_metadata_t};
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 
 use super::offsets::Offsets;
@@ -82,34 +82,7 @@ impl Drop for GroupMetadata {
     }
 }
 
-/// The error of a transactional call.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TransactionError {
-    pub(crate) reason: String,
-    /// The client is permanently unusable.
-    pub(crate) is_fatal: bool,
-    /// The call can be retried.
-    pub(crate) is_retryable: bool,
-}
-
-impl fmt::Display for TransactionError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.reason)
-    }
-}
-
 impl<C: WriterContext> Writer<C> {
-    /// Fences any earlier process with the same transactional id, and ends its open transaction.
-    pub(crate) fn init_transactions(&self, timeout: Duration) -> Result<(), TransactionError> {
-        // SAFETY: the client is alive.
-        outcome(unsafe { bindings::rd_kafka_init_transactions(self.client().native_ptr(), milliseconds(timeout)) })
-    }
-
-    pub(crate) fn begin_transaction(&self) -> Result<(), TransactionError> {
-        // SAFETY: as above.
-        outcome(unsafe { bindings::rd_kafka_begin_transaction(self.client().native_ptr()) })
-    }
-
     /// Adds a consumer's offsets to the transaction, each with the same metadata.
     pub(crate) fn send_offsets(
         &self,
@@ -120,34 +93,15 @@ impl<C: WriterContext> Writer<C> {
     ) -> Result<(), TransactionError> {
         let (client, timeout) = (self.client().native_ptr(), milliseconds(timeout));
         let (offsets, group) = (Offsets::with_metadata(offsets, offset_metadata), group.0.as_ptr());
-        // SAFETY: the client, the offsets and the metadata are alive, and only read.
-        outcome(unsafe { bindings::rd_kafka_send_offsets_to_transaction(client, offsets.as_ptr(), group, timeout) })
-    }
-
-    pub(crate) fn commit_transaction(&self, timeout: Duration) -> Result<(), TransactionError> {
-        // SAFETY: as above.
-        outcome(unsafe { bindings::rd_kafka_commit_transaction(self.client().native_ptr(), milliseconds(timeout)) })
-    }
-
-    pub(crate) fn abort_transaction(&self, timeout: Duration) -> Result<(), TransactionError> {
-        // SAFETY: as above.
-        outcome(unsafe { bindings::rd_kafka_abort_transaction(self.client().native_ptr(), milliseconds(timeout)) })
-    }
-}
-
-fn outcome(error: *mut rd_kafka_error_t) -> Result<(), TransactionError> {
-    if error.is_null() {
-        return Ok(());
-    }
-    // SAFETY: we own the error, which is alive until it is destroyed here; its message is copied first.
-    unsafe {
-        let converted = TransactionError {
-            reason: CStr::from_ptr(bindings::rd_kafka_error_string(error)).to_string_lossy().into_owned(),
-            is_fatal: bindings::rd_kafka_error_is_fatal(error) != 0,
-            is_retryable: bindings::rd_kafka_error_is_retriable(error) != 0,
-        };
-        bindings::rd_kafka_error_destroy(error);
-        Err(converted)
+        // SAFETY: the client, the offsets and the metadata are alive, and only read. We own the result.
+        unsafe {
+            TransactionError::check(bindings::rd_kafka_send_offsets_to_transaction(
+                client,
+                offsets.as_ptr(),
+                group,
+                timeout,
+            ))
+        }
     }
 }
 

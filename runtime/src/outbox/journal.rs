@@ -77,6 +77,11 @@ impl Journal {
         Ok(Self { atomic, group: name, topic })
     }
 
+    /// Whether the journal must be opened again before its next transaction, to fence a request that may still reach a broker.
+    pub(super) fn needs_new_epoch(&self) -> bool {
+        self.atomic.needs_new_epoch()
+    }
+
     /// Builds the mark for the next transaction from a unique id.
     pub(super) fn mark(&self, unique: &str) -> String {
         format!("{unique}{MARK_SEPARATOR}{}", self.topic)

@@ -93,12 +93,16 @@ impl<D: Storage> Relay<D> {
         let mut connection = answer(self.options.connect()).await?;
         let Some(noted) = self.take_place(&mut connection).await? else { return Ok(()) };
         self.service.waits_quietly(Need::Outbox, "the outbox relay is waiting for the cluster");
-        let journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
+        let mut journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
         let is_written =
             noted.ids != NO_IDS && journal.has_committed(&noted.mark, &self.service, &self.shared.encoder)?;
         let mut written = if is_written { noted.ids } else { NO_IDS.to_owned() };
         let mut tries = Attempts::new();
         loop {
+            // This fences any other relay, so it precedes the check in the database that this one is still active.
+            if journal.needs_new_epoch() {
+                journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
+            }
             let is_finishing = self.finishing.is_set();
             let mark = journal.mark(&unique());
             let next = D::next(&mut connection, self.shared.name, &self.me, &written, &mark, tries.most);

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::Producer;
-use super::transactor::Transactor;
+use super::transactor::{TORN, Transactor};
 use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
 use crate::record::error::SendError;
 
@@ -32,6 +32,11 @@ impl TransactionWriter {
         Ok(new)
     }
 
+    /// Whether the next transaction needs a writer with a new producer, because a request of this one may still reach a broker.
+    pub(crate) fn needs_new_epoch(&self) -> bool {
+        self.writer().needs_new_epoch()
+    }
+
     /// Begins the next transaction.
     pub(crate) fn open(&self) -> Result<(), TransactionError> {
         self.writer().begin()
@@ -50,15 +55,25 @@ impl TransactionWriter {
         metadata: &str,
         group: &GroupMetadata,
     ) -> Result<(), TransactionError> {
-        with_retries(|| self.writer().send_offsets(offsets, metadata, group, CALL_TIMEOUT))?;
+        self.unless_torn(with_retries(|| self.writer().send_offsets(offsets, metadata, group, CALL_TIMEOUT)))?;
         with_retries(|| self.writer().commit(CALL_TIMEOUT))
     }
 
     /// Aborts the transaction.
     pub(crate) fn abort(&self) -> Result<(), TransactionError> {
-        with_retries(|| self.writer().abort(CALL_TIMEOUT))?;
+        self.unless_torn(with_retries(|| self.writer().abort(CALL_TIMEOUT)))?;
         self.producer.shared.client.lost().take();
         Ok(())
+    }
+
+    /// Replaces the outcome of a call if the transaction is torn. That is also logged, because the caller may have an earlier error.
+    fn unless_torn(&self, outcome: Result<(), TransactionError>) -> Result<(), TransactionError> {
+        if !self.writer().is_torn() {
+            return outcome;
+        }
+        tracing::error!("{TORN}; the next attempt may write that part twice");
+        let (code, reason) = (RDKafkaErrorCode::InvalidTransactionalState, TORN.to_owned());
+        Err(TransactionError { code, reason, is_fatal: true, is_retryable: false })
     }
 
     fn writer(&self) -> &dyn Transactor {

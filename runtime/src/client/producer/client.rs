@@ -23,7 +23,7 @@ use super::acks::{AckBatch, AckRegistry};
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::{Limits, Refusal};
 use super::lost::Lost;
-use super::transactor::Turn;
+use super::transactor::{TransactionReports, Turn};
 use crate::client::config;
 use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
 use crate::record::error::SendError;
@@ -87,7 +87,7 @@ impl ProducerClient {
             SingleRecordWriter { config: config.clone(), state: Arc::clone(&state), writer: OnceLock::new() };
         // A second client cannot take part in the transactions of the first.
         let resender = config.get("transactional.id").is_none().then_some(resender);
-        let callbacks = Callbacks { state: Arc::clone(&state), resender };
+        let callbacks = Callbacks::new(&state, resender);
         let writer = PolledWriter::new(config, topics, callbacks)?;
         let mut tasks = JoinSet::new();
         // For a transactional client, the commit thread handles fatal errors, and may replace the client.
@@ -109,7 +109,7 @@ impl ProducerClient {
             config.set("transactional.id", turn.transactional_id(id));
         }
         let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
-        PolledWriter::new(&config, &topics, Callbacks { state: Arc::clone(&self.state), resender: None })
+        PolledWriter::new(&config, &topics, Callbacks::new(&self.state, None))
     }
 
     pub(crate) fn writer(&self) -> &PolledWriter {
@@ -245,9 +245,14 @@ pub(crate) struct Callbacks {
     state: Arc<ClientState>,
     /// Resends the records of a rejected batch. `None` for a client that is transactional or sends single records.
     resender: Option<SingleRecordWriter>,
+    pub(super) transaction: TransactionReports,
 }
 
 impl Callbacks {
+    fn new(state: &Arc<ClientState>, resender: Option<SingleRecordWriter>) -> Self {
+        Self { state: Arc::clone(state), resender, transaction: TransactionReports::default() }
+    }
+
     fn resender(&self) -> Option<&Writer<Callbacks>> {
         self.resender.as_ref()?.writer.get()?.as_ref().map(|polled| &*polled.writer)
     }
@@ -275,7 +280,9 @@ impl WriterContext for Callbacks {
         let mut ack_batch = AckBatch::new(&self.state.ack_registry);
         let mut written = WrittenRange { topic: 0, partition: 0, end: 0, count: 0, state: &self.state };
         for (report, receipt) in reports {
-            match (report.outcome(), &self.resender) {
+            let outcome = report.outcome();
+            self.transaction.add(&outcome);
+            match (outcome, &self.resender) {
                 (Ok((partition, offset)), _) => {
                     written.add(report.topic, partition, offset);
                     match receipt {
@@ -398,7 +405,7 @@ impl SingleRecordWriter {
         }
         let mut config = self.config.clone();
         config.set("batch.num.messages", "1");
-        let callbacks = Callbacks { state: Arc::clone(&self.state), resender: None };
+        let callbacks = Callbacks::new(&self.state, None);
         match PolledWriter::new(&config, &topics, callbacks) {
             Ok(polled) => Some(polled),
             Err(error) => {

@@ -1,5 +1,6 @@
 //! The interface of a transactional client, implemented by librdkafka and by the simulation in tests.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
@@ -7,10 +8,17 @@ use rdkafka::error::RDKafkaErrorCode;
 use super::client::PolledWriter;
 use crate::librdkafka::{GroupMetadata, Outgoing, Receipt, TransactionError};
 
+/// Describes a transaction for which [`Transactor::is_torn`] holds.
+pub(crate) const TORN: &str = "a transaction is torn: the brokers ended it before its commit was requested \
+                               (INVALID_TXN_STATE), so a part of its output may be committed without its offsets";
+
 /// A client that writes transactions. All methods block; those with a `limit` block for at most that long.
 pub(crate) trait Transactor: Send + Sync {
     /// Fences any earlier process with the same transactional id, and ends its open transaction.
     fn init(&self, limit: Duration) -> Result<(), TransactionError>;
+
+    /// Whether a request of an earlier transaction may still reach a broker. Only a new client can begin the next one then.
+    fn needs_new_epoch(&self) -> bool;
 
     fn begin(&self) -> Result<(), TransactionError>;
 
@@ -36,6 +44,9 @@ pub(crate) trait Transactor: Send + Sync {
     /// Whether the client is fenced, because the brokers have aborted one of its transactions or know a newer client.
     fn is_fenced(&self) -> bool;
 
+    /// Whether the brokers ended the last transaction when it had records, but its commit was not requested yet.
+    fn is_torn(&self) -> bool;
+
     /// Whether the client has failed with an error that a new client with the same configuration would get too.
     fn is_rejected(&self) -> bool {
         false
@@ -51,13 +62,43 @@ pub(crate) trait Transactor: Send + Sync {
     }
 }
 
+/// What the delivery reports of a client show about its last transaction.
+#[derive(Debug, Default)]
+pub(super) struct TransactionReports {
+    /// Whether it has acknowledged records, and its commit was not requested.
+    has_uncommitted: AtomicBool,
+    /// Whether a broker refused a record because the transaction had ended.
+    has_ended: AtomicBool,
+}
+
+impl TransactionReports {
+    #[inline]
+    pub(super) fn add<T>(&self, outcome: &Result<T, RDKafkaErrorCode>) {
+        match outcome {
+            Ok(_) => self.has_uncommitted.store(true, Ordering::Release),
+            Err(RDKafkaErrorCode::InvalidTransactionalState) => self.has_ended.store(true, Ordering::Release),
+            Err(_) => {}
+        }
+    }
+
+    fn clear(&self) {
+        self.has_uncommitted.store(false, Ordering::Release);
+        self.has_ended.store(false, Ordering::Release);
+    }
+}
+
 impl Transactor for PolledWriter {
     fn init(&self, limit: Duration) -> Result<(), TransactionError> {
-        self.writer.init_transactions(limit)
+        self.writer.raw.init_transactions(limit)
+    }
+
+    fn needs_new_epoch(&self) -> bool {
+        self.writer.raw.needs_new_epoch()
     }
 
     fn begin(&self) -> Result<(), TransactionError> {
-        self.writer.begin_transaction()
+        self.writer.context().transaction.clear();
+        self.writer.raw.begin_transaction()
     }
 
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode> {
@@ -79,15 +120,27 @@ impl Transactor for PolledWriter {
     }
 
     fn commit(&self, limit: Duration) -> Result<(), TransactionError> {
-        self.writer.commit_transaction(limit)
+        self.writer.context().transaction.clear();
+        self.writer.raw.commit_transaction(limit)
     }
 
     fn abort(&self, limit: Duration) -> Result<(), TransactionError> {
-        self.writer.abort_transaction(limit)
+        self.writer.raw.abort_transaction(limit)
     }
 
     fn is_fenced(&self) -> bool {
         matches!(self.writer.client().fatal_error(), Some((RDKafkaErrorCode::Fenced, _)))
+    }
+
+    fn is_torn(&self) -> bool {
+        let TransactionReports { has_uncommitted, has_ended } = &self.writer.context().transaction;
+        has_uncommitted.load(Ordering::Acquire)
+            && match self.writer.client().fatal_error() {
+                Some((RDKafkaErrorCode::InvalidTransactionalState, _)) => true,
+                // A transaction that timed out is aborted as a whole.
+                Some((RDKafkaErrorCode::Fenced, _)) => false,
+                _ => has_ended.load(Ordering::Acquire),
+            }
     }
 
     fn is_rejected(&self) -> bool {

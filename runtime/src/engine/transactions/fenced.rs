@@ -30,6 +30,7 @@ impl Committing {
     /// stop.
     pub(super) fn recover(&mut self, error: ServiceError) -> Result<(), ServiceError> {
         let ServiceError::Fatal { reason } = &error else { return Err(error) };
+        self.require_intact()?;
         // During a shutdown the id may belong to the process that succeeds this one.
         if self.writer().is_rejected() || (self.writer().is_fenced() && self.ending.is_set()) {
             return Err(error);

@@ -79,9 +79,7 @@ impl Committing {
     /// Answers the pending probes. No transaction is open.
     pub(super) fn answer_probes(&mut self) -> Result<(), ServiceError> {
         while let Some(Probe { record, answer }) = self.probes.pop() {
-            self.attempted = 0;
-            let begun = self.writer().begin().map_err(Aborted::from);
-            let written = begun.and_then(|()| record.each(|_, record| self.write_one(record)));
+            let written = self.begin().and_then(|()| record.each(|_, record| self.write_one(record)));
             // The task may have ended meanwhile.
             match written.and_then(|()| self.flush()) {
                 Ok(()) => drop(answer.send(Ok(()))),

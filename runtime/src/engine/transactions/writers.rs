@@ -31,6 +31,16 @@ impl Writers {
         Ok(Self { first, since: Some(now), ..Self::of(producer)? })
     }
 
+    /// Replaces the client for the current transaction with a new one, which is not initialized yet.
+    pub(super) fn replace_current(&mut self, producer: &Producer) -> Result<(), ServiceError> {
+        let new = producer.shared.client.transactor(self.turn)?;
+        match self.turn {
+            Turn::First => self.first = Some(new),
+            Turn::Second => self.second = new,
+        }
+        Ok(())
+    }
+
     /// The client for the current transaction.
     pub(super) fn current<'a>(&'a self, producer: &'a Producer) -> &'a dyn Transactor {
         match (self.turn, &self.first) {

@@ -1,0 +1,120 @@
+//! Finds out whether a request of a producer's epoch may still reach a broker.
+//!
+//! In Kafka's first transaction protocol, a request names its producer and its epoch, but not its transaction (KIP-890). After
+//! a timeout or a disconnect, librdkafka sends a request again without telling the caller. If the first copy then arrives
+//! late, it acts on whichever transaction is open: an `EndTxn` commits or aborts a part of it, and a `TxnOffsetCommit` or a
+//! `Produce` adds to it. Brokers refuse that copy once the producer has a newer epoch.
+//!
+//! librdkafka calls the two interceptors of this module on the thread of the connection, before it retries or completes a
+//! request. So their verdict is final when a commit or an abort returns, and it costs no request.
+#![expect(unsafe_code, reason = "librdkafka is a C library")]
+
+use std::ffi::{CStr, c_char, c_int, c_void};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rdkafka::bindings::{self, rd_kafka_conf_t, rd_kafka_t};
+use rdkafka::config::NativeClientConfig;
+use rdkafka::types::RDKafkaRespErr;
+
+const INTERCEPTOR: &CStr = c"topology-epoch";
+const NO_ERROR: RDKafkaRespErr = RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR;
+
+/// The API keys of the requests that act on the open transaction.
+const PRODUCE: i16 = 0;
+const ADD_PARTITIONS_TO_TXN: i16 = 24;
+const ADD_OFFSETS_TO_TXN: i16 = 25;
+const END_TXN: i16 = 26;
+const TXN_OFFSET_COMMIT: i16 = 28;
+
+/// What has happened to the requests of one client.
+#[derive(Debug, Default)]
+pub(super) struct EpochWatch {
+    /// Whether an `EndTxn` was sent since the last transaction began.
+    has_sent_end: AtomicBool,
+    is_retired: AtomicBool,
+}
+
+impl EpochWatch {
+    /// Watches the client that is created from `config`.
+    ///
+    /// # Safety
+    ///
+    /// The watch must outlive that client.
+    pub(super) unsafe fn install(self: &Arc<Self>, config: &NativeClientConfig) {
+        let watch = Arc::as_ptr(self).cast_mut().cast();
+        // SAFETY: the configuration is alive, and copies the name. The call fails only for a name that it has already.
+        unsafe {
+            bindings::rd_kafka_conf_interceptor_add_on_new(config.ptr(), INTERCEPTOR.as_ptr(), Some(on_new), watch)
+        };
+    }
+
+    /// Whether a request got no response, or a transaction was ended more than once.
+    pub(super) fn is_retired(&self) -> bool {
+        self.is_retired.load(Ordering::SeqCst)
+    }
+
+    /// Records that the next `EndTxn` belongs to a new transaction.
+    pub(super) fn begin_transaction(&self) {
+        self.has_sent_end.store(false, Ordering::SeqCst);
+    }
+}
+
+unsafe extern "C" fn on_new(
+    client: *mut rd_kafka_t,
+    _: *const rd_kafka_conf_t,
+    watch: *mut c_void,
+    _: *mut c_char,
+    _: usize,
+) -> RDKafkaRespErr {
+    // SAFETY: the client is being created, which is when it accepts interceptors.
+    unsafe {
+        bindings::rd_kafka_interceptor_add_on_request_sent(client, INTERCEPTOR.as_ptr(), Some(on_request), watch);
+        bindings::rd_kafka_interceptor_add_on_response_received(client, INTERCEPTOR.as_ptr(), Some(on_response), watch)
+    }
+}
+
+/// An error response does not prove that an `EndTxn` has no effect: it may come from a proxy that has forwarded the request.
+unsafe extern "C" fn on_request(
+    _: *mut rd_kafka_t,
+    _: c_int,
+    _: *const c_char,
+    _: i32,
+    api: i16,
+    _: i16,
+    _: i32,
+    _: usize,
+    watch: *mut c_void,
+) -> RDKafkaRespErr {
+    // SAFETY: this is the pointer of `install`, and the watch outlives the client.
+    let watch = unsafe { &*watch.cast::<EpochWatch>() };
+    if api == END_TXN && watch.has_sent_end.swap(true, Ordering::SeqCst) {
+        watch.is_retired.store(true, Ordering::SeqCst);
+    }
+    NO_ERROR
+}
+
+/// Also called for a request that ends without a response. `error` is then the client's own, and never that of a broker.
+unsafe extern "C" fn on_response(
+    _: *mut rd_kafka_t,
+    _: c_int,
+    _: *const c_char,
+    _: i32,
+    api: i16,
+    _: i16,
+    _: i32,
+    _: usize,
+    _: i64,
+    error: RDKafkaRespErr,
+    watch: *mut c_void,
+) -> RDKafkaRespErr {
+    // An abort purges the requests that were not sent yet.
+    let is_unanswered = !matches!(error, NO_ERROR | RDKafkaRespErr::RD_KAFKA_RESP_ERR__PURGE_QUEUE);
+    if is_unanswered
+        && matches!(api, PRODUCE | ADD_PARTITIONS_TO_TXN | ADD_OFFSETS_TO_TXN | END_TXN | TXN_OFFSET_COMMIT)
+    {
+        // SAFETY: as above.
+        unsafe { &*watch.cast::<EpochWatch>() }.is_retired.store(true, Ordering::SeqCst);
+    }
+    NO_ERROR
+}
