@@ -20,10 +20,10 @@ use crate::engine::worker::TaskContext;
 use crate::librdkafka::partitions::partition_of;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
-use crate::service::readiness::Need;
 use crate::streams::erased::StateType;
 use crate::streams::operator::global_table::follow::ended;
 use crate::streams::state::key::KeyLayout;
+use crate::streams::state::restore::RestoreInProgress;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// The topics of a stateful sub-topology, which all have the same number of partitions.
@@ -80,11 +80,11 @@ impl StateTopics {
 }
 
 /// Checks the placement of restored state, and returns what its changelogs must record. In an added partition, waits until the task is
-/// halted, which it is before state can be moved.
+/// halted, which it is before state can be moved. That wait ends `restore`, and has its own reason in the readiness.
 pub(crate) async fn verify(
     guard: &Arc<CheckpointGuard>,
     topics: StateTopics,
-    stores: &mut Checkpointed,
+    (stores, restore): (&mut Checkpointed, &mut Option<RestoreInProgress>),
     (partition_state, task_context): (&PartitionState, &TaskContext),
 ) -> Result<Option<Placement>, ServiceError> {
     let (topics, partition) = (Arc::new(topics), partition_state.partition());
@@ -121,8 +121,8 @@ pub(crate) async fn verify(
         "partition {partition} of `{}` was added, and waits for its state: run `topology processors repartition {service}`",
         input.0
     );
-    tracing::warn!("{reason}");
-    task_context.readiness.waits(Need::State, reason);
+    let _stall = task_context.readiness.stall(reason);
+    *restore = None;
     partition_state.halted().await;
     Ok(None)
 }

@@ -1,7 +1,7 @@
 //! A client that fetches topic metadata and committed offsets, without waiting for open transactions. Every call
 //! blocks.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::time::Duration;
 
@@ -68,6 +68,16 @@ impl Probe {
         if partitions.is_empty() {
             return Ok(Vec::new());
         }
+        self.offsets_of_cached_leaders(partitions, which).or_else(|_| {
+            // The client caches metadata for minutes, and does not refresh it for an added partition or a new leader.
+            for topic in partitions.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>() {
+                self.0.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
+            }
+            self.offsets_of_cached_leaders(partitions, which)
+        })
+    }
+
+    fn offsets_of_cached_leaders(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
         let mut asked = list(partitions);
         asked.set_all_offsets(which)?;
         let found = self.0.offsets_for_times(asked, REQUEST_TIMEOUT)?;

@@ -72,8 +72,9 @@ impl Lifecycle for StreamTask {
             {
                 let inputs: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
                 let topics = StateTopics::of(self.state_type, inputs.clone());
+                let restored = (&mut task_state.stores, &mut task_state.waiting);
                 task_state.placement =
-                    placement::verify(guard, topics, &mut task_state.stores, (partition_state, task_context)).await?;
+                    placement::verify(guard, topics, restored, (partition_state, task_context)).await?;
                 let is_moved = task_state.placement.is_some_and(|placement| placement.original.is_some());
                 task_state.checked_inputs =
                     (0..inputs.len()).filter(|index| is_moved && !guard.is_internal(inputs[*index])).collect();
