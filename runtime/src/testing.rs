@@ -117,6 +117,8 @@ pub struct Harness {
     written: Written,
     dead_letters: Vec<DeadLetter>,
     retries: u64,
+    /// Why each record was skipped.
+    skip_reasons: Vec<String>,
     /// The tasks with new records, each identified by the first topic of its sub-topology and its partition.
     runnable: VecDeque<(&'static str, i32)>,
     now: Duration,
@@ -133,8 +135,8 @@ trait TestState: Any + Send + Sync {
     /// The topics that are read outside the group: global tables, and the events of an aggregate.
     fn side_inputs(&self) -> Vec<&TopicSchemas>;
 
-    /// Applies records of a side input.
-    fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome;
+    /// Applies records of a side input, and adds the reason for each that it skips.
+    fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>, skip_reasons: &mut Vec<String>) -> Outcome;
 
     /// Publishes the end offsets of `inputs` before a task runs.
     fn publish_ends(&self, topics: &topics::Topics, inputs: &mut dyn Iterator<Item = &'static str>);
@@ -201,6 +203,7 @@ impl Harness {
             written: Written { ids: ids.clone(), ..Written::default() },
             dead_letters: Vec::new(),
             retries: 0,
+            skip_reasons: Vec::new(),
             runnable: VecDeque::new(),
             now: Duration::ZERO,
             heard: BTreeMap::new(),

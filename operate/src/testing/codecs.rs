@@ -47,7 +47,9 @@ impl Schemas for DeclaredSchemas {
 
 impl TopicCodecs {
     pub(super) fn of(topology: &Topology) -> Result<Self, Failure> {
-        let subjects = topology.subjects();
+        let (mut subjects, mut external) = (topology.subjects(), topology.external_subjects());
+        external.retain(|subject| subjects.iter().all(|own| own.name != subject.name));
+        subjects.extend(external);
         // A registry gives a schema one id in all its subjects, so that equal keys have equal bytes and the same
         // partition.
         let mut first_ids = BTreeMap::new();

@@ -112,7 +112,9 @@ pub(super) fn failures(service: &Service, test: &Test, output: &TestOutput, code
         // A record that was not processed may be the cause.
         first.labels.extend(output.failures.iter().map(|(step, failure)| {
             let message = match failure {
-                RecordFailure::Skipped => "skipped".to_owned(),
+                // The runtime of an earlier release gives no reason.
+                RecordFailure::Skipped(reason) if reason.is_empty() => "skipped".to_owned(),
+                RecordFailure::Skipped(reason) => format!("skipped: {reason}"),
                 RecordFailure::DeadLettered(reason) | RecordFailure::Stopped(reason) => {
                     format!("dead-lettered: {reason}")
                 }

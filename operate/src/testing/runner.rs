@@ -44,7 +44,7 @@ pub(super) struct OutputRecord {
 /// The outcome of a record that was not processed.
 #[derive(Debug)]
 pub(super) enum RecordFailure {
-    Skipped,
+    Skipped(String),
     DeadLettered(String),
     Stopped(String),
 }
@@ -146,7 +146,7 @@ fn as_given(record: OutputRecord, step: Option<usize>, script: &Script) -> Outpu
 fn failure(outcome: &Value) -> Option<RecordFailure> {
     let reason = || outcome["reason"].as_str().unwrap_or_default().to_owned();
     match outcome["outcome"].as_str()? {
-        "skipped" => Some(RecordFailure::Skipped),
+        "skipped" => Some(RecordFailure::Skipped(reason())),
         "given_up" => Some(RecordFailure::DeadLettered(reason())),
         "stopped" => Some(RecordFailure::Stopped(reason())),
         _ => None,

@@ -84,6 +84,8 @@ pub(crate) struct TaskContext {
     pub(crate) transactions: Option<Arc<Transactions>>,
     /// How long the input has been idle when a task starts. Only tests set it.
     pub(crate) quiet: Option<Duration>,
+    /// Receives the reason for each skipped record. Only tests set it.
+    pub(crate) skip_reasons: Option<std::sync::mpsc::Sender<String>>,
     /// Whether the task yields after each fetch, so that a backlog does not starve the tasks of an application.
     pub(crate) yields: bool,
     pub(crate) context: Context,
@@ -107,6 +109,7 @@ impl TaskContext {
             permits: None,
             transactions: None,
             quiet: None,
+            skip_reasons: None,
             yields: false,
             context,
             ending: Shutdown::new(),

@@ -25,7 +25,7 @@ impl Harness {
         if self.side_input(topic).is_some()
             && let Some(state) = &mut self.state
         {
-            return state.feed(topic, records);
+            return state.feed(topic, records, &mut self.skip_reasons);
         }
         for record in records {
             let task = (self.route(topic).co_partitioned_topics()[0], record.partition);
@@ -53,11 +53,13 @@ impl Harness {
     /// Runs the task of a partition, for its uncommitted records or after it has been idle for `quiet`.
     pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), quiet: Option<Duration>) -> Outcome {
         let (ending, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
+        let (skip_reasons, skipped) = std::sync::mpsc::channel();
         let task_context = Arc::new(TaskContext {
             on_error: self.on_error,
             failure_router: self.failure_router.clone(),
             ending: ending.clone(),
             quiet,
+            skip_reasons: Some(skip_reasons),
             ..TaskContext::plain(context(self.info), Arc::clone(&metrics))
         });
         if let Some(state) = &self.state {
@@ -93,6 +95,7 @@ impl Harness {
             }
         }
         self.retries += metrics.retries();
+        self.skip_reasons.extend(skipped.try_iter());
         let is_aside =
             |topic: &str| self.failure_router.as_ref().is_some_and(|failure_router| failure_router.has(topic));
         let (failed, written): (Vec<_>, Vec<_>) =

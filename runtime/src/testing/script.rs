@@ -100,7 +100,9 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
             let record = document("", &OwnedRecord { key, value, timestamp, ..OwnedRecord::default() });
             writeln!(output, "{}", json!({ "rejected": record, "reason": reason }))?;
         }
-        writeln!(output, "{}", json!({ "outcomes": outcomes.iter().map(told).collect::<Vec<_>>() }))?;
+        let skipped = harness.skip_reasons.drain(..).map(|reason| json!({ "outcome": "skipped", "reason": reason }));
+        let all: Vec<Value> = skipped.chain(outcomes.iter().filter_map(told)).collect();
+        writeln!(output, "{}", json!({ "outcomes": all }))?;
         if matches!(outcomes.last(), Some(Outcome::Stopped(_))) {
             break;
         }
@@ -113,14 +115,15 @@ fn strange(line: &Value) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("invalid test protocol line: {line}"))
 }
 
-fn told(outcome: &Outcome) -> Value {
-    match outcome {
+/// `None` for skipped records: one outcome can stand for several of them, so they are reported by their reasons.
+fn told(outcome: &Outcome) -> Option<Value> {
+    Some(match outcome {
         Outcome::Done => json!({ "outcome": "done" }),
-        Outcome::Skipped => json!({ "outcome": "skipped" }),
+        Outcome::Skipped => return None,
         Outcome::Later(_) => json!({ "outcome": "later" }),
         Outcome::GivenUp(reason) => json!({ "outcome": "given_up", "reason": reason }),
         Outcome::Stopped(reason) => json!({ "outcome": "stopped", "reason": reason }),
-    }
+    })
 }
 
 impl Harness {

@@ -33,12 +33,13 @@ impl TestState for StreamState {
         self.shared.side_inputs().collect()
     }
 
-    fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
+    fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>, skip_reasons: &mut Vec<String>) -> Outcome {
         let OfflineState { kept, globals, past, .. } = &self.shared;
         if let Some(table) = globals.get(topic) {
             // A record that cannot be decoded leaves the table unchanged.
             let put = |record: OwnedRecord| {
-                if table.put(&RawRecord::given(&record)).is_err() {
+                if let Err(failure) = table.put(&RawRecord::given(&record)) {
+                    skip_reasons.push(failure.to_string());
                     return Outcome::Skipped;
                 }
                 self.global_rows.push((topic, record));

@@ -289,6 +289,7 @@ impl Member {
                 permits: permits.clone(),
                 transactions: membership.transactions.clone(),
                 quiet: None,
+                skip_reasons: None,
                 context: service.context(),
                 ending: service.ending().clone(),
                 registry: service.registry().clone(),

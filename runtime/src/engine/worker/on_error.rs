@@ -3,6 +3,7 @@
 //! Usually the failure is known while the record is processed. With transactions, a topic may refuse an output much
 //! later, when the commit thread writes many records together. [`Origins`] traces that output back to its input record.
 
+use std::fmt::Display;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task;
@@ -41,7 +42,7 @@ impl TaskContext {
         if self.on_error.then != Then::Skip {
             return Err(self.stop_error(topic, raw, failure));
         }
-        self.metrics.skipped();
+        self.count_skipped(failure);
         self.report_failure(topic, raw, &format!("skipped: {failure}"));
         Ok(())
     }
@@ -108,10 +109,17 @@ impl TaskContext {
         if self.failure_router.is_some() && self.on_error.then == Then::DeadLetter {
             self.metrics.dead();
         } else {
-            self.metrics.skipped();
+            self.count_skipped(&report);
         }
         tracing::warn!(partition, "{report}");
         self.readiness.note_error(report);
+    }
+
+    fn count_skipped(&self, reason: &dyn Display) {
+        self.metrics.skipped();
+        if let Some(reasons) = &self.skip_reasons {
+            reasons.send(reason.to_string()).ok();
+        }
     }
 
     /// The error that stops the service at a record. The record is delivered again after a restart.

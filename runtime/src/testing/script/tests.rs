@@ -110,6 +110,21 @@ fn a_record_is_tried_again_after_a_crash_and_then_given_up() {
 }
 
 #[test]
+fn every_skipped_record_has_its_reason() {
+    let picky = || {
+        let processor = Processor::new(INFO, "count").on_error(OnError { then: Then::Skip, ..OnError::default() });
+        processor.global(COUNTS).flow(WORDS, |_, word, _| Err(HandlerError::reject(format!("no {word}"))))
+    };
+    let skipped = |reason: &str| json!({ "outcome": "skipped", "reason": reason });
+    assert_eq!(answers(picky(), &[said("a")]), [json!({ "outcomes": [skipped("no a")] })]);
+    let backlog = answers(picky(), &[json!({ "backlog": true }), said("a"), said("b"), json!({ "backlog": false })]);
+    assert_eq!(backlog.last(), Some(&json!({ "outcomes": [skipped("no a"), skipped("no b")] })));
+    let row = json!({ "topic": "counts", "partition": 0, "key": BASE64.encode("k"), "value": BASE64.encode([0xff]) });
+    let outcome = &answers(picky(), &[row])[0]["outcomes"][0];
+    assert!(outcome["outcome"] == "skipped" && outcome["reason"].to_string().contains("UTF-8"), "{outcome}");
+}
+
+#[test]
 fn lines_of_another_version_are_refused() {
     let reader = || Processor::new(INFO, "count").flow(WORDS, |_, _, _| Ok(()));
     for lines in ["", "{}\n", "{\"ids\": {}}\n{\"sleep\": 5}\n", "{\"ids\": {}}\n{\"topic\": \"others\"}\n"] {
