@@ -4,6 +4,7 @@
 //! gives the types of keys and values that have no schema.
 
 mod group;
+mod replayable;
 mod schemas;
 mod decoded;
 mod encoders;

@@ -2,7 +2,7 @@
 
 mod replay;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use records::decode::{Decoder, Schemas};
 use records::letters::Letter;
@@ -28,6 +28,8 @@ pub struct DeadLetterQueue<'c> {
     /// The group and its service.
     pub owner: Owner,
     mailbox: Mailbox,
+    /// For a stateful processor, the only topics whose dead letters it can process again.
+    stateless_inputs: Option<BTreeSet<String>>,
 }
 
 /// Selects dead letters. An empty list matches all.
@@ -97,7 +99,8 @@ impl<'c> DeadLetterQueue<'c> {
 
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
         let mailbox = Mailbox::open(&context.cluster, &owner.dead_letter_topic(), &owner.retry_topic())?;
-        Ok(mailbox.map(|mailbox| Self { context, owner, mailbox }))
+        let stateless_inputs = context.stateless_inputs(&owner);
+        Ok(mailbox.map(|mailbox| Self { context, owner, mailbox, stateless_inputs }))
     }
 
     /// Calls `each` with every matching dead letter, without its content.
@@ -146,6 +149,11 @@ impl<'c> DeadLetterQueue<'c> {
         self.mailbox.is_replayed(&(place.topic.clone(), place.partition), place.offset)
     }
 
+    /// Whether a dead letter comes from a stateful task, which would refuse it in a replay.
+    pub(crate) fn needs_state(&self, letter: &Letter) -> bool {
+        needs_state(self.stateless_inputs.as_ref(), letter)
+    }
+
     /// Decodes a dead letter, with the headers that its record had before it failed.
     pub(crate) fn decode(
         &self,
@@ -177,6 +185,10 @@ impl<'c> DeadLetterQueue<'c> {
             content: Map::new(),
         }
     }
+}
+
+fn needs_state(stateless_inputs: Option<&BTreeSet<String>>, letter: &Letter) -> bool {
+    stateless_inputs.is_some_and(|topics| !topics.contains(&letter.origin.topic))
 }
 
 impl DlqFilter<'_> {

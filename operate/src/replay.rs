@@ -10,6 +10,7 @@ use records::letters::again;
 use records::read::Range;
 use records::{Point, Reader, Writer};
 use serde::Serialize;
+use topology::ir::Service;
 
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
@@ -78,6 +79,18 @@ pub fn range(
         .help("set `on_error: { then: dead_letter }` on the service, or omit `--to` to replay up to the end"));
     }
     let from = selection.resolve(context, &group, points.start)?;
+    if let Some((topic, _)) = from.keys().find(|(topic, _)| context.reaches_state(&group.owner, topic)) {
+        let remedy = if context.service_of(&group.owner).is_some_and(Service::is_aggregate) {
+            format!("resend the commands that still apply with `topology aggregates send {name} ID COMMAND`")
+        } else {
+            format!("run `topology replay {name}` without `--from` and `--to` to rebuild its state")
+        };
+        return Err(Failure::usage(format!(
+            "cannot replay a range of `{topic}` for `{name}`: its records reach a stateful stage, which has processed \
+             them already"
+        ))
+        .help(format!("{remedy}; nothing was sent")));
+    }
     let to = selection.resolve(context, &group, points.end)?;
     let partitions = from.into_iter().map(|(id, from)| {
         let to = to[&id].min(group.positions[&id].next());

@@ -42,22 +42,28 @@ fn site() -> Site {
 
 /// Writes a dead letter as the runtime does.
 fn give_up(client: &BaseProducer, failed: &Failed<'_>) {
+    dead_letter(client, ("billing", "orders"), failed);
+}
+
+/// The same for any service, and any topic that it reads.
+fn dead_letter(client: &BaseProducer, (service, topic): (&str, &str), failed: &Failed<'_>) {
+    let queue = format!("shop-{service}-dead-letters");
     let offset = failed.offset.to_string();
     let headers = [
         ("trace", "t1"),
-        ("topology-topic", "orders"),
+        ("topology-topic", topic),
         ("topology-partition", "1"),
         ("topology-offset", &offset),
         ("topology-timestamp", "1767225600000"),
         ("topology-tries", "6"),
         ("topology-kind", failed.kind),
         ("topology-error", failed.error),
-        ("topology-service", "billing"),
+        ("topology-service", service),
         ("topology-failed-at", "1767225601000"),
     ];
     let headers =
         headers.iter().fold(OwnedHeaders::new(), |all, (key, value)| all.insert(Header { key, value: Some(*value) }));
-    let letter = BaseRecord::to("shop-billing-dead-letters").key("o1").payload(failed.value).headers(headers);
+    let letter = BaseRecord::to(&queue).key("o1").payload(failed.value).headers(headers);
     client.send(letter).map_err(|(error, _)| error).expect("the queue has room");
 }
 
@@ -127,6 +133,59 @@ fn a_letter_is_handled_again_once_unless_asked_for_more() {
     replay(&["--again", "--kind", "poison"]);
     assert_eq!(retried().len(), 4);
     assert!(site.lines(&["dlq", "list"]).iter().all(|letter| letter["replayed"] == true));
+}
+
+/// `notes` feeds a stateful task directly, `orders` feeds one through a repartition topic, and `refunds` reaches no state.
+const STATEFUL: &str = "\
+processors:
+  tally:
+    on_error: { then: dead_letter }
+    flow:
+      notes:   { table: notes }
+      noted:   { from: notes, peek: event }
+      orders:  { source: orders }
+      by-id:   { from: orders, key_by: id }
+      counts:  { from: by-id, aggregate: count(), into: long }
+      refunds: { source: refunds }
+      seen:    { from: refunds, peek: event }
+consumers:
+";
+
+#[test]
+fn a_stateful_processor_is_sent_only_the_records_that_it_can_process() {
+    let site = Site::start();
+    site.redeclare(&[("consumers:\n", STATEFUL)]);
+    let client: BaseProducer =
+        ClientConfig::new().set("bootstrap.servers", &site.servers).create().expect("a client can be made");
+    let fail = |topic| {
+        dead_letter(&client, ("tally", topic), &Failed { offset: 0, kind: "rejected", error: "no", value: b"x" });
+        client.flush(Duration::from_secs(10)).expect("the cluster takes it");
+    };
+    let retried = || site.lines(&["topic", "tail", "shop-tally-retry", "--until-end"]);
+    let expect_refusal = |words: &[&str]| {
+        let outcome = site.run(words).expect_code(2);
+        assert!(outcome.stderr.contains("stateful") && outcome.stderr.contains("rebuild"), "{}", outcome.transcript());
+    };
+    fail("notes");
+    fail("shop-tally-by-id-repartition");
+    expect_refusal(&["dlq", "replay", "tally"]);
+    expect_refusal(&["dlq", "replay", "tally", "--dry-run"]);
+    let page = Console::start(&site, &[]).get("/dead-letters", None).1;
+    assert!(page.contains("cannot be replayed") && !page.contains("name=\"letter\""), "{page}");
+    fail("orders");
+    expect_refusal(&["dlq", "replay", "tally", "orders:1:0", "notes:1:0"]);
+    let range = |topic| ["replay", "tally", "--from", "earliest", "--to", "latest", "--topic", topic];
+    expect_refusal(&range("notes"));
+    expect_refusal(&range("orders"));
+    site.run(&range("refunds")).expect_code(0);
+    assert!(retried().is_empty());
+
+    let mixed = site.run(&["dlq", "replay", "tally"]).expect_code(0);
+    assert!(mixed.stderr.contains("`notes`, `shop-tally-by-id-repartition`"), "{}", mixed.transcript());
+    let origins: Vec<_> = retried().iter().map(|record| record["headers"]["topology-topic"].clone()).collect();
+    assert_eq!(origins, ["orders"]);
+    let letters = site.lines(&["dlq", "list", "tally"]);
+    assert!(letters.iter().all(|letter| letter["replayed"] == (letter["topic"] == "orders")), "{letters:#?}");
 }
 
 #[test]

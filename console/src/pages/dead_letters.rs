@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use monitoring::messages::{DETAILS, DlqErrors, ErrorGroup};
 use serde_json::Value;
 use topology::Topology;
+use topology::ir::Processor;
 
 use super::messages::record;
 use crate::ui::{self, Page, Section, Tile, Tone, View, badge, card, card_with, empty, encode, json, notice, units};
@@ -65,6 +66,16 @@ fn queue(view: &View, topology: Option<&Topology>, queue: &DlqErrors) -> Markup 
         ),
         Some(service) if service.command().is_some() || service.is_external() => {
             Some("Only generated services read a retry topic, so these dead letters cannot be replayed.")
+        }
+        Some(service)
+            if service.processor().is_some_and(Processor::has_state)
+                && groups.iter().any(|group| group.waiting > 0)
+                && groups.iter().all(|group| group.replayable.is_empty()) =>
+        {
+            Some(
+                "Stateful stages process their records in order, so their dead letters cannot be replayed. Fix the cause, \
+                 and rebuild the state with the command topology replay.",
+            )
         }
         _ => None,
     };

@@ -1,14 +1,16 @@
 //! Replays dead letters by copying them to the service's retry topic, where no other consumer sees them.
 //!
 //! Progress is recorded after each batch, so an interrupt duplicates at most one batch. A dead letter is not sent if
-//! its replay cannot be recorded.
+//! its replay cannot be recorded, or if it comes from a stateful task, which takes records only in the order of their partition.
+
+use std::collections::BTreeSet;
 
 use records::copy::Copier;
 use records::letters::{Letter, again};
 use records::{Place, Reader, Record, Writer};
 use serde::Serialize;
 
-use super::{DeadLetterQueue, DlqFilter};
+use super::{DeadLetterQueue, DlqFilter, needs_state};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
@@ -42,17 +44,36 @@ impl DeadLetterQueue<'_> {
     pub fn replay(mut self, options: DlqReplayOptions<'_>, observer: &dyn Observer) -> Result<DlqReplay, Failure> {
         self.check_replayable()?;
         let (name, mut replayed, mut skipped) = (self.owner.name().to_owned(), 0, 0);
+        let mut stateful = BTreeSet::new();
         interrupt::block_on(self.read(options.filter, |record, letter| {
             if letter.lacks_value() {
                 let text = format!("not replayed: the value of {} was too large to be dead-lettered", letter.origin);
                 observer.notify(Event::Warning(&text));
             } else if self.is_replayed(&record) && !options.again {
                 skipped += 1;
+            } else if self.needs_state(&letter) {
+                stateful.insert(format!("`{}`", letter.origin.topic));
             } else {
                 replayed += 1;
             }
             Ok(())
         }))?;
+        if !stateful.is_empty() {
+            let refusal = format!(
+                "cannot replay the dead letters of `{name}` from {}: they belong to stateful stages, which process \
+                 records only in the order of their partition",
+                Vec::from_iter(stateful).join(", ")
+            );
+            let remedy = format!(
+                "fix the cause, and run `topology replay {name} --restart`, which rebuilds the state from the source \
+                 topics, including these records. Or inspect them with `topology dlq show {name}`, and produce them \
+                 again as new source records"
+            );
+            if replayed == 0 || !options.filter.records.is_empty() {
+                return Err(Failure::usage(refusal).help(format!("{remedy}. Nothing was sent")));
+            }
+            observer.notify(Event::Warning(&format!("{refusal}. Only the others are replayed. For these, {remedy}")));
+        }
         if replayed > 0 && !options.dry_run {
             let sent = interrupt::block_on(self.send(options))?;
             if sent < replayed {
@@ -89,7 +110,7 @@ impl DeadLetterQueue<'_> {
 
     /// Copies the matching dead letters, and returns how many were sent.
     async fn send(&mut self, options: DlqReplayOptions<'_>) -> Result<usize, Failure> {
-        let Self { context, owner, mailbox } = self;
+        let Self { context, owner, mailbox, stateless_inputs } = self;
         let mut copier = Copier::new(Reader::open(&context.cluster, mailbox.ranges())?);
         let writer = Writer::connect(&context.cluster)?;
         let (retry_topic, before) = (owner.retry_topic(), mailbox.replayed.clone());
@@ -97,7 +118,8 @@ impl DeadLetterQueue<'_> {
             before.get(&(place.topic.clone(), place.partition)).is_some_and(|replayed| replayed.contains(place.offset))
         };
         let copy = |record: Record| {
-            Letter::of(&record).filter(|letter| options.filter.matches(letter) && !letter.lacks_value())?;
+            let letter = Letter::of(&record).filter(|letter| options.filter.matches(letter) && !letter.lacks_value());
+            letter.filter(|letter| !needs_state(stateless_inputs.as_ref(), letter))?;
             (options.again || !is_replayed(&record.place)).then(|| again(record, owner.name(), &retry_topic))
         };
         let mut sent = 0;

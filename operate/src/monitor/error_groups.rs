@@ -70,7 +70,7 @@ fn read(
             }
             let group = groups.entry(group_id(&letter.kind, &error));
             let group = group.or_insert_with_key(|id| PendingGroup::new(id, &letter.kind, query));
-            group.count(&letter, error, is_replayed);
+            group.count(queue, &letter, error, is_replayed);
             group.sample(record, letter);
             // The timeout applies only when the task yields.
             tokio::task::consume_budget().await;
@@ -108,14 +108,14 @@ impl PendingGroup {
         Self { summary, first: None, last: None, max_records, records: VecDeque::new() }
     }
 
-    fn count(&mut self, letter: &Letter, error: String, is_replayed: bool) {
+    fn count(&mut self, queue: &DeadLetterQueue<'_>, letter: &Letter, error: String, is_replayed: bool) {
         let summary = &mut self.summary;
         summary.error = if summary.count == 0 || summary.error == error { error } else { pattern(&error) };
         summary.count += 1;
         summary.waiting += usize::from(!is_replayed);
         self.first = self.first.into_iter().chain(letter.failed_at).min();
         self.last = self.last.max(letter.failed_at);
-        if !is_replayed && is_replayable(letter) && summary.replayable.len() < MAX_REPLAYABLE {
+        if !is_replayed && is_replayable(queue, letter) && summary.replayable.len() < MAX_REPLAYABLE {
             summary.replayable.push(letter.origin.to_string());
         }
     }
@@ -134,7 +134,7 @@ impl PendingGroup {
             let mut document = decoder.detailed(&record)?;
             document[DETAILS]["bytes"] = bytes.into();
             document[DETAILS]["is_value_omitted"] = (bytes > MAX_RECORD_BYTES).into();
-            document[DETAILS]["is_replayable"] = (is_replayable(&letter) && !queue.is_replayed(&record)).into();
+            document[DETAILS]["is_replayable"] = (is_replayable(queue, &letter) && !queue.is_replayed(&record)).into();
             document["dead_letter"] = json!(queue.summary(&record, letter));
             Ok(document)
         });
@@ -148,9 +148,13 @@ impl PendingGroup {
 }
 
 /// The origin comes from headers, which any producer can write, and is about to become part of a command.
-fn is_replayable(letter: &Letter) -> bool {
+fn is_replayable(queue: &DeadLetterQueue<'_>, letter: &Letter) -> bool {
     let origin = &letter.origin;
-    !letter.lacks_value() && origin.topic.parse::<TopicName>().is_ok() && origin.partition >= 0 && origin.offset >= 0
+    !letter.lacks_value()
+        && !queue.needs_state(letter)
+        && origin.topic.parse::<TopicName>().is_ok()
+        && origin.partition >= 0
+        && origin.offset >= 0
 }
 
 fn first_line(error: &str) -> String {

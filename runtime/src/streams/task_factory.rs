@@ -127,10 +127,14 @@ impl Route for InputRoute {
     fn handle_once<'a>(
         &'a self,
         _: &'a RawRecord<'a>,
-        _: &'a Context,
+        context: &'a Context,
         _: &'a mut AckTracker,
     ) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + 'a>> {
-        let error = HandlerError::reject("a record that changes state cannot be handled out of its partition's order");
+        let error = HandlerError::reject(format!(
+            "a record that changes state cannot be handled out of its partition's order; `topology replay {}` rebuilds \
+             the state from the source topics",
+            context.service().name
+        ));
         Box::pin(async move { Err(Failure::Handler(error)) })
     }
 
