@@ -8,6 +8,7 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use serde_json::json;
+use topology_tests::late_requests::{Proxy, Symptom};
 use topology_tests::poll;
 
 use crate::crash::{Told, check, view};
@@ -178,6 +179,19 @@ fn a_full_disk_refuses_writes_and_serves_reads_until_there_is_room() {
             other => Err(format!("{other:?}")),
         });
     assert_eq!(next, id + 1, "nothing of what was refused is in the log");
+}
+
+#[test]
+fn a_late_commit_cannot_end_a_later_write() {
+    let broker = broker::Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let proxy = Proxy::start(&broker.bootstrap_servers());
+    let cluster = Cluster::at(proxy.servers());
+    let registry = Registry::start(&cluster, &[]);
+    assert_eq!(registry.register("a", &record("A")), 1);
+    proxy.delay(1, Symptom::Disconnect);
+    assert_eq!((registry.register("b", &record("B")), registry.register("c", &record("C"))), (2, 3));
+    proxy.expect_refused(1, || registry.said());
+    assert_eq!(registry.get("/subjects"), json!(["a", "b", "c"]));
 }
 
 #[test]

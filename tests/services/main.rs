@@ -4,6 +4,7 @@
 //! kills are short unless `TOPOLOGY_TEST_KILLS` says how many kills there shall be: see `kills`.
 
 mod accounts;
+mod added_partitions;
 mod admin;
 #[cfg(feature = "tls")]
 mod authentication;
@@ -25,6 +26,7 @@ mod group_protocol;
 mod handlers;
 mod interchange;
 mod kills;
+mod late_requests;
 mod load;
 mod once;
 mod outbox;
@@ -100,6 +102,17 @@ const CLAIMS: &[Claim] = &[
         failures::poison_records_and_retry_topics_do_not_trip_the_circuit_breaker,
     ),
     ("a_copier_that_is_fenced_again_and_again_goes_on", recovery::a_copier_that_is_fenced_again_and_again_goes_on),
+    ("added_partitions::the_old_partitions_keep_running", added_partitions::the_old_partitions_keep_running),
+    (
+        "late_requests::a_late_commit_cannot_end_a_later_transaction",
+        late_requests::a_late_commit_cannot_end_a_later_transaction,
+    ),
+    (
+        "late_requests::two_hundred_late_commits_double_nothing_on_apache_kafka",
+        late_requests::two_hundred_late_commits_double_nothing_on_apache_kafka,
+    ),
+    ("late_requests::a_torn_transaction_stops_the_service", late_requests::a_torn_transaction_stops_the_service),
+    ("late_requests::an_outbox_relay_fences_its_late_commits", outbox::a_relay_fences_its_late_commits),
     ("a_copier_whose_end_txn_times_out_goes_on", recovery::a_copier_whose_end_txn_times_out_goes_on),
     (
         "a_copier_reconnects_after_metadata_without_brokers",

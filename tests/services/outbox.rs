@@ -18,6 +18,7 @@ use runtime::sqlx::{self, Connection as _, PgConnection, Postgres, Sqlite, Sqlit
 use runtime::{Context, ServiceInfo, Topic};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
+use topology_tests::late_requests::{Proxy, Symptom};
 use topology_tests::poll;
 
 use crate::admin;
@@ -146,6 +147,19 @@ pub(crate) fn what_is_committed_in_postgres_comes_once_and_in_order() {
 pub(crate) fn what_is_committed_in_sqlite_comes_once_and_in_order() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     survive::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()), 4);
+}
+
+pub(crate) fn a_relay_fences_its_late_commits() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let world = World::new::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()));
+    payments::<Sqlite>(&world.url);
+    world.registry.set_up(true);
+    let proxy = Proxy::start(&world.cluster.bootstrap_servers());
+    proxy.delay(3, Symptom::Disconnect);
+    let environment = [(DATABASE, world.url.as_str()), ("TOPOLOGY_SCHEMA_REGISTRY_URL", world.registry.url())];
+    let bank = Service::start("bank", &proxy.servers(), &environment);
+    proxy.expect_refused(3, || bank.said());
+    world.end::<Sqlite>([bank]);
 }
 
 /// A bank with its cluster and its registry.

@@ -47,6 +47,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "billing once" => billing(info("billing")).run(),
         "hasty" => hasty(info("hasty")).run(),
         "counter" => counts::counter(info("counter")).run(),
+        "meter" => crate::added_partitions::meter(info("meter")).run(),
         "census" => crate::budget::census(info("census")).run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),

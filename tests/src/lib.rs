@@ -7,6 +7,7 @@
 //! * [`browser`]: a browser, and what its page complains about.
 //! * [`kafka`]: Apache Kafka itself, to be compared with.
 //! * [`jars`]: Java libraries, to be compared with.
+//! * [`late_requests`]: a proxy that delivers commit requests late.
 //! * [`users`]: what becomes of a user, on any cluster.
 //! * [`owners`]: what becomes of what manifests make, on any cluster.
 //! * [`permissions`]: what `plan`, `apply` and `drift` do with limited ACLs, on any cluster.
@@ -27,6 +28,7 @@ pub mod fields;
 mod file_lock;
 pub mod jars;
 pub mod kafka;
+pub mod late_requests;
 pub mod owners;
 pub mod permissions;
 pub mod poll;

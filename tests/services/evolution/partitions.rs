@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use broker::{Fault, Mishap, RequestFault};
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
@@ -176,10 +177,14 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     });
     assert_eq!(admin::committed(&cluster, "site-counter", "visits", 4), None);
     fleet.stop();
+    // The first partition's commit is sent twice, so the others need a new producer epoch.
+    let lost = RequestFault::api("EndTxn", Mishap::LoseAnswer).times(1);
+    cluster.inject(Fault::Requests(lost)).expect("a fault can be injected");
     // The command builds the services, and runs one from the target directory.
     let lock = project::build_lock();
     let moved = poll::until("the instance has left the group", 120, || {
         let outcome = run(&grown, &["processors", "repartition", "counter"]);
+        assert!(!outcome.stderr.contains("cannot move the state"), "{}", outcome.transcript());
         if outcome.code == 0 { Ok(outcome.stdout) } else { Err(outcome.transcript()) }
     });
     drop(lock);

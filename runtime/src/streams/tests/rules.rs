@@ -40,6 +40,7 @@
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
 //! | 41 | a transaction with a lost record is never committed | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
 //! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
+//! | 43 | a late request does not act on a later transaction | `faults::a_late_request_does_not_act_on_a_later_transaction`, `services::late_requests` |
 //!
 //! Bad input, beside what `lint` and `plan` find:
 //!

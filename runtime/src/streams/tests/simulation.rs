@@ -1,7 +1,7 @@
 //! Exactly-once under faults: seeded runs of the real handlers, state and transactions against a simulated cluster.
 //!
 //! Instances are killed, evicted from their group and fenced. Partitions move in the middle of a commit. Requests,
-//! responses and records are lost, state files are damaged, and changelogs are compacted. Then the faults stop, and the
+//! responses and records are lost or late, state files are damaged, and changelogs are compacted. Then the faults stop, and the
 //! committed output must equal that of a sequential run. Only one thread runs at a time, and all decisions derive from
 //! the seed, so failures are reproducible.
 //!
@@ -77,6 +77,8 @@ struct Simulation {
     stalled: Option<Place>,
     /// How many steps are taken with faults.
     storm: usize,
+    /// The error of an instance that has detected the effect of a [`Fault::Duplicate`].
+    torn: Option<String>,
 }
 
 impl Simulation {
@@ -89,8 +91,20 @@ impl Simulation {
         let runtime = runtime.expect("a test may have a runtime");
         let (places, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
         let (input, stalled, storm) = (of_sales(input()), None, STORM);
-        let mut new =
-            Self { world, runtime, files, service, places, instances, processes: 0, topics, input, stalled, storm };
+        let mut new = Self {
+            world,
+            runtime,
+            files,
+            service,
+            places,
+            instances,
+            processes: 0,
+            topics,
+            input,
+            stalled,
+            storm,
+            torn: None,
+        };
         for slot in 0..INSTANCES {
             let instance = new.process(slot);
             new.instances.push(instance);
@@ -191,6 +205,11 @@ impl Simulation {
             let own: Vec<Place> = own.collect();
             self.places.extend(own.into_iter().map(|place| (place, None)));
             if let Some(error) = self.instances[slot].ending.error() {
+                if error.to_string().contains("is torn") && instance::lock(&self.world.met).contains(&Fault::Duplicate)
+                {
+                    self.torn = Some(error.to_string());
+                    return;
+                }
                 let is_damage = matches!(error, ServiceError::Disk(_) | ServiceError::CorruptStore(_));
                 assert!(is_damage || matches!(error, ServiceError::Fatal { .. }), "{error}");
                 self.kill(slot);

@@ -22,6 +22,15 @@ pub(super) struct Broker {
     pending: Vec<(usize, Place, Position)>,
     /// How many offsets have been sent.
     told: usize,
+    /// The requests that are in transit, each with the transactional id and the epoch of its sender.
+    late: Vec<(String, u32, LateRequest)>,
+}
+
+/// A request that arrives after its transaction has ended.
+#[derive(Debug)]
+pub(super) enum LateRequest {
+    End { is_commit: bool },
+    Offsets { member: (String, i32), positions: Vec<(Place, i64)> },
 }
 
 /// A committed offset. The later one wins, in whatever order transactions end.
@@ -156,6 +165,30 @@ impl Broker {
             self.end(transaction, Fate::Aborted);
         }
         Ok(())
+    }
+
+    /// Keeps a request in transit.
+    pub(super) fn delay(&mut self, (id, epoch): (&str, u32), request: LateRequest) {
+        self.late.push((id.to_owned(), epoch, request));
+    }
+
+    /// Whether a request of this transactional id is in transit.
+    pub(super) fn has_late(&self, id: &str) -> bool {
+        self.late.iter().any(|(of, ..)| of == id)
+    }
+
+    /// Lets the oldest such request act on the open transaction, unless it is fenced. Returns whether it has ended that.
+    pub(super) fn deliver_late(&mut self, id: &str) -> bool {
+        let Some(index) = self.late.iter().position(|(of, ..)| of == id) else { return false };
+        let (_, epoch, request) = self.late.remove(index);
+        match request {
+            _ if self.producers[id].open.is_none() => false,
+            LateRequest::End { is_commit } => self.finish(id, epoch, is_commit).is_ok(),
+            LateRequest::Offsets { member, positions } => {
+                self.add_positions((id, epoch), &member, &positions).ok();
+                false
+            }
+        }
     }
 
     fn end(&mut self, transaction: usize, fate: Fate) {

@@ -1,4 +1,4 @@
-//! A transactional producer for the simulated cluster, which loses requests and responses as a real one does.
+//! A transactional producer for the simulated cluster, which loses and repeats requests as a real one does.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::broker::{Fenced, Place};
+use super::broker::{Fenced, LateRequest, Place};
 use super::instance::lock;
 use super::world::{Fault, World};
 use crate::client::producer::transactor::Transactor;
@@ -24,6 +24,10 @@ pub(super) struct Client {
     pub(super) is_fenced: AtomicBool,
     /// Whether a transaction was ended, but the response was lost.
     pub(super) is_ended: AtomicBool,
+    /// Whether it has sent a request twice.
+    has_repeated: AtomicBool,
+    /// Whether a late request has ended its transaction. The brokers refuse the rest of that transaction.
+    is_torn: AtomicBool,
 }
 
 /// The process that a client is part of.
@@ -42,7 +46,7 @@ pub(super) struct Process {
 }
 
 fn failure(reason: &str, is_fatal: bool, is_retryable: bool) -> TransactionError {
-    TransactionError { reason: reason.to_owned(), is_fatal, is_retryable }
+    TransactionError { code: RDKafkaErrorCode::Fail, reason: reason.to_owned(), is_fatal, is_retryable }
 }
 
 impl Client {
@@ -54,6 +58,8 @@ impl Client {
             epoch: AtomicU32::new(0),
             is_fenced: AtomicBool::default(),
             is_ended: AtomicBool::default(),
+            has_repeated: AtomicBool::default(),
+            is_torn: AtomicBool::default(),
         }
     }
 
@@ -68,10 +74,31 @@ impl Client {
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(failure("fenced", true, false));
         }
+        if self.is_torn() {
+            return Err(failure("the transaction has ended", true, false));
+        }
         if self.process.world.fails(Fault::Silence, 12) {
             Err(failure("the request timed out", false, true))
         } else {
             Ok(())
+        }
+    }
+
+    /// Now and then, the first copy of a request stays in transit while the client sends another.
+    fn maybe_repeat(&self, request: impl FnOnce() -> LateRequest) {
+        let world = &self.process.world;
+        if world.fails(Fault::Delay, 12) {
+            world.broker().delay(self.own(), request());
+            self.has_repeated.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Now and then, a request in transit arrives.
+    fn maybe_deliver_late(&self) {
+        let world = &self.process.world;
+        let has_late = world.broker().has_late(&self.id);
+        if has_late && world.below(3) == 0 && world.broker().deliver_late(&self.id) {
+            self.is_torn.store(true, Ordering::Relaxed);
         }
     }
 
@@ -89,12 +116,17 @@ impl Client {
         let (id, epoch) = self.own();
         let world = &self.process.world;
         world.broker().finish(id, epoch, is_commit).map_err(|Fenced| self.fenced())?;
+        self.maybe_repeat(|| LateRequest::End { is_commit });
+        if is_commit && world.fails(Fault::Duplicate, 10) {
+            world.broker().delay(self.own(), LateRequest::End { is_commit });
+        }
         if world.fails(Fault::Silence, 10) {
             if world.fails(Fault::Expiry, 3) {
                 world.broker().expire(id);
                 return Err(self.fenced());
             }
             self.is_ended.store(true, Ordering::Relaxed);
+            self.has_repeated.store(true, Ordering::Relaxed);
             return Err(failure("the answer got lost", false, true));
         }
         Ok(())
@@ -109,7 +141,14 @@ impl Transactor for Client {
         Ok(())
     }
 
+    fn needs_new_epoch(&self) -> bool {
+        self.has_repeated.load(Ordering::Relaxed)
+    }
+
     fn begin(&self) -> Result<(), TransactionError> {
+        if self.needs_new_epoch() {
+            return Err(failure("the epoch is retired", true, false));
+        }
         if self.is_fenced() { Err(self.fenced()) } else { Ok(()) }
     }
 
@@ -125,7 +164,7 @@ impl Transactor for Client {
             return Err(RDKafkaErrorCode::QueueFull);
         }
         let topic = topics[record.topic];
-        if world.fails(Fault::LostRecord, 200) {
+        if self.is_torn() || world.fails(Fault::LostRecord, 200) {
             lock(lost).push(topic);
             return Ok(());
         }
@@ -144,6 +183,7 @@ impl Transactor for Client {
             Ok(end) => drop(lock(ends).insert(place, end)),
             Err(Fenced) => drop(self.fenced()),
         }
+        self.maybe_deliver_late();
         Ok(())
     }
 
@@ -168,6 +208,8 @@ impl Transactor for Client {
         let world = &self.process.world;
         let added = world.broker().add_positions(self.own(), &group.member(), &positions);
         added.map_err(|Fenced| self.fenced())?.map_err(|_| failure("another generation of the group", false, false))?;
+        self.maybe_deliver_late();
+        self.maybe_repeat(|| LateRequest::Offsets { member: group.member(), positions });
         if world.fails(Fault::Silence, 12) { Err(failure("the answer got lost", false, true)) } else { Ok(()) }
     }
 
@@ -181,6 +223,10 @@ impl Transactor for Client {
 
     fn is_fenced(&self) -> bool {
         self.is_fenced.load(Ordering::Relaxed)
+    }
+
+    fn is_torn(&self) -> bool {
+        self.is_torn.load(Ordering::Relaxed)
     }
 
     fn now(&self) -> Instant {

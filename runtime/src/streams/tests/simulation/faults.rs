@@ -65,6 +65,38 @@ fn a_transaction_that_is_aborted_leaves_nothing_in_the_state() {
 }
 
 #[test]
+fn a_late_request_does_not_act_on_a_later_transaction() {
+    // Lost records cause aborts, which are delayed too. They leave so few commits that some seeds delay nothing.
+    for faults in [&[Fault::Delay][..], &[Fault::Delay, Fault::LostRecord]] {
+        with_seeds(FEW_SEEDS, |seed| {
+            let world = Arc::new(World::new(seed).with_only(faults));
+            check(Arc::clone(&world), sales);
+            assert!(seed > 0 || instance::lock(&world.met).contains(&Fault::Delay), "no request was delayed");
+        });
+    }
+}
+
+#[test]
+fn a_torn_transaction_is_reported_and_not_written_again() {
+    with_seeds(FEW_SEEDS, |seed| {
+        let world = Arc::new(World::new(seed).with_only(&[Fault::Duplicate]));
+        let mut simulation = Simulation::of(Arc::clone(&world), sales, &[SALES.name()]);
+        let error = (0..10 * CALM).find_map(|_| {
+            if simulation.input.is_empty() {
+                simulation.input = of_sales(input());
+            }
+            simulation.step();
+            simulation.torn.take()
+        });
+        simulation.end();
+        assert!(error.as_ref().is_some_and(|error| error.contains("Its input is sales[")), "{error:?}");
+        let committed =
+            partitions().flat_map(|partition| world.broker().committed((TOTALS.name(), partition), 0, i64::MAX));
+        totals(&mut outputs([(TOTALS.name(), committed.collect())].into()), &TOTALS);
+    });
+}
+
+#[test]
 fn nothing_is_committed_of_which_a_record_was_lost() {
     check_with(&[Fault::LostRecord], sales);
 }

@@ -21,6 +21,10 @@ pub(super) enum Fault {
     Expiry,
     /// A request or its response is lost.
     Silence,
+    /// A request arrives after the client has sent it again.
+    Delay,
+    /// A commit request arrives a second time, unknown to the client. A service can only detect that, so a run must ask for it.
+    Duplicate,
     /// The queue of the producer is full.
     Congestion,
     /// The producer accepts a record, and fails it later.
@@ -105,6 +109,7 @@ impl World {
     /// Whether to inject a fault that occurs once in `times`.
     pub(super) fn fails(&self, fault: Fault, times: usize) -> bool {
         let times = match self.only {
+            None if fault == Fault::Duplicate => return false,
             None => times,
             Some(faults) if faults.contains(&fault) => times.div_ceil(5).max(10),
             Some(_) => return false,
