@@ -1,7 +1,7 @@
 //! Exactly-once under faults: seeded runs of the real handlers, state and transactions against a simulated cluster.
 //!
 //! Instances are killed, evicted from their group and fenced. Partitions move in the middle of a commit. Requests,
-//! responses and records are lost, state files are damaged, and changelogs are compacted. Then the faults stop, and the
+//! responses and records are lost or late, state files are damaged, and changelogs are compacted. Then the faults stop, and the
 //! committed output must equal that of a sequential run. Only one thread runs at a time, and all decisions derive from
 //! the seed, so failures are reproducible.
 //!
@@ -82,6 +82,8 @@ struct Simulation {
     stalled: Option<Place>,
     /// How many steps are taken with faults.
     storm: usize,
+    /// The error of an instance that has detected the effect of a [`Fault::Duplicate`].
+    torn: Option<String>,
 }
 
 impl Simulation {
@@ -107,6 +109,7 @@ impl Simulation {
             arrivals: Arrivals::default(),
             stalled,
             storm,
+            torn: None,
         };
         for slot in 0..INSTANCES {
             let instance = new.process(slot);
@@ -209,6 +212,11 @@ impl Simulation {
             let own: Vec<Place> = own.collect();
             self.places.extend(own.into_iter().map(|place| (place, None)));
             if let Some(error) = self.instances[slot].ending.error() {
+                if error.to_string().contains("is torn") && instance::lock(&self.world.met).contains(&Fault::Duplicate)
+                {
+                    self.torn = Some(error.to_string());
+                    return;
+                }
                 let is_damage = matches!(error, ServiceError::Disk(_) | ServiceError::CorruptStore(_));
                 assert!(is_damage || matches!(error, ServiceError::Fatal { .. }), "{error}");
                 self.kill(slot);
