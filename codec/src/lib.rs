@@ -19,7 +19,8 @@
 //! * `text`: values as Serde has them, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
-//! * `state_schema` and `placement`: the schemas and the partition count that changelogs record, behind the same feature.
+//! * `state_schema`, `state_identity` and `placement`: the schemas, the definition and the partition count that changelogs record,
+//!   behind the same feature.
 //!
 //! It does not resolve a writer's schema against a reader's.
 //!
@@ -47,6 +48,8 @@ pub mod dynamic;
 pub mod admin;
 #[cfg(feature = "admin")]
 pub mod state_schema;
+#[cfg(feature = "admin")]
+pub mod state_identity;
 #[cfg(feature = "admin")]
 pub mod placement;
 

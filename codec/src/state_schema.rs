@@ -5,11 +5,14 @@
 
 mod accumulator;
 mod chunk;
+mod field_names;
 
 use serde::{Deserialize, Serialize};
 
+use crate::state_identity::reordered;
 pub use accumulator::{Accumulator, Function, Mismatch};
 pub use chunk::Chunk;
+pub use field_names::LostField;
 
 /// The start of the key of a [`StateSchema`], with the format version. Its id follows as eight bytes.
 pub const SCHEMA_KEY: &[u8] = b"\xff\xfftopology-schema\x01";
@@ -98,6 +101,18 @@ impl StateSchema {
     /// Parses the value of a record; `None` if this release cannot.
     pub fn read(value: &[u8]) -> Option<Self> {
         serde_json::from_slice(value).ok()
+    }
+
+    /// Puts the functions of an aggregation into another order, which lists their positions. It changes nothing with fewer functions.
+    pub fn reorder(&mut self, order: &[usize]) {
+        let Some(Accumulator { definition, functions }) = &mut self.accumulator else { return };
+        // The definition starts with one entry for each function, which has no such separator.
+        let entries: Vec<&str> = definition.split(", ").collect();
+        if [entries.len(), functions.len(), self.rows.len()].iter().all(|length| *length >= order.len()) {
+            *definition = reordered(&entries, order).join(", ");
+            *functions = reordered(functions, order);
+            self.rows = reordered(&self.rows, order);
+        }
     }
 }
 

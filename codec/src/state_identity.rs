@@ -1,0 +1,313 @@
+//! The identity of a state store: everything beside its input records that its content depends on.
+//!
+//! Every changelog partition records the identity of its writer. `lint --against`, `plan` and the service all decide with
+//! [`StateIdentity::adopt`] whether a flow can continue with that state. The schemas of the values are recorded and compared separately,
+//! by [`state_schema`](crate::state_schema).
+//!
+//! Definitions are recorded as digests, so the strings that they are hashed from must never change.
+//!
+//! * `source`: Rust source as tokens, without comments and formatting.
+//! * `functions`: the items of a `functions` file that an expression can reach.
+
+mod functions;
+mod source;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+pub use functions::{FunctionIndex, Reachable};
+pub use source::{included_paths, references, tokens};
+
+/// The key of a [`StateIdentity`]. Its prefix is that of recorded offsets, which earlier releases skip in a restore.
+pub const KEY: &[u8] = b"\xff\xfftopology-offsets-identity";
+const VERSION: u8 = 1;
+
+/// Values by a description that can start a sentence. Only those that both versions have are compared.
+pub type Properties = BTreeMap<String, String>;
+
+/// What the content of one state store depends on. The value of its record is a version byte followed by JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StateIdentity {
+    /// The current name of its stage.
+    pub stage: String,
+    /// How its keys and values are encoded. Those of earlier versions stay in the record.
+    pub properties: Properties,
+    /// The grace period of its windows, in milliseconds.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub grace: u64,
+    /// The functions of an aggregation, in the order of their encodings.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub fields: Vec<AccumulatorField>,
+    /// The computations that it takes part in, by names that outlast the renaming of a stage.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub dependencies: BTreeMap<String, Dependency>,
+    /// The settings of the service, until it is [resolved](Self::resolve).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub settings: Vec<SettingValue>,
+    /// Whether the store had no entries when this was recorded.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_empty: bool,
+}
+
+/// One function in the accumulator of an aggregation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccumulatorField {
+    /// The field of its result; empty if that is the whole value.
+    pub name: String,
+    /// The earlier names of that field.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub aliases: Vec<String>,
+    /// A digest of the function and its type.
+    pub format: String,
+    /// A digest of its arguments.
+    pub arguments: String,
+}
+
+/// A computation that must give the same result as it did for the existing state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Dependency {
+    /// Why it must.
+    pub kind: DependencyKind,
+    /// The current name of the stage whose results would be wrong.
+    pub stage: String,
+    /// A digest of its definition, followed by those with the earlier names of renamed fields or topics.
+    pub digests: Vec<String>,
+    /// Its stages from the first to the last, each with a digest that includes its inputs. They serve only to name the change.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub steps: Vec<(String, String)>,
+    /// The functions, settings and details of schemas that its expressions use.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub properties: Properties,
+    /// The names in its expressions that lead to functions and settings, until it is [resolved](StateIdentity::resolve).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub names: Option<BTreeSet<String>>,
+}
+
+/// Why a store depends on a computation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DependencyKind {
+    /// A table has the rows of a topic.
+    Topic,
+    /// An aggregation retracts a row by computing it again.
+    Retractions,
+    /// A row is deleted from a table or a compacted topic only if it is computed to be there.
+    Deletions,
+    /// An aggregation compares new values with stored hashes or ranks.
+    Comparisons,
+}
+
+/// One setting of a service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettingValue {
+    /// The name of its field in Rust.
+    pub name: String,
+    /// Its value, if that is known.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub value: Option<String>,
+    /// Its default, unless the value is known to come from elsewhere.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub default: Option<String>,
+    /// Whether it is a secret, of which only a 16-bit digest is recorded.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_secret: bool,
+}
+
+/// Why a flow cannot continue with its state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IncompatibleEdit {
+    /// The stage whose results would be wrong.
+    pub stage: String,
+    /// What has changed, and why that matters.
+    pub reason: String,
+}
+
+impl StateIdentity {
+    /// The value of its record.
+    ///
+    /// # Panics
+    ///
+    /// Never: all its maps have strings as keys.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        [vec![VERSION], serde_json::to_vec(self).expect("it has only strings, numbers and lists")].concat()
+    }
+
+    /// Reads the value of a record; `None` if it is damaged or has a later format.
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        serde_json::from_slice(bytes.strip_prefix(&[VERSION])?).ok()
+    }
+
+    /// Completes a declared identity with the functions and the values of the settings that its expressions use. The service does
+    /// that itself, because both can change without a new run of `topology generate`.
+    #[must_use]
+    pub fn resolve(mut self, functions: &FunctionIndex<'_>) -> Self {
+        let settings = std::mem::take(&mut self.settings);
+        for dependency in self.dependencies.values_mut() {
+            let Some(names) = dependency.names.take() else { continue };
+            let reachable = functions.reachable(names.iter().map(String::as_str));
+            let is_used = |word: &str| names.contains(word) || reachable.words.contains(word);
+            if names.iter().map(String::as_str).chain(reachable.words.iter().copied()).any(is_settings) {
+                let used = settings.iter().filter(|setting| is_used(setting.name.trim_start_matches("r#")));
+                dependency.properties.extend(used.flat_map(SettingValue::properties));
+            }
+            dependency.properties.extend(reachable.properties());
+        }
+        self
+    }
+
+    /// Checks that a store with this identity can continue with state that has the identity `recorded`. Returns the identity of the
+    /// state from then on, whose fields stay in their recorded order.
+    ///
+    /// # Errors
+    ///
+    /// The first reason why results would be wrong.
+    pub fn adopt(&self, recorded: &Self) -> Result<Self, IncompatibleEdit> {
+        // Closed windows leave no entries, so this also applies to an empty store.
+        if self.grace > recorded.grace {
+            return Err(self.refuse("its grace period is longer, so closed windows would reopen without their values"));
+        }
+        let mut adopted = self.clone();
+        if let Some(order) = self.order_of(recorded) {
+            adopted.fields = reordered(&self.fields, &order);
+        }
+        if !recorded.is_empty {
+            self.check(recorded)?;
+            adopted.properties = recorded.properties.clone().into_iter().chain(adopted.properties).collect();
+        }
+        Ok(adopted)
+    }
+
+    /// As [`adopt`](Self::adopt), with the value of a record. `is_empty` replaces what that says about the store.
+    ///
+    /// # Errors
+    ///
+    /// Also if the record cannot be read.
+    pub fn adopt_record(&self, record: &[u8], is_empty: Option<bool>) -> Result<Self, IncompatibleEdit> {
+        let unknown =
+            "the identity of its state is damaged or was recorded by a later release, so it cannot be checked";
+        let recorded = Self::read(record).ok_or_else(|| self.refuse(unknown))?;
+        self.adopt(&StateIdentity { is_empty: is_empty.unwrap_or(recorded.is_empty), ..recorded })
+    }
+
+    /// For each field of `other`, the position of the same field here; `None` unless the fields correspond one to one. A field is
+    /// identified by its name, else by an alias, else by its arguments.
+    pub fn order_of(&self, other: &Self) -> Option<Vec<usize>> {
+        let rules: [fn(&AccumulatorField, &AccumulatorField) -> bool; 3] = [
+            |own, other| own.name == other.name,
+            |own, other| own.aliases.contains(&other.name) || other.aliases.contains(&own.name),
+            |own, other| own.format == other.format && own.arguments == other.arguments,
+        ];
+        let mut order: Vec<Option<usize>> = vec![None; other.fields.len()];
+        for is_same in rules {
+            for (position, field) in other.fields.iter().enumerate() {
+                let mut unused = (0..self.fields.len()).filter(|own| !order.contains(&Some(*own)));
+                order[position] = order[position].or_else(|| unused.find(|own| is_same(&self.fields[*own], field)));
+            }
+        }
+        let order: Vec<usize> = order.into_iter().collect::<Option<_>>()?;
+        let has_formats = order.iter().zip(&other.fields).all(|(own, field)| self.fields[*own].format == field.format);
+        (has_formats && order.len() == self.fields.len()).then_some(order)
+    }
+
+    fn check(&self, recorded: &Self) -> Result<(), IncompatibleEdit> {
+        if let Some(what) = changed(&self.properties, &recorded.properties) {
+            return Err(self.refuse(&format!("{what} has changed, so its state would be misread")));
+        }
+        if self.order_of(recorded).is_none() {
+            return Err(self.refuse("its state has other aggregate functions, or has them in other fields or types"));
+        }
+        self.dependencies.iter().try_for_each(|(name, own)| {
+            let reason = own.difference(recorded.dependencies.get(name));
+            reason.map_or(Ok(()), |reason| Err(IncompatibleEdit { stage: own.stage.clone(), reason }))
+        })
+    }
+
+    fn refuse(&self, reason: &str) -> IncompatibleEdit {
+        IncompatibleEdit { stage: self.stage.clone(), reason: reason.to_owned() }
+    }
+}
+
+impl Dependency {
+    fn difference(&self, recorded: Option<&Self>) -> Option<String> {
+        let Some(recorded) = recorded else {
+            let reason = "it would retract existing rows that it has never added";
+            return (self.kind == DependencyKind::Retractions).then(|| reason.to_owned());
+        };
+        let what = if self.digests.iter().any(|digest| recorded.digests.contains(digest)) {
+            changed(&self.properties, &recorded.properties)?.to_owned()
+        } else {
+            let is_new = |(_, own): &&(String, String)| recorded.steps.iter().all(|(_, digest)| digest != own);
+            match self.steps.iter().find(is_new) {
+                Some((stage, _)) if *stage != self.stage => format!("stage `{stage}` or its input"),
+                _ => "its definition or its input".to_owned(),
+            }
+        };
+        let consequence = match self.kind {
+            DependencyKind::Topic => "it would retain the rows of another topic",
+            DependencyKind::Retractions => "it would retract other values than it has added",
+            DependencyKind::Deletions => "rows that it has written would never be deleted",
+            DependencyKind::Comparisons => "new values cannot be compared with the stored hashes or ranks",
+        };
+        Some(format!("{what} has changed, so {consequence}"))
+    }
+}
+
+impl SettingValue {
+    /// The default has its own entry, because `plan` cannot know whether a deployment overrides it.
+    fn properties(&self) -> impl Iterator<Item = (String, String)> {
+        let default = self.default.as_ref().filter(|default| self.value.as_ref().is_none_or(|value| value == *default));
+        [("the setting", self.value.as_ref()), ("the value of the setting", default)].into_iter().filter_map(
+            |(what, value)| {
+                let mut digest = digest([self.name.as_str(), value?]);
+                digest.truncate(if self.is_secret { 4 } else { usize::MAX });
+                Some((format!("{what} `{}`", self.name), digest))
+            },
+        )
+    }
+}
+
+impl fmt::Display for IncompatibleEdit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "stage `{}` has to be rebuilt: {}", self.stage, self.reason)
+    }
+}
+
+impl std::error::Error for IncompatibleEdit {}
+
+/// Whether a name is the variable or the type of the settings.
+pub fn is_settings(name: &str) -> bool {
+    name == "settings" || name.ends_with("Settings")
+}
+
+/// Sixteen hexadecimal digits that identify a sequence of strings, in every release. Line endings make no difference.
+pub fn digest<S: AsRef<str>>(parts: impl IntoIterator<Item = S>) -> String {
+    let fold = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    // FNV-1a. No string has the byte that separates them.
+    let hash = parts.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, part| {
+        part.as_ref().bytes().filter(|byte| *byte != b'\r').chain([0xff]).fold(hash, fold)
+    });
+    format!("{:016x}", (hash ^ (hash >> 32)).wrapping_mul(0xd6e8_feb8_6659_fd93))
+}
+
+/// The items at the positions in `order`, followed by those after them.
+///
+/// # Panics
+///
+/// If there are fewer items than positions.
+pub fn reordered<T: Clone>(items: &[T], order: &[usize]) -> Vec<T> {
+    order.iter().map(|position| &items[*position]).chain(&items[order.len()..]).cloned().collect()
+}
+
+fn changed<'p>(own: &'p Properties, recorded: &Properties) -> Option<&'p str> {
+    let mut changed = own.iter().filter(|(what, value)| recorded.get(*what).is_some_and(|other| other != *value));
+    changed.next().map(|(what, _)| what.as_str())
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,190 @@
+//! Finds the items of a `functions` file that an expression can reach, so that an edit of any other item changes no identity.
+//!
+//! Names are not resolved: a word reaches every item of that name, in any module. That can include too much, but not too little.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::source::{is_word, references, tokens};
+use super::{Properties, digest};
+
+/// The items of a `functions` file, and of the files that it includes.
+#[derive(Debug, Default)]
+pub struct FunctionIndex<'s> {
+    items: Vec<Item<'s>>,
+}
+
+#[derive(Debug)]
+struct Item<'s> {
+    /// The words that reach it. Without any, it is always reached, because it can be used without being named.
+    names: Vec<&'s str>,
+    tokens: Vec<&'s str>,
+    /// Whether it implements a trait. Its names are then the words of its header that the files define.
+    is_implementation: bool,
+}
+
+/// The items that some names reach.
+#[derive(Debug, Default)]
+pub struct Reachable<'s> {
+    /// The digests of the items with each name.
+    items: BTreeMap<&'s str, BTreeSet<String>>,
+    /// All words in them.
+    pub words: BTreeSet<&'s str>,
+    /// The words in the return types of their functions.
+    pub returned: BTreeSet<&'s str>,
+}
+
+impl<'s> FunctionIndex<'s> {
+    /// Indexes files, each of which is a path and its content. The first one is Rust, as are the others that end in `.rs`.
+    pub fn new(files: impl IntoIterator<Item = (&'s str, &'s str)>) -> Self {
+        let mut index = Self::default();
+        for (position, (path, text)) in files.into_iter().enumerate() {
+            if position == 0 || path.rsplit('.').next() == Some("rs") {
+                index.add(&tokens(text));
+            } else {
+                index.push(Vec::new(), vec![text]);
+            }
+        }
+        let declared = index.items.iter().flat_map(|item| item.tokens.windows(2));
+        let types: BTreeSet<&str> =
+            declared.filter(|pair| matches!(pair[0], "struct" | "enum" | "trait")).map(|pair| pair[1]).collect();
+        for item in index.items.iter_mut().filter(|item| item.is_implementation) {
+            item.names.retain(|name| types.contains(name));
+        }
+        index
+    }
+
+    /// Whether an item has this name.
+    pub fn defines(&self, name: &str) -> bool {
+        self.items.iter().any(|item| item.names.contains(&name))
+    }
+
+    /// The items that these names reach, directly or through other items.
+    pub fn reachable<'n>(&self, names: impl IntoIterator<Item = &'n str>) -> Reachable<'s> {
+        let (roots, mut referenced): (BTreeSet<&str>, BTreeSet<&str>) = (names.into_iter().collect(), BTreeSet::new());
+        let (mut unreached, mut reachable) = (Vec::from_iter(&self.items), Reachable::default());
+        loop {
+            let is_named = |name: &&str| roots.contains(*name) || referenced.contains(*name);
+            let reached: Vec<&Item<'s>> =
+                unreached.extract_if(.., |item| item.names.is_empty() || item.names.iter().any(is_named)).collect();
+            if reached.is_empty() {
+                return reachable;
+            }
+            for item in reached {
+                let own: Vec<&str> = references(&item.tokens).into_iter().map(|(name, _)| name).collect();
+                reachable.add(item, &own);
+                referenced.extend(own);
+            }
+        }
+    }
+
+    fn add(&mut self, file: &[&'s str]) {
+        // Each list of items, with the header of its `impl`.
+        let mut lists: Vec<(&[&'s str], &[&'s str])> = vec![(&[], file)];
+        while let Some((owner, mut rest)) = lists.pop() {
+            while !rest.is_empty() {
+                let (keyword, length) = next_item(rest);
+                let (item, start) = (&rest[..length], keyword.unwrap_or(length));
+                rest = &rest[length..];
+                if item[..start]
+                    .windows(4)
+                    .any(|words| matches!(words, ["cfg", "(", "test", ")"] | ["#", "[", "test", "]"]))
+                {
+                    continue;
+                }
+                let header = item[start..].split(|token| *token == "{").next().unwrap_or_default();
+                let body = item.get(start + header.len() + 1..length - 1).unwrap_or_default();
+                let words = header.iter().copied().filter(|token| is_word(token) && *token != "mut");
+                match header.first().copied() {
+                    Some("use") => self.add_imports(&item[start + 1..]),
+                    Some("mod") => lists.push((&[], body)),
+                    Some("impl") if header.contains(&"for") => {
+                        self.items.push(Item {
+                            names: words.collect(),
+                            tokens: item.to_vec(),
+                            is_implementation: true,
+                        });
+                    }
+                    Some("impl") => lists.push((header, body)),
+                    Some("trait") => {
+                        let methods = body.windows(2).filter(|pair| pair[0] == "fn").map(|pair| pair[1]);
+                        self.push(words.skip(1).take(1).chain(methods).collect(), item.to_vec());
+                    }
+                    _ if item == [";"] => {}
+                    _ => self.push(words.skip(1).take(1).collect(), [owner, item].concat()),
+                }
+            }
+        }
+    }
+
+    /// Adds an item for each name that a `use` imports. Those of generated code and of the runtime have only one meaning.
+    fn add_imports(&mut self, tree: &[&'s str]) {
+        let (mut path, mut prefixes) = (Vec::new(), Vec::new());
+        for &token in tree {
+            match token {
+                "{" => prefixes.push(path.len()),
+                "," | "}" | ";" => {
+                    let is_generated = matches!(path.first(), Some(&("crate" | "topology_runtime")));
+                    let is_leaf = path.len() > prefixes.last().copied().unwrap_or_default();
+                    if is_leaf && (!is_generated || path.contains(&"as") || path.contains(&"functions")) {
+                        self.push(Vec::from_iter(path.iter().copied().rfind(|word| *word != "self")), path.clone());
+                    }
+                    prefixes.pop_if(|_| token == "}");
+                    path.truncate(prefixes.last().copied().unwrap_or_default());
+                }
+                ":" => {}
+                _ => path.push(token),
+            }
+        }
+    }
+
+    fn push(&mut self, names: Vec<&'s str>, tokens: Vec<&'s str>) {
+        self.items.push(Item { names, tokens, is_implementation: false });
+    }
+}
+
+impl<'s> Reachable<'s> {
+    /// Whether no item is reached.
+    pub fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
+    /// A digest for each name, and one of all items, which also changes with their number.
+    pub(super) fn properties(&self) -> Properties {
+        let named = self.items.iter().filter(|(name, _)| !name.is_empty());
+        let named = named.map(|(name, digests)| (format!("`{name}` in `functions`"), digest(digests)));
+        let all = ("the code in `functions`".to_owned(), digest(self.items.values().flatten()));
+        named.chain((!self.is_empty()).then_some(all)).collect()
+    }
+
+    fn add(&mut self, item: &Item<'s>, references: &[&'s str]) {
+        self.items.entry(item.names.first().copied().unwrap_or_default()).or_default().insert(digest(&item.tokens));
+        self.words.extend(item.tokens.iter().filter(|token| is_word(token)).chain(references));
+        let header = item.tokens.split(|token| *token == "{").next().unwrap_or_default();
+        let arrow = header.windows(2).position(|signs| signs == ["-", ">"]);
+        self.returned.extend(header[arrow.unwrap_or(header.len())..].iter().filter(|token| is_word(token)));
+    }
+}
+
+/// The position of the keyword of the first item, unless that is a macro call, and the length of that item.
+fn next_item(tokens: &[&str]) -> (Option<usize>, usize) {
+    let (mut depth, mut keyword) = (0_usize, None);
+    for (position, token) in tokens.iter().enumerate() {
+        match *token {
+            "(" | "[" | "{" => depth += 1,
+            ")" | "]" | "}" => depth = depth.saturating_sub(1),
+            _ if depth > 0 || keyword.is_some() => {}
+            // Otherwise it is a `const fn`.
+            "const" if tokens.get(position + 2) == Some(&":") => keyword = Some(position),
+            "enum" | "fn" | "impl" | "macro_rules" | "mod" | "static" | "struct" | "trait" | "type" | "use" => {
+                keyword = Some(position);
+            }
+            _ => {}
+        }
+        let needs_semicolon =
+            keyword.is_some_and(|keyword| matches!(tokens[keyword], "const" | "static" | "type" | "use"));
+        if depth == 0 && (*token == ";" || (*token == "}" && !needs_semicolon)) {
+            return (keyword, position + 1);
+        }
+    }
+    (keyword, tokens.len())
+}
