@@ -272,7 +272,9 @@ fn findings_after(changes: &[(&str, &str, &str)]) -> Vec<String> {
         let text = std::fs::read_to_string(project.path().join(file)).expect("the project has the file");
         write(project.path(), file, &text.replace(old, new));
     }
-    let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).expect_code(0).stdout;
+    let outcome = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]);
+    let needs_rebuild = outcome.stdout.contains("has to be rebuilt");
+    let report = outcome.expect_code(needs_rebuild.into()).stdout;
     let report: serde_json::Value = serde_json::from_str(&report).expect("it is JSON");
     let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
     let text = |finding: &serde_json::Value| {

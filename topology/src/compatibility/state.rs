@@ -1,22 +1,23 @@
 //! Finds stages whose existing state is incompatible with the new flow, or is lost through a new name or partition
 //! count.
 //!
-//! A processor refuses to start with state that it cannot read. This module reports those cases before deployment, and
-//! also the ones that a processor cannot detect.
+//! A processor refuses to start with state that it cannot read, or whose [identity](super::identity) differs. This module reports
+//! those cases before deployment, and warns of the edits that apply only to later records.
 
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use codec::state_identity::{digest, tokens};
 use codec::state_schema::Mismatch;
 use schema::avro::{NamedKind, Type};
 use schema::compatibility::Direction;
 use serde_json::Value;
 
+use super::identity;
 use super::stored::{LOSSY, RowSchemas, Unreadable};
-use crate::diagnostic::Diagnostic;
-use crate::expression::Expression;
+use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
     FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, StageId, TimeZone,
     Topology, WindowShape,
@@ -32,6 +33,9 @@ pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 
 /// The code for an aggregate whose command topic has a new partition count.
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
+
+/// What follows from a change that a stage cannot continue with.
+const STOPS: &str = "The service refuses to start with incompatible state.";
 
 /// A stage that keeps something.
 struct Keeper<'t> {
@@ -51,17 +55,35 @@ pub fn allows_state_change(topology: &Topology, stage: &Stage) -> bool {
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let (now, before) = (keepers(new), keepers(old));
+    let (mut edits, old) = (identity::incompatible_edits(new, old), identity::aligned(old, new));
+    let (now, before) = (keepers(new), keepers(&old));
     let left: Vec<&Keeper<'_>> =
         before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
     let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
         Some(earlier) => {
             let checks = [Keeper::moved, Keeper::incompatible, Keeper::unconvertible, Keeper::changed, Keeper::evolved];
-            checks.iter().find_map(|check| check(keeper, earlier))
+            // A stage that has to be rebuilt needs no warning about its state.
+            let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == keeper.stage.declared);
+            checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(keeper, earlier))
         }
         None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
     };
-    now.iter().filter_map(finding).collect()
+    let mut found: Vec<Diagnostic> = now.iter().filter_map(finding).collect();
+    for error in found.iter().filter(|finding| finding.severity == Severity::Error) {
+        edits.retain(|(_, stage, _)| error.labels.iter().all(|label| label.location != stage.declared));
+    }
+    found.extend(edits.into_iter().map(|(service, stage, reason)| needs_rebuild(service, stage, &reason)));
+    found
+}
+
+fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason: &str) -> Diagnostic {
+    Diagnostic::error(STATE_CHANGED, format!("stage `{}` of `{service}` has to be rebuilt: {reason}", stage.name))
+        .label(stage.declared, "the results of this stage would be wrong")
+        .note(STOPS)
+        .help(format!(
+            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology replay {service}` when you deploy it \
+             (add `--restart` under `topology up`)"
+        ))
 }
 
 /// By their changelogs.
@@ -124,6 +146,7 @@ impl Keeper<'_> {
                 format!("The change is compatible, but {reason}."),
                 "keep the symbols and types, and give a renamed field an alias",
             ),
+            Unreadable::ReusedName(reason) => (format!("The {reason}."), "do not reuse the name"),
             Unreadable::Type(name) if has_same_schemas => (
                 format!("The state has values of the type `{name}`."),
                 "keep that name, or declare it as an Avro alias",
@@ -165,6 +188,9 @@ impl Keeper<'_> {
 
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
         let (what, follows) = self.difference(earlier)?;
+        if follows == STOPS && !self.service.is_aggregate() {
+            return Some(needs_rebuild(self.service, self.stage, &format!("it has {what} than its existing state")));
+        }
         let message =
             format!("stage `{}` of `{}` has {what} than its existing state", self.stage.name, self.service.name);
         Some(
@@ -218,7 +244,6 @@ impl Keeper<'_> {
 
     /// What is different, and what follows from that.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
-        const STOPS: &str = "The service refuses to start with incompatible state.";
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
         {
@@ -242,26 +267,15 @@ impl Keeper<'_> {
         if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() && !is_converted {
             return Some(("a different result type, filter, rank, limit or kind of input", STOPS));
         }
-        let follows = "If a function has changed, the service refuses to start. If only an argument has changed, new \
-                       results are added to the old ones.";
+        let follows = "The new arguments apply to later records, whose results are added to the old ones.";
         (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))
     }
 
     /// Whether properties of a JSON key have changed their order. State is looked up by the bytes of a key, which follow that order.
     fn reorders_key(&self, earlier: &Self) -> bool {
-        let (now, before) = (self.key_properties(), earlier.key_properties());
+        let (now, before) =
+            (key_properties(self.topology, self.stage.key), key_properties(earlier.topology, earlier.stage.key));
         !now.iter().filter(|path| before.contains(path)).eq(before.iter().filter(|path| now.contains(path)))
-    }
-
-    fn key_properties(&self) -> Vec<String> {
-        let mut paths = Vec::new();
-        for id in self.topology.schemas_of(self.stage.key) {
-            if let SchemaKind::Json { title } = &self.topology[id].kind {
-                let schema = serde_json::from_str(&self.topology.registered_text(id)).unwrap_or_default();
-                properties(&schema, title.as_deref().unwrap_or_default(), &mut paths);
-            }
-        }
-        paths
     }
 
     fn may_have_been(&self, earlier: &Self) -> bool {
@@ -289,16 +303,7 @@ impl Keeper<'_> {
 
     /// The values that it keeps whole.
     fn values(&self) -> Vec<String> {
-        let payloads = match &self.stage.operation {
-            Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
-            Operation::Join(Join { within: Some(_), .. }) => {
-                self.processor.inputs(self.stage).map(|side| side.value).collect()
-            }
-            Operation::Join(Join { grace: Some(_), .. }) => {
-                self.processor.inputs(self.stage).take(1).map(|stream| stream.value).collect()
-            }
-            operation => vec![operation.declared_state().unwrap_or(self.stage.value)],
-        };
+        let payloads = stored_values(self.processor, self.stage);
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
     }
 
@@ -350,7 +355,7 @@ impl Keeper<'_> {
             |input| self.processor.inputs(self.stage).nth(input).filter(|_| self.stage.is_cogroup()).map(Stage::origin);
         let function = |(_, outcome): (_, &Outcome)| match outcome {
             Outcome::Function { function, input, argument, .. } => {
-                Some((*function, member(*input), argument.as_ref().map(Expression::words)))
+                Some((*function, member(*input), argument.as_ref().map(|argument| digest(tokens(&argument.text)))))
             }
             Outcome::Shared(_) => None,
         };
@@ -369,6 +374,30 @@ pub(super) fn described(topology: &Topology, payload: Payload) -> String {
         None => topology.record_name(schema).unwrap_or_default() + " ",
     });
     described.collect()
+}
+
+/// The types of the values that a stage stores whole.
+pub(super) fn stored_values(processor: &Processor, stage: &Stage) -> Vec<Payload> {
+    match &stage.operation {
+        Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
+        Operation::Join(Join { within: Some(_), .. }) => processor.inputs(stage).map(|side| side.value).collect(),
+        Operation::Join(Join { grace: Some(_), .. }) => {
+            processor.inputs(stage).take(1).map(|stream| stream.value).collect()
+        }
+        operation => vec![operation.declared_state().unwrap_or(stage.value)],
+    }
+}
+
+/// The paths of the properties of a JSON key, each object's in their order.
+pub(super) fn key_properties(topology: &Topology, key: Payload) -> Vec<String> {
+    let mut paths = Vec::new();
+    for id in topology.schemas_of(key) {
+        if let SchemaKind::Json { title } = &topology[id].kind {
+            let schema = serde_json::from_str(&topology.registered_text(id)).unwrap_or_default();
+            properties(&schema, title.as_deref().unwrap_or_default(), &mut paths);
+        }
+    }
+    paths
 }
 
 /// Appends the paths of the properties that a JSON Schema declares, each object's in their order.

@@ -4,7 +4,7 @@ mod aliases;
 
 use std::sync::Arc;
 
-use codec::state_schema::{Accumulator, Definition, Layout, Mismatch, RowType, StateSchema};
+use codec::state_schema::{Accumulator, Definition, Layout, LostField, Mismatch, RowType, StateSchema};
 use schema::avro::{NamedKind, Type};
 use schema::compatibility::{Difference, Effect, Policy, compare};
 use schema::{Document, Format, Referenced, Source, Strictness};
@@ -60,9 +60,18 @@ pub enum Unreadable {
         /// The name in the stored values.
         alias: String,
     },
+    /// A field was renamed, and another has its earlier name.
+    #[error(transparent)]
+    ReusedName(LostField),
     /// An aggregation cannot continue with its accumulators.
     #[error(transparent)]
     Accumulator(#[from] Mismatch),
+}
+
+impl From<LostField> for Unreadable {
+    fn from(lost: LostField) -> Self {
+        if lost.is_reused { Self::ReusedName(lost) } else { Self::Alias { field: lost.field, alias: lost.alias } }
+    }
 }
 
 impl RowSchemas {
@@ -104,10 +113,12 @@ impl RowSchemas {
     ///
     /// # Errors
     ///
-    /// The first alias that is missing.
+    /// The first alias that is missing, or that is the name of another field.
     pub fn retains_aliases(&self, writer: &Self, renamer: &Self) -> Result<(), Unreadable> {
         let mut rows = self.rows.iter().zip(&writer.rows).zip(&renamer.rows);
-        rows.find_map(|((own, written), renamed)| own.missing_alias(written, renamed)).map_or(Ok(()), Err)
+        Ok(rows.try_for_each(|((own, written), renamed)| {
+            own.definitions.follows_renames(&written.definitions, &renamed.definitions)
+        })?)
     }
 
     fn check(
@@ -119,6 +130,7 @@ impl RowSchemas {
             return Err(Unreadable::Layout);
         }
         self.accumulator.iter().zip(&writer.accumulator).try_for_each(|(own, other)| accepts(own, other))?;
+        self.retains_aliases(writer, self)?;
         let mut hazards = Vec::new();
         for (readers, writers) in self.rows.iter().zip(&writer.rows) {
             for (written, document) in writers.definitions.schemas.iter().zip(&writers.documents) {
@@ -153,7 +165,7 @@ impl Row {
     fn declared(topology: &Topology, payload: Payload) -> Self {
         let schema = |id| {
             let (name, document) = (topology.record_name(id).unwrap_or_default(), Arc::clone(&topology[id].document));
-            // Only the aliases of an Avro record are read from the definition.
+            // Only the names and aliases of an Avro record are read from the definition.
             let text = topology[id].avro_root().map(|root| topology.avro.self_contained(&Type::Named(root)));
             (Definition::avro(&name, &text.unwrap_or_default()), Some(document))
         };
@@ -166,15 +178,6 @@ impl Row {
 
     fn parse(definitions: RowType) -> Self {
         Self { documents: definitions.schemas.iter().map(parse).collect(), definitions }
-    }
-
-    fn documents(&self) -> impl Iterator<Item = &Document> {
-        self.documents.iter().flatten().map(Arc::as_ref)
-    }
-
-    fn missing_alias(&self, writer: &Self, renamer: &Self) -> Option<Unreadable> {
-        let mut pairs = self.documents().flat_map(|own| writer.documents().map(move |written| (own, written)));
-        pairs.find_map(|(own, written)| renamer.documents().find_map(|renamed| aliases::missing(own, written, renamed)))
     }
 }
 

@@ -143,11 +143,11 @@ topics: { areas: { value: order } }
     Rule {
         code: crate::compatibility::STATE_CHANGED,
         severity: Severity::Warning,
-        summary: "A stateful stage whose schema, key type, functions, windows or partition count differ from an \
-                  earlier revision.",
-        why: "The existing state was written by the earlier flow. The service then refuses to start, does not find \
-              the state, or mixes old and new results. `topology replay` rebuilds the state. A compatible change of a stored \
-              schema needs no rebuild, and an incompatible one is an error.",
+        summary: "A stateful stage whose schema, key type, functions, windows, partition count or retracted \
+                  expressions differ from an earlier revision.",
+        why: "The existing state was written by the earlier flow. An edit that would make results wrong is an error, \
+              and the service refuses to start until `topology replay` has rebuilt the state. An edit that applies only to later \
+              records is a warning. A compatible change of a stored schema needs no rebuild.",
         example: "",
         fix: "",
     },

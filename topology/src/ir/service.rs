@@ -137,6 +137,8 @@ pub struct Functions {
     pub logs: bool,
     /// Whether it may call `Settings::current`, itself or in another file.
     pub reads_settings: bool,
+    /// The path and the content of the file, followed by those of the modules and files that it includes.
+    pub files: Vec<(String, String)>,
 }
 
 /// The properties of a consumer.

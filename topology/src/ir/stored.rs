@@ -86,7 +86,7 @@ impl Topology {
     }
 
     /// The named Avro types that payloads consist of.
-    fn avro_types(&self, payloads: &[Payload]) -> BTreeSet<TypeId> {
+    pub(crate) fn avro_types(&self, payloads: &[Payload]) -> BTreeSet<TypeId> {
         let schemas = payloads.iter().flat_map(|payload| self.schemas_of(*payload));
         let roots: Vec<Type> = schemas.filter_map(|schema| self[schema].avro_root()).map(Type::Named).collect();
         self.named_types(&roots)

@@ -4,8 +4,6 @@ use schema::Document;
 use schema::avro::{Field, NamedKind, NamedType, Schemas};
 use serde_json::Value;
 
-use super::Unreadable;
-
 /// A field of the reader that the writer has renamed.
 struct Rename<'d> {
     record: &'d str,
@@ -35,20 +33,6 @@ pub(super) fn with_later_names(text: &str, reader: &Document, writer: &Document)
         rename.add_alias(&mut schema);
     }
     Some(schema.to_string())
-}
-
-/// A field of the writer that `renamer` has renamed, and that the reader has under the new name alone.
-pub(super) fn missing(reader: &Document, writer: &Document, renamer: &Document) -> Option<Unreadable> {
-    records(writer).find_map(|(record, written)| {
-        let ((_, own), (_, renamed)) = (counterpart(reader, record)?, counterpart(renamer, record)?);
-        let mut unread = written.iter().filter(|stored| !own.iter().any(|field| is_called(field, &stored.name)));
-        unread.find_map(|stored| {
-            let renamed = renamed.iter().find(|field| is_called(field, &stored.name))?;
-            let own = own.iter().find(|field| is_called(field, &renamed.name))?;
-            let is_found = written.iter().any(|field| is_called(own, &field.name) || is_called(field, &own.name));
-            (!is_found).then(|| Unreadable::Alias { field: own.name.to_string(), alias: stored.name.to_string() })
-        })
-    })
 }
 
 /// The version of a named type in other schemas: by its full name, else by its simple name or an alias.

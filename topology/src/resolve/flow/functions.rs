@@ -1,10 +1,11 @@
 //! Reads a processor's `functions` file, whose Rust functions its expressions can call.
 //!
-//! Only the names of its functions are extracted, so that a call to an unknown function is reported before anything is
-//! built.
+//! The names of its functions are extracted, so that a call to an unknown function is reported before anything is built. Its source is
+//! part of the identity of the state that depends on it.
 
 use std::collections::BTreeSet;
 
+use codec::state_identity::included_paths;
 use proc_macro2::{Delimiter, Ident, TokenStream, TokenTree};
 use schema::Span;
 
@@ -14,6 +15,10 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::Functions;
 use crate::source::Location;
+use crate::syntax::limit;
+
+/// The most files that are followed from one `functions` file.
+const MAX_FILES: usize = 256;
 
 pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &mut Findings) -> Option<Functions> {
     let named = field.text("the path of a file such as `functions.rs`", findings)?;
@@ -22,6 +27,7 @@ pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &m
     let tokens = project.sources.get(source).text.parse::<TokenStream>();
     match tokens {
         Ok(tokens) => Some(Functions {
+            files: with_included(project, (path.clone(), project.sources.get(source).text.clone())),
             path,
             declared: field.location(),
             aggregates: aggregates(tokens.clone()),
@@ -40,6 +46,24 @@ pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &m
             None
         }
     }
+}
+
+/// A file and those that it includes. The compiler reports any that cannot be read.
+fn with_included(project: &Project<'_>, first: (String, String)) -> Vec<(String, String)> {
+    let (mut files, mut next) = (vec![first], 0);
+    while let Some((path, text)) = files.get(next).filter(|_| files.len() < MAX_FILES) {
+        let (directory, name) = path.rsplit_once('/').unwrap_or(("", path));
+        let paths = included_paths(text, name.trim_end_matches(".rs"));
+        let paths: Vec<String> = paths.iter().filter_map(|path| file::joined(directory, path)).collect();
+        for path in paths {
+            let bytes = project.files.read(&path).ok().filter(|bytes| bytes.len() <= limit::FILE_BYTES);
+            let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
+            let is_new = files.iter().all(|(known, _)| *known != path);
+            files.extend(text.filter(|_| is_new).map(|text| (path, text)));
+        }
+        next += 1;
+    }
+    files
 }
 
 fn logs(tokens: TokenStream) -> bool {

@@ -1,0 +1,323 @@
+//! Derives the [identity](StateIdentity) of each state store from the manifest.
+//!
+//! A store that only adds records depends on nothing upstream: an edit applies to the records that follow it. A retraction or a deletion
+//! computes an old row again, so it depends on every stage between the store that has that row and the one that loses it. All stores
+//! on that path record the dependency, because each can run in another instance, and none may process a record with the edited flow.
+//!
+//! * `lineage`: the digests of those stages.
+//! * `properties`: the details of schemas that a store or an expression relies on.
+
+mod lineage;
+mod properties;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use codec::state_identity::{
+    AccumulatorField, Dependency, DependencyKind, FunctionIndex, IncompatibleEdit, Properties, SettingValue,
+    StateIdentity, digest, reordered, tokens,
+};
+use schema::avro::NamedKind;
+
+use crate::ir::{
+    Aggregate, Environment, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind, Setting,
+    SettingKind, Stage, StageId, Topology,
+};
+use crate::rust::ident::snake_case;
+use crate::source::Spanned;
+use lineage::{Lineage, Need};
+
+/// The identities of the stores of one processor, by their stages.
+pub type StateIdentities = BTreeMap<StageId, StateIdentity>;
+
+/// The earlier names of renamed fields, by their names in expressions.
+type Renames = BTreeMap<String, String>;
+
+/// What the identities of a processor are derived from.
+struct Analysis<'t> {
+    topology: &'t Topology,
+    service: &'t Service,
+    processor: &'t Processor,
+    retractions: Retractions,
+    functions: FunctionIndex<'t>,
+    /// The sets of names under which an earlier version may have computed the same.
+    renames: Vec<Renames>,
+}
+
+impl Topology {
+    /// The identities as generated code declares them: without their functions, and without the values of settings.
+    pub fn declared_identities(&self, service: &Service) -> StateIdentities {
+        Analysis::of(self, service).map(|analysis| analysis.identities()).unwrap_or_default()
+    }
+
+    /// The identities that a processor has in an environment, as far as the manifest determines its settings.
+    pub fn state_identities(&self, service: &Service, environment: Option<&Environment>) -> StateIdentities {
+        self.resolved_identities(service, environment, |_| None)
+    }
+
+    /// `otherwise` returns the value of a setting that the environment does not set.
+    fn resolved_identities(
+        &self,
+        service: &Service,
+        environment: Option<&Environment>,
+        otherwise: fn(&SettingValue) -> Option<String>,
+    ) -> StateIdentities {
+        let Some(analysis) = Analysis::of(self, service) else { return StateIdentities::new() };
+        let resolve = |(id, mut identity): (StageId, StateIdentity)| {
+            for (value, setting) in identity.settings.iter_mut().zip(&service.settings) {
+                let mut given = environment.into_iter().flat_map(|environment| &environment.settings);
+                match given.find(|one| one.service == service.name.as_str() && one.setting == setting.name.as_str()) {
+                    Some(given) => {
+                        value.value = given.value.fill(|_| None).ok().and_then(|text| canonical(setting, &text));
+                        value.default.take_if(|_| value.value.is_none());
+                    }
+                    None => value.value = otherwise(value),
+                }
+            }
+            (id, identity.resolve(&analysis.functions))
+        };
+        analysis.identities().into_iter().map(resolve).collect()
+    }
+}
+
+/// The stages that cannot continue with the state of an earlier revision, each with the first reason.
+pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(&'t Service, &'t Stage, String)> {
+    let mut found = Vec::new();
+    for (service, processor) in new.processors() {
+        let Some((earlier, before)) = predecessor(old, processor) else { continue };
+        // Only their settings distinguish the environments.
+        let (count, mut reasons) = (if service.flow_reads_settings() { usize::MAX } else { 1 }, BTreeMap::new());
+        for environment in new.environments.iter().take(count) {
+            let then = old.environment(Some(environment.name.as_str())).unwrap_or(environment);
+            let recorded = old.resolved_identities(earlier, Some(then), |setting| setting.default.clone());
+            for (id, own) in new.resolved_identities(service, Some(environment), |setting| setting.default.clone()) {
+                let recorded = same_stage(before, processor.stage(id)).and_then(|id| recorded.get(&id));
+                if let Some(Err(IncompatibleEdit { stage, reason })) = recorded.map(|recorded| own.adopt(recorded)) {
+                    reasons.entry(stage).or_insert(reason);
+                }
+            }
+        }
+        found.extend(
+            processor.flow.iter().filter_map(|stage| Some((service, stage, reasons.remove(stage.name.as_str())?))),
+        );
+    }
+    found
+}
+
+/// An earlier revision in which the functions of each aggregation have the order that they have now.
+pub(super) fn aligned(old: &Topology, new: &Topology) -> Topology {
+    let mut aligned = old.clone();
+    for (service, earlier) in aligned.services.iter_mut().zip(&old.services) {
+        let ServiceKind::Processor(before) = &mut service.kind else { continue };
+        let Some((service, processor)) = predecessor(new, before) else { continue };
+        let recorded = old.declared_identities(earlier);
+        for (id, own) in new.declared_identities(service) {
+            let Some(id) = same_stage(before, processor.stage(id)) else { continue };
+            let order = recorded.get(&id).and_then(|recorded| recorded.order_of(&own));
+            if let (Some(order), Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. })) =
+                (order, &mut before.flow[id.0].operation)
+            {
+                fields.sort_by_key(|(_, outcome)| outcome.input().is_none());
+                *fields = reordered(fields, &order);
+            }
+        }
+    }
+    aligned
+}
+
+/// The processor of another revision that has the same internal topics.
+fn predecessor<'t>(other: &'t Topology, processor: &Processor) -> Option<(&'t Service, &'t Processor)> {
+    other.processors().find(|(_, other)| other.reading.group == processor.reading.group)
+}
+
+fn same_stage(other: &Processor, stage: &Stage) -> Option<StageId> {
+    other.flow.iter().position(|other| other.origin() == stage.origin()).map(StageId)
+}
+
+impl<'t> Analysis<'t> {
+    /// `None` for a stateless service, and for an event-sourced aggregate, whose events define its state.
+    fn of(topology: &'t Topology, service: &'t Service) -> Option<Self> {
+        let processor = service.processor().filter(|processor| processor.has_state() && !service.is_aggregate())?;
+        let files = processor.functions.iter().flat_map(|functions| &functions.files);
+        let functions = FunctionIndex::new(files.map(|(path, text)| (path.as_str(), text.as_str())));
+        let (retractions, renames) = (topology.retractions(processor), renames(topology, processor));
+        Some(Self { topology, service, processor, retractions, functions, renames })
+    }
+
+    fn stages(&self) -> impl Iterator<Item = (StageId, &'t Stage)> + use<'t> {
+        self.processor.flow.iter().enumerate().map(|(index, stage)| (StageId(index), stage))
+    }
+
+    fn identities(&self) -> StateIdentities {
+        let stores = self.stages().filter(|(_, stage)| stage.operation.has_state());
+        let mut all: StateIdentities = stores.map(|(id, stage)| (id, self.store(id, stage))).collect();
+        for (id, stage) in self.stages() {
+            for (name, dependency, stores) in self.dependencies(id, stage) {
+                for (_, identity) in all.iter_mut().filter(|(store, _)| **store == id || stores.contains(*store)) {
+                    match identity.dependencies.get_mut(&name) {
+                        Some(known) => combine(known, &dependency),
+                        None => drop(identity.dependencies.insert(name.clone(), dependency.clone())),
+                    }
+                }
+            }
+        }
+        let has_names = |identity: &&mut StateIdentity| identity.dependencies.values().any(|one| one.names.is_some());
+        if self.service.flow_reads_settings() {
+            for identity in all.values_mut().filter(has_names) {
+                identity.settings = self.service.settings.iter().map(declared).collect();
+            }
+        }
+        all
+    }
+
+    /// The identity of a store, without its dependencies.
+    fn store(&self, id: StageId, stage: &Stage) -> StateIdentity {
+        let grace = stage.window().map_or(0, |window| window.grace.as_millis().try_into().unwrap_or(u64::MAX));
+        let fields = match &stage.operation {
+            Operation::Aggregate(aggregate) => self.fields(id, aggregate),
+            _ => Vec::new(),
+        };
+        let properties = properties::of_store(self.topology, self.processor, id);
+        StateIdentity { stage: stage.name.to_string(), properties, grace, fields, ..StateIdentity::default() }
+    }
+
+    fn fields(&self, id: StageId, aggregate: &Aggregate) -> Vec<AccumulatorField> {
+        let (topology, into) = (self.topology, aggregate.into.value);
+        let stored = topology.stored_rows(self.processor, id).and_then(|stored| stored.accumulator);
+        let functions = aggregate.results.iter().filter(|(_, outcome)| outcome.input().is_some());
+        let field = |(position, (field, outcome)): (usize, (Option<&Spanned<String>>, &Outcome))| {
+            let name = field.map(|field| field.value.clone()).unwrap_or_default();
+            let value_type = match &stored {
+                Some(stored) => stored.accumulator.functions.get(position).and_then(|one| one.fixed_type.as_deref()),
+                None => into.primitive_name(),
+            };
+            let kind = format!(
+                "{} {}",
+                self.processor.stores_all_values(id, outcome),
+                aggregate.nullable_fields.contains(&name)
+            );
+            let format = digest([function_name(outcome), &outcome.selection(), &kind, value_type.unwrap_or_default()]);
+            let arguments = digest(
+                lineage::parts(outcome).map(|part| part.map_or_else(String::new, |part| digest(tokens(&part.text)))),
+            );
+            AccumulatorField { aliases: properties::aliases(topology, into, &name), name, format, arguments }
+        };
+        functions.enumerate().map(field).collect()
+    }
+
+    /// What the results of a stage depend on: each with its name, and with the upstream stores that record it too.
+    fn dependencies(&self, id: StageId, stage: &'t Stage) -> Vec<(String, Dependency, BTreeSet<StageId>)> {
+        let (origin, mut found) = (stage.origin(), Vec::new());
+        let mut add = |name: String, kind, root: &dyn Fn(&mut Lineage<'_, 't>) -> Option<String>| {
+            found.extend(self.trace(stage, kind, root).map(|(dependency, stores)| (name, dependency, stores)));
+        };
+        match &stage.operation {
+            Operation::Table { topic: Some(topic), .. } => {
+                let topic = &self.topology[topic.value];
+                let names = [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value));
+                let (kind, stage, digests) =
+                    (DependencyKind::Topic, stage.name.to_string(), names.map(ToString::to_string).collect());
+                let (steps, properties) = (Vec::new(), Properties::new());
+                let dependency = Dependency { kind, stage, digests, steps, properties, names: None };
+                return vec![("topic".to_owned(), dependency, BTreeSet::new())];
+            }
+            Operation::Table { .. } => {
+                add(format!("rows of {origin}"), DependencyKind::Deletions, &|lineage| lineage.inputs(id, Need::Keys));
+            }
+            operation if operation.refers() => {
+                add(format!("rows of {origin}"), DependencyKind::Deletions, &|lineage| lineage.foreign_key_join(id));
+            }
+            Operation::Sink(sink) => {
+                for topic in
+                    sink.topics.iter().map(|topic| &self.topology[topic.value]).filter(|topic| topic.tombstones)
+                {
+                    add(format!("sink {}", topic.name), DependencyKind::Deletions, &|lineage| {
+                        lineage.inputs(id, Need::Keys)
+                    });
+                }
+            }
+            Operation::Aggregate(aggregate) => {
+                if self.retractions.are_consumed_by(id) {
+                    add(format!("retractions of {origin}"), DependencyKind::Retractions, &|lineage| {
+                        Some(lineage.retracting(id, aggregate))
+                    });
+                }
+                add("comparisons".to_owned(), DependencyKind::Comparisons, &|lineage| lineage.compared(id, aggregate));
+            }
+            _ => {}
+        }
+        found
+    }
+
+    /// The dependency of a stage on the computation whose digest `root` returns.
+    fn trace(
+        &self,
+        stage: &Stage,
+        kind: DependencyKind,
+        root: &dyn Fn(&mut Lineage<'_, 't>) -> Option<String>,
+    ) -> Option<(Dependency, BTreeSet<StageId>)> {
+        let current = Renames::new();
+        let mut lineage = Lineage::new(self, &current);
+        let mut digests = vec![root(&mut lineage)?];
+        for earlier in self.renames.iter().filter_map(|renames| root(&mut Lineage::new(self, renames))) {
+            if !digests.contains(&earlier) {
+                digests.push(earlier);
+            }
+        }
+        let (names, properties) = properties::of_expressions(self, &lineage.expressions, kind);
+        let Lineage { steps, stores, .. } = lineage;
+        Some((Dependency { kind, stage: stage.name.to_string(), digests, steps, properties, names }, stores))
+    }
+}
+
+/// Adds the dependency of a second sink of the same topic. The order of the sinks makes no difference.
+fn combine(known: &mut Dependency, other: &Dependency) {
+    let number = |dependency: &Dependency| u64::from_str_radix(&dependency.digests[0], 16).unwrap_or_default();
+    known.digests = vec![format!("{:016x}", number(known).wrapping_add(number(other)))];
+    known.steps.extend_from_slice(&other.steps);
+    known.properties.extend(other.properties.clone());
+    if let Some(names) = &other.names {
+        known.names.get_or_insert_default().extend(names.iter().cloned());
+    }
+}
+
+/// Each alias of a field alone, and the last aliases of all fields together.
+fn renames(topology: &Topology, processor: &Processor) -> Vec<Renames> {
+    let rows: Vec<_> = processor.flow.iter().map(|stage| stage.value).collect();
+    let mut all: Vec<(String, String)> = Vec::new();
+    for id in topology.avro_types(&rows) {
+        let NamedKind::Record(fields) = &topology.avro.get(id).kind else { continue };
+        for field in fields {
+            all.extend(field.aliases.iter().map(|alias| (identifier(&field.name), identifier(alias))));
+        }
+    }
+    let together = (all.len() > 1).then(|| all.iter().cloned().collect());
+    all.into_iter().map(|rename| Renames::from([rename])).chain(together).collect()
+}
+
+/// The token that names a field in an expression.
+fn identifier(field: &str) -> String {
+    snake_case(field).trim_start_matches("r#").to_owned()
+}
+
+fn function_name(outcome: &Outcome) -> &'static str {
+    if let Outcome::Function { function, .. } = outcome { function.name() } else { "" }
+}
+
+fn declared(setting: &Setting) -> SettingValue {
+    let default = setting.default.as_deref().and_then(|default| canonical(setting, default));
+    SettingValue { name: setting.field(), value: None, default, is_secret: setting.kind == SettingKind::Secret }
+}
+
+/// A value as generated code writes it.
+fn canonical(setting: &Setting, text: &str) -> Option<String> {
+    Some(match setting.kind {
+        SettingKind::String | SettingKind::Secret => text.to_owned(),
+        SettingKind::Int => text.trim().parse::<i64>().ok()?.to_string(),
+        SettingKind::Float => text.trim().parse::<f64>().ok()?.to_string(),
+        SettingKind::Bool => text.trim().to_owned(),
+        SettingKind::Duration => codec::duration::parse(text.trim()).ok()?.as_nanos().to_string(),
+    })
+}
+
+#[cfg(test)]
+mod tests;

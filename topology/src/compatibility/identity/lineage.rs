@@ -1,0 +1,205 @@
+//! Computes a digest of the stages through which an old row passes when it is retracted, back to the stores that hold it.
+//!
+//! The digest has the names of stores, but not those of stateless stages, nor the order of a mapping or of a `merge`. Changelogs record
+//! it, so the strings that it is hashed from must never change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use codec::state_identity::{digest, tokens};
+
+use super::{Analysis, Renames, function_name, identifier};
+use crate::expression::Expression;
+use crate::ir::{Aggregate, Deletion, Function, Mapping, Operation, Outcome, Payload, Stage, StageId};
+
+/// What must stay the same in the rows of a stage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Need {
+    /// Which keys have a row.
+    Keys,
+    /// Their values too.
+    Values,
+}
+
+pub(super) struct Lineage<'a, 't> {
+    analysis: &'a Analysis<'t>,
+    renames: &'a Renames,
+    known: BTreeMap<(StageId, Need), Option<String>>,
+    /// The name and the digest of each stage that it has, after those of its inputs.
+    pub(super) steps: Vec<(String, String)>,
+    pub(super) stores: BTreeSet<StageId>,
+    /// Its expressions, each with its stage.
+    pub(super) expressions: Vec<(StageId, &'t Expression)>,
+}
+
+impl<'a, 't> Lineage<'a, 't> {
+    pub(super) fn new(analysis: &'a Analysis<'t>, renames: &'a Renames) -> Self {
+        let (known, stores) = (BTreeMap::new(), BTreeSet::new());
+        Self { analysis, renames, known, steps: Vec::new(), stores, expressions: Vec::new() }
+    }
+
+    /// The digest of the inputs of a stage; `None` if they are append-only.
+    pub(super) fn inputs(&mut self, id: StageId, need: Need) -> Option<String> {
+        let stage = self.stage(id);
+        let mut inputs: Vec<String> = stage.inputs.iter().filter_map(|input| self.rows(input.value, need)).collect();
+        if stage.operation.is_merge() {
+            inputs.sort_unstable();
+        }
+        if inputs.len() > 1 { Some(digest(inputs)) } else { inputs.pop() }
+    }
+
+    /// The digest of an aggregation that applies retractions, with its input.
+    pub(super) fn retracting(&mut self, id: StageId, aggregate: &'t Aggregate) -> String {
+        let input = self.inputs(id, Need::Values).unwrap_or_default();
+        let functions = self.results(id, aggregate, |outcome| outcome.input().map(|_| parts(outcome).collect()));
+        self.step(id, [functions.unwrap_or_default(), input])
+    }
+
+    /// The digest of what an aggregation stores only as hashes or ranks, if anything.
+    pub(super) fn compared(&mut self, id: StageId, aggregate: &'t Aggregate) -> Option<String> {
+        let functions = self.results(id, aggregate, |outcome| match outcome {
+            Outcome::Function { function: Function::CountDistinct, argument, .. } => Some(vec![argument.as_ref()]),
+            Outcome::Function { ranking: Some(ranking), .. } => Some(vec![Some(&ranking.by)]),
+            _ => None,
+        })?;
+        // The types of the fields of a row are recorded with its schema.
+        let reads_event = self.expressions.iter().any(|(_, expression)| tokens(&expression.text).contains(&"event"));
+        let inputs = self.analysis.processor.inputs(self.stage(id)).filter(|_| reads_event);
+        let types: BTreeSet<&str> = inputs.filter_map(|input| input.value.primitive_name()).collect();
+        Some(self.step(id, [functions, digest(types)]))
+    }
+
+    /// The digest of what decides which keys of a foreign-key join have a row, and which rows they are subscribed to.
+    pub(super) fn foreign_key_join(&mut self, id: StageId) -> Option<String> {
+        let (stage, Analysis { topology, processor, .. }) = (self.stage(id), self.analysis);
+        let (Operation::Join(join), [left, right]) = (&stage.operation, &stage.inputs[..]) else { return None };
+        let inputs = digest([self.rows(left.value, Need::Values)?, self.rows(right.value, Need::Keys)?]);
+        // Without schema ids, a subscription identifies its row by a hash of the encoding.
+        let schemas = topology.schemas_of(processor.stage(left.value).value).into_iter().map(|id| &topology[id]);
+        let hashed = schemas.filter(|schema| schema.avro_root().is_none() && !topology.frames_rows(processor));
+        let (hashed, on) =
+            (digest(hashed.map(|schema| schema.document.normalized())), self.expression(id, join.on.as_ref()?));
+        Some(self.step(id, [format!("{:?}", join.kind.value), on, hashed, inputs]))
+    }
+
+    fn rows(&mut self, id: StageId, need: Need) -> Option<String> {
+        if !self.known.contains_key(&(id, need)) {
+            let rows = self.analysis.retractions.modes[id.0].updates().and_then(|_| self.updates(id, need));
+            self.known.insert((id, need), rows);
+        }
+        self.known[&(id, need)].clone()
+    }
+
+    fn updates(&mut self, id: StageId, need: Need) -> Option<String> {
+        let stage = self.stage(id);
+        if stage.operation.has_state() {
+            self.stores.insert(id);
+        }
+        let deletion = self.analysis.retractions.modes[id.0].retractable().map(|updates| updates.deletion);
+        let only_forwards = need == Need::Keys && deletion != Some(Deletion::Tombstone);
+        let keeps_key = |key: &Expression| key.words() == "key" && self.stage(stage.inputs[0].value).key == stage.key;
+        let (definition, input_need) = match (&stage.operation, need) {
+            // A store retracts the rows that it has, however they were computed.
+            (Operation::Aggregate(aggregate), Need::Values) => {
+                let results = self.results(id, aggregate, |outcome| match outcome {
+                    Outcome::Shared(expression) => Some(vec![Some(expression)]),
+                    Outcome::Function { .. } => Some(Vec::new()),
+                });
+                return Some(self.step(id, [stage.origin().to_string(), results.unwrap_or_default()]));
+            }
+            (operation, _)
+                if matches!(operation, Operation::Aggregate(_) | Operation::Table { .. }) || operation.refers() =>
+            {
+                return Some(self.step(id, [stage.origin().to_string()]));
+            }
+            (Operation::Global { .. }, _) => return None,
+            // No tombstone leaves such a stage.
+            _ if only_forwards && deletion == Some(Deletion::Hidden) => return None,
+            // Such a stage deletes no row itself.
+            (Operation::Join(_), _) if only_forwards => {
+                return self.rows(stage.inputs.first()?.value, need);
+            }
+            _ if only_forwards => return self.inputs(id, need),
+            (Operation::KeyBy { key: Mapping::Expression(key), .. }, _) if keeps_key(key) => {
+                return self.inputs(id, need);
+            }
+            (Operation::Suppress { .. }, Need::Values) => (stage.origin().to_string(), need),
+            (Operation::Map { mapping, into }, Need::Values) | (Operation::KeyBy { key: mapping, into }, _) => {
+                (self.mapping(id, mapping, into.value), Need::Values)
+            }
+            (Operation::Filter { predicate: expression } | Operation::FlatMap { values: expression, .. }, _) => {
+                (self.expression(id, expression), Need::Values)
+            }
+            (Operation::Else, _) => (String::new(), Need::Values),
+            (Operation::Join(join), Need::Values) => {
+                (format!("{:?} {}", join.kind.value, self.mapping(id, &join.mapping, join.into.value)), need)
+            }
+            (Operation::Join(join), Need::Keys) => (format!("{:?}", join.kind.value), need),
+            _ => return self.inputs(id, need),
+        };
+        let inputs = self.inputs(id, input_need).unwrap_or_default();
+        Some(self.step(id, [stage.operation.word().to_owned(), definition, inputs]))
+    }
+
+    /// The digest of the results for which `chosen` lists expressions; `None` if there is none.
+    fn results(
+        &mut self,
+        id: StageId,
+        aggregate: &'t Aggregate,
+        chosen: fn(&'t Outcome) -> Option<Vec<Option<&'t Expression>>>,
+    ) -> Option<String> {
+        let mut results = BTreeSet::new();
+        for (field, outcome) in aggregate.results.iter() {
+            let Some(parts) = chosen(outcome) else { continue };
+            let parts =
+                digest(parts.into_iter().map(|part| part.map(|part| self.expression(id, part)).unwrap_or_default()));
+            let name = field.map(|field| identifier(&field.value)).unwrap_or_default();
+            results.insert(digest([self.renamed(&name), function_name(outcome), &parts]));
+        }
+        (!results.is_empty()).then(|| digest(results))
+    }
+
+    fn mapping(&mut self, id: StageId, mapping: &'t Mapping, into: Payload) -> String {
+        let mut parts = BTreeSet::from([into.primitive_name().unwrap_or_default().to_owned()]);
+        match mapping {
+            Mapping::Expression(expression) => drop(parts.insert(self.expression(id, expression))),
+            Mapping::Fields(fields) => {
+                for field in fields {
+                    let (name, value) = (identifier(&field.field.value), self.expression(id, &field.expression));
+                    parts.insert(digest([self.renamed(&name), &value]));
+                }
+            }
+        }
+        digest(parts)
+    }
+
+    fn expression(&mut self, id: StageId, expression: &'t Expression) -> String {
+        self.expressions.push((id, expression));
+        digest(tokens(&expression.text).into_iter().map(|token| self.renamed(token)))
+    }
+
+    fn renamed<'n>(&'n self, name: &'n str) -> &'n str {
+        self.renames.get(name).map_or(name, String::as_str)
+    }
+
+    fn step<const N: usize>(&mut self, id: StageId, parts: [String; N]) -> String {
+        let digest = digest(parts);
+        self.steps.push((self.stage(id).name.to_string(), digest.clone()));
+        digest
+    }
+
+    fn stage(&self, id: StageId) -> &'t Stage {
+        self.analysis.processor.stage(id)
+    }
+}
+
+/// The expressions that a function can have, always in the same positions.
+pub(super) fn parts(outcome: &Outcome) -> impl Iterator<Item = Option<&Expression>> {
+    let parts = match outcome {
+        Outcome::Function { argument, merge, remove, filter, ranking, .. } => {
+            let rank = ranking.as_ref().map(|ranking| &ranking.by);
+            [argument.as_ref(), merge.as_ref(), remove.as_ref(), filter.as_ref(), rank]
+        }
+        Outcome::Shared(_) => [None; 5],
+    };
+    parts.into_iter()
+}

@@ -1,0 +1,209 @@
+//! The details that a store or an expression relies on, and that schema resolution does not check.
+//!
+//! Changelogs record them by their descriptions, so neither may ever change.
+
+use std::collections::BTreeSet;
+
+use codec::state_identity::{DependencyKind, Properties, Reachable, digest, is_settings, references, tokens};
+use heck::ToUpperCamelCase as _;
+use schema::Document;
+use schema::avro::{Field, NamedKind, NamedType, Symbol, Type};
+use schema::protobuf::Kind;
+
+use super::super::state::{described, key_properties, stored_values};
+use super::{Analysis, identifier};
+use crate::expression::Expression;
+use crate::ir::{Operation, Payload, Processor, Results, SchemaKind, StageId, Topology, WindowShape};
+use crate::rust::record;
+
+/// How the store of a stage encodes its keys and values.
+pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) -> Properties {
+    let (stage, mut values) = (processor.stage(id), stored_values(processor, processor.stage(id)));
+    let kind = match &stage.operation {
+        Operation::Table { history: Some(_), .. } => "versioned table",
+        Operation::Table { .. } => "table",
+        operation => operation.word(),
+    };
+    let types: Vec<&str> = values.iter().map(|value| value.primitive_name().unwrap_or("schema")).collect();
+    let mut properties = Properties::from([
+        ("its operation".to_owned(), [&[kind], &types[..]].concat().join(" ")),
+        ("its key type".to_owned(), described(topology, stage.key)),
+    ]);
+    if let Operation::Aggregate(aggregate) = &stage.operation {
+        let window = aggregate.window.as_ref().map(|window| {
+            let shape = match window.shape {
+                WindowShape::Regular { size, every } => format!("{} every {}", size.as_millis(), every.as_millis()),
+                WindowShape::Sliding(size) => format!("sliding {}", size.as_millis()),
+                WindowShape::Session(gap) => format!("session {}", gap.as_millis()),
+            };
+            let zone = window.time_zone.as_ref().map_or("", |zone| zone.name());
+            format!("{shape} + {} {zone}", window.offset.as_millis())
+        });
+        properties.insert("its window".to_owned(), window.unwrap_or_default());
+        values.extend(matches!(aggregate.results, Results::Value(_)).then_some(stage.value));
+    }
+    // The bytes of a JSON key follow the order of its properties.
+    let paths = key_properties(topology, stage.key);
+    for (position, first) in paths.iter().enumerate() {
+        for second in &paths[position + 1..] {
+            let what = format!("the order of `{}` and `{}` in its key", first.min(second), first.max(second));
+            properties.insert(what, (first < second).to_string());
+        }
+    }
+    for value in values {
+        add_wire_formats(topology, value, &mut properties);
+    }
+    properties
+}
+
+/// A Protobuf field whose new type has the same wire type is decoded without an error, as another value.
+fn add_wire_formats(topology: &Topology, row: Payload, properties: &mut Properties) {
+    let roots =
+        topology.schemas_of(row).into_iter().filter_map(|id| match (&topology[id].kind, &*topology[id].document) {
+            (SchemaKind::Protobuf { message, .. }, Document::Protobuf(document)) => {
+                document.file().parent_pool().get_message_by_name(message)
+            }
+            _ => None,
+        });
+    let (mut unvisited, mut seen) = (roots.collect::<Vec<_>>(), BTreeSet::new());
+    while let Some(message) = unvisited.pop() {
+        for field in message.fields().filter(|_| !message.full_name().starts_with("google.protobuf.")) {
+            let format = match field.kind() {
+                Kind::Int32 | Kind::Int64 | Kind::Uint32 | Kind::Uint64 | Kind::Bool | Kind::Enum(_) => "varint",
+                Kind::Sint32 | Kind::Sint64 => "zigzag",
+                Kind::Fixed32 | Kind::Sfixed32 => "fixed32",
+                Kind::Fixed64 | Kind::Sfixed64 => "fixed64",
+                Kind::Float => "float",
+                Kind::Double => "double",
+                Kind::String | Kind::Bytes => "bytes",
+                Kind::Message(nested) => {
+                    unvisited.extend(seen.insert(nested.full_name().to_owned()).then_some(nested));
+                    "bytes"
+                }
+            };
+            properties.insert(format!("field {} of `{}`", field.number(), message.full_name()), format.to_owned());
+        }
+    }
+}
+
+/// The names in some expressions that lead to functions and settings, if any do, and the details of schemas that they use.
+pub(super) fn of_expressions(
+    analysis: &Analysis<'_>,
+    expressions: &[(StageId, &Expression)],
+    kind: DependencyKind,
+) -> (Option<BTreeSet<String>>, Properties) {
+    if expressions.is_empty() {
+        return (None, Properties::new());
+    }
+    let Analysis { topology, service, processor, functions, .. } = analysis;
+    let (mut words, mut names, mut rows, mut uses_row) = (BTreeSet::new(), BTreeSet::new(), Vec::new(), false);
+    for (id, expression) in expressions {
+        let inputs: Vec<Payload> = processor.inputs(processor.stage(*id)).map(|input| input.value).collect();
+        let (tokens, fields) = (tokens(&expression.text), field_names(topology, inputs.first().copied()));
+        // A field hides a function of the same name, unless that is called.
+        for (name, is_called) in references(&tokens) {
+            words.insert(name);
+            names.extend((functions.defines(name) && (is_called || !fields.contains(name))).then(|| name.to_owned()));
+        }
+        uses_row |=
+            (0..tokens.len()).any(|at| matches!(tokens[at], "event" | "other") && tokens.get(at + 1) != Some(&"."));
+        words.extend(tokens);
+        rows.extend(inputs);
+    }
+    let is_setting =
+        |word: &str| is_settings(word) || service.settings.iter().any(|one| identifier(&one.field()) == word);
+    let reachable = functions.reachable(names.iter().map(String::as_str));
+    if !reachable.is_empty() || words.iter().any(|word| is_settings(word)) {
+        names.extend(words.iter().filter(|word| is_setting(word)).map(ToString::to_string));
+    }
+    let usage = Usage { uses_row: uses_row && reachable.is_empty(), words, reachable: &reachable };
+    let mut properties = Properties::new();
+    let row_types = topology.avro_types(&rows);
+    for (id, named) in topology.avro.iter() {
+        usage.add(topology, (named, row_types.contains(&id)), kind, &mut properties);
+    }
+    ((!names.is_empty() || !reachable.is_empty()).then_some(names), properties)
+}
+
+/// What some expressions mention, together with their functions.
+struct Usage<'u> {
+    words: BTreeSet<&'u str>,
+    reachable: &'u Reachable<'u>,
+    /// Whether they use a row as a whole.
+    uses_row: bool,
+}
+
+impl Usage<'_> {
+    fn has(&self, word: &str) -> bool {
+        self.words.contains(word) || self.reachable.words.contains(word)
+    }
+
+    /// Adds what they rely on in a type. `is_in_row` says whether their rows have it.
+    fn add(
+        &self,
+        topology: &Topology,
+        (named, is_in_row): (&NamedType, bool),
+        kind: DependencyKind,
+        properties: &mut Properties,
+    ) {
+        let (name, is_compared) = (&named.name, kind == DependencyKind::Comparisons);
+        let is_returned = self.reachable.returned.contains(name.name.to_upper_camel_case().as_str());
+        let is_opaque = is_in_row && self.reachable.returned.contains("impl");
+        match &named.kind {
+            // A symbol is cast and hashed as its position.
+            NamedKind::Enum { symbols, .. }
+                if (is_in_row && self.has("as")) || (is_compared && (is_returned || is_opaque)) =>
+            {
+                let position = |(position, symbol): (usize, &Symbol)| {
+                    (format!("the position of `{}` in `{name}`", symbol.name), position.to_string())
+                };
+                properties.extend(symbols.iter().enumerate().map(position));
+            }
+            NamedKind::Record(fields) if is_compared => {
+                let exact = |field: &Field| format!("{:x}", topology.avro.fingerprint(&field.schema));
+                properties
+                    .extend(is_returned.then(|| (format!("the record `{name}`"), digest(fields.iter().map(exact)))));
+                let used = fields.iter().filter(|field| is_opaque && self.has(&identifier(&field.name)));
+                properties.extend(used.map(|field| (format!("the type of `{name}.{}`", field.name), exact(field))));
+            }
+            NamedKind::Record(fields) if is_in_row => {
+                for field in fields.iter().filter(|field| self.uses_row || self.has(&identifier(&field.name))) {
+                    let path = format!("`{name}.{}`", field.name);
+                    let default = field.default.as_ref().map(|default| digest([default.to_string()]));
+                    properties.extend(default.map(|default| (format!("the default of {path}"), default)));
+                    properties
+                        .extend(number(&field.schema).map(|number| (format!("the type of {path}"), number.to_owned())));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The kind of a number. A promotion to another kind can round it, and changes how it is divided and formatted.
+fn number(field: &Type) -> Option<&'static str> {
+    match field {
+        Type::Int | Type::Long => Some("integer"),
+        Type::Float => Some("float"),
+        Type::Double => Some("double"),
+        Type::Array(item) | Type::Map(item) => number(item),
+        Type::Union(branches) => branches.iter().find_map(number),
+        _ => None,
+    }
+}
+
+fn field_names(topology: &Topology, row: Option<Payload>) -> BTreeSet<String> {
+    let Some(Payload::Schema(schema)) = row else { return BTreeSet::new() };
+    record::fields(&topology[schema], &topology.avro)
+        .into_iter()
+        .flatten()
+        .map(|field| identifier(&field.name))
+        .collect()
+}
+
+/// The aliases of a field of an Avro record.
+pub(super) fn aliases(topology: &Topology, record: Payload, field: &str) -> Vec<String> {
+    let root = if let Payload::Schema(schema) = record { topology[schema].avro_root() } else { None };
+    let Some(NamedKind::Record(fields)) = root.map(|root| &topology.avro.get(root).kind) else { return Vec::new() };
+    fields.iter().filter(|own| *own.name == *field).flat_map(|own| &own.aliases).map(ToString::to_string).collect()
+}

@@ -1,0 +1,170 @@
+//! Which edits of a project are refused, and with which reason.
+
+mod random;
+
+use std::io;
+
+use super::*;
+use crate::compatibility::{Promise, STATE_CHANGED, against};
+use crate::diagnostic::Severity;
+
+const MANIFEST: &str = "\
+topology: shop
+version: 1
+environments: { local: { cluster: { provider: embedded } } }
+schemas: { order: order.avsc, sums: sums.avsc, cart: cart.proto }
+topics:
+  orders: { key: string, value: order, cleanup: compact }
+  spare:  { key: string, value: order, cleanup: compact }
+  carts:  { key: string, value: cart, cleanup: compact }
+  names:  { key: string, value: string, cleanup: compact }
+  clicks: { key: string, value: long }
+  labels: { key: string, value: string, cleanup: compact }
+processors:
+  report:
+    functions: rules.rs
+    settings: { minimum: 100, unused: 1 }
+    flow:
+      orders:  { table: orders }
+      names:   { table: names }
+      carts:   { table: carts }
+      large:   { from: orders, filter: amount > settings.minimum }
+      named:   { from: large, join: names, into: long, map: amount + other.len() as i64 }
+      regions: { from: named, key_by: region(event) }
+      sums:    { from: regions, into: sums, aggregate: { paid: sum(event), refunded: sum(event / 2) } }
+      digits:  { from: sums, key_by: (paid % 10).to_string() }
+      groups:  { from: digits, aggregate: count(), into: long }
+      open:    { from: orders, filter: bonus == 0 }
+      texts:   { from: open, map: customer, into: string }
+      labels:  { from: texts, sink: labels }
+      owners:  { from: orders, join: names, on: customer, into: string, map: other }
+      clicks:  { source: clicks }
+      recent:  { from: clicks, filter: event > 7 }
+      buckets: { from: recent, aggregate: count_distinct(bucket(event)), into: long }
+      minutes: { from: recent, window: { tumbling: 1m, grace: 5s }, aggregate: sum(event * 3), into: long }
+";
+
+const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "customer", "type": "string"},
+    {"name": "amount", "type": "long"}, {"name": "bonus", "type": "int", "default": 0}, {"name": "credit", "type": "long", "default": 1}]}"#;
+const SUMS: &str = r#"{"type": "record", "name": "Sums", "fields": [{"name": "paid", "type": "long"}, {"name": "refunded", "type": "long"}]}"#;
+const CART: &str = "syntax = \"proto3\";\nmessage Cart { int32 items = 1; }\n";
+const RULES: &str = "mod scale;
+pub fn region(amount: i64) -> String { (amount / scale::STEP).to_string() }
+pub fn bucket(number: i64) -> i32 { (number % 100) as _ }
+pub fn other_rule() -> i64 { 41 }
+";
+
+fn load(manifest: &str, edit: &dyn Fn(&str) -> String) -> Topology {
+    let read = |path: &str| {
+        let text = match path {
+            "order.avsc" => ORDER,
+            "sums.avsc" => SUMS,
+            "cart.proto" => CART,
+            "rules.rs" => RULES,
+            "scale.rs" => "pub const STEP: i64 = 1000;",
+            _ => return Err(io::Error::from(io::ErrorKind::NotFound)),
+        };
+        Ok(edit(text).into_bytes())
+    };
+    let loaded = crate::load::load("topology.yaml", edit(manifest), &read);
+    assert!(loaded.is_whole(), "{}\n{:?}", edit(manifest), loaded.diagnostics);
+    loaded.topology.expect("it is whole")
+}
+
+/// The messages and notes of the findings about state that have at least this severity.
+fn findings(new: &Topology, old: &Topology, severities: &[Severity]) -> Vec<String> {
+    let found = against(new, old, Promise::default(), &mut |file| file).into_iter();
+    let found = found.filter(|finding| finding.code == STATE_CHANGED && severities.contains(&finding.severity));
+    found.map(|finding| format!("{} {}", finding.message, finding.note.unwrap_or_default())).collect()
+}
+
+/// The findings after these replacements in all files.
+fn after(replacements: &[(&str, &str)], severities: &[Severity]) -> Vec<String> {
+    let all = [MANIFEST, ORDER, SUMS, CART, RULES, "1000"].concat();
+    assert!(replacements.iter().all(|(old, _)| all.contains(old)), "{replacements:?}");
+    let edit = |text: &str| replacements.iter().fold(text.to_owned(), |text, (old, new)| text.replace(old, new));
+    findings(&load(MANIFEST, &edit), &load(MANIFEST, &str::to_owned), severities)
+}
+
+#[test]
+fn an_edit_that_would_corrupt_state_is_an_error_that_names_the_stage_and_the_cause() {
+    let reader = "      tally: { from: regions, aggregate: count(), into: long }\n      clicks:  {";
+    let reused = r#""limit", "aliases": ["credit"], "type": "long", "default": 0}, {"name": "credit""#;
+    let overridden = "embedded }, services: { report: { settings: { minimum: 5 } } }";
+    for (old, new, stage, cause) in [
+        ("amount > settings", "amount >= settings", "sums", "stage `large` or its input has changed"),
+        ("from: large, join", "from: orders, join", "sums", "stage `named` or its input"),
+        ("amount + other", "amount - other", "sums", "stage `named` or its input"),
+        ("event / 2", "event / 3", "sums", "would retract other values than it has added"),
+        ("minimum: 100", "minimum: 50", "sums", "the setting `minimum` has changed"),
+        ("embedded }", overridden, "sums", "the setting `minimum` has changed"),
+        ("1000", "10", "sums", "`STEP` in `functions` has changed"),
+        (r#""amount", "type": "long""#, r#""amount", "type": "long", "default": 0"#, "", ""),
+        ("paid % 10", "paid % 7", "groups", "stage `digits` or its input"),
+        ("      clicks:  {", reader, "tally", "would retract existing rows that it has never added"),
+        ("bonus == 0", "bonus == 1", "labels", "would never be deleted"),
+        (r#""int", "default": 0"#, r#""int", "default": 5"#, "labels", "the default of `Order.bonus`"),
+        (r#""int""#, r#""double""#, "labels", "the type of `Order.bonus`"),
+        ("on: customer", "on: customer.to_uppercase()", "owners", "its definition or its input"),
+        ("table: orders", "table: spare", "orders", "the rows of another topic"),
+        ("-> i32", "-> i64", "buckets", "`bucket` in `functions` has changed"),
+        ("bucket(event)", "event", "buckets", "cannot be compared"),
+        ("grace: 5s", "grace: 6s", "minutes", "closed windows would reopen"),
+        ("tumbling: 1m", "tumbling: 2m", "minutes", "its window has changed"),
+        ("sum(event * 3)", "max(event * 3)", "minutes", "other aggregate functions"),
+        ("clicks: { key: string", "clicks: { key: long", "minutes", "its key type has changed"),
+        (r#""credit""#, reused, "orders", "`limit` under its earlier name `credit`, which another field has now"),
+    ] {
+        let errors = after(&[(old, new)], &[Severity::Error]);
+        let is_expected =
+            |error: &String| error.starts_with(&format!("stage `{stage}` of `report`")) && error.contains(cause);
+        assert!(
+            if stage.is_empty() { errors.is_empty() } else { errors.iter().any(is_expected) },
+            "{new}: {errors:#?}"
+        );
+    }
+}
+
+#[test]
+fn harmless_edits_have_no_finding() {
+    let peek = "      seen: { from: large, peek: amount }\n      named:   { from: seen,";
+    let repartitioned =
+        "updates: { source: names }\n      keyed: { from: updates, key_by: key }\n      names: { to_table: keyed }";
+    let renamed = (r#""name": "bonus""#, r#""name": "rebate", "aliases": ["bonus"]"#);
+    let edits: [&[(&str, &str)]; 13] = [
+        &[("paid: sum(event), refunded: sum(event / 2)", "refunded: sum(event / 2), paid: sum(event)")],
+        &[("amount > settings.minimum", "amount>settings . minimum /* cents */")],
+        &[("large", "expensive")],
+        &[("      named:   { from: large,", peek)],
+        &[("orders:  { table: orders }", "rows: { table: orders, was: orders }"), ("from: orders", "from: rows")],
+        &[("  orders: { key", "  sales: { was: orders, key"), ("table: orders", "table: sales")],
+        &[("names:   { table: names }", repartitioned)],
+        &[renamed, ("bonus == 0", "rebate == 0")],
+        &[("unused: 1", "unused: 2"), ("{ 41 }", "{ 42 }"), ("\"default\": 1", "\"default\": 2")],
+        &[("pub fn bucket", "/// Buckets.\n#[inline]\npub fn\nbucket")],
+        // These apply to the records that follow them.
+        &[("event > 7", "event > 8"), ("grace: 5s", "grace: 1s")],
+        &[("map: customer", "map: customer.to_uppercase()")],
+        &[("map: other }", "map: other.to_uppercase() }")],
+    ];
+    for replacements in edits {
+        assert_eq!(after(replacements, &[Severity::Error, Severity::Warning]), [""; 0], "{replacements:?}");
+    }
+}
+
+#[test]
+fn the_table_and_the_aggregation_both_refuse_an_edit_between_them() {
+    let identities = |edit: &dyn Fn(&str) -> String| {
+        let topology = load(MANIFEST, edit);
+        topology.state_identities(&topology.services[0], None)
+    };
+    let refusing = |old: &str, new: &str| -> Vec<String> {
+        let pairs =
+            identities(&|text| text.replace(old, new)).into_values().zip(identities(&str::to_owned).into_values());
+        let stages = pairs.filter(|(own, recorded)| own.adopt(recorded).is_err()).map(|(own, _)| own.stage);
+        stages.collect::<BTreeSet<_>>().into_iter().collect()
+    };
+    assert_eq!(refusing("amount > settings", "amount < settings"), ["names", "orders", "sums"]);
+    assert_eq!(refusing("int32", "sint32"), ["carts"]);
+    assert_eq!(refusing("int32", "int64"), [""; 0]);
+}
