@@ -8,12 +8,14 @@
 //! * [`diff`]: compares rebuilt and stored rows; [`spill`] moves them to disk.
 //! * [`swap`]: replaces the stored rows.
 //! * [`placement`]: refuses records from before their topic got more partitions.
+//! * [`identities`]: records that the state is that of this flow.
 
 mod flow;
 mod spill;
 mod diff;
 mod swap;
 mod placement;
+mod identities;
 
 use std::env::temp_dir;
 use std::io;
@@ -40,6 +42,7 @@ use crate::streams::checkpoint::{Recovery, Rewrite};
 use crate::streams::watermark::ends::Offsets;
 use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};
+use identities::Identities;
 use placement::Placements;
 
 /// The maximum number of comparison rounds. Running instances cause transient differences.
@@ -61,8 +64,10 @@ pub(super) async fn run(
     driver.reports_progress = true;
     let mut replay = Replay::open(processor, &request.tables, &driver).await?;
     let difference = replay.compare().await?;
-    let is_outdated =
-        difference.differing_rows() > 0 || replay.schemas.has_obsolete() || replay.placements.are_outdated();
+    let is_outdated = difference.differing_rows() > 0
+        || replay.schemas.has_obsolete()
+        || replay.placements.are_outdated()
+        || replay.identities.are_outdated();
     if request.swap && (is_outdated || replay.needs_checkpoints()?) {
         return replay.swap(difference).await;
     }
@@ -79,6 +84,7 @@ struct Replay<'d> {
     rows: StateDiff,
     schemas: RecordedSchemas,
     placements: Placements,
+    identities: Identities,
     /// Reads the changelogs and tables.
     stored: MergingReader,
     recovery: Recovery,
@@ -99,6 +105,7 @@ impl<'d> Replay<'d> {
         let recovery = blocking(|| Recovery::new(layout, config, service.ending()))?;
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
+        let identities = Identities::new(&processor, driver)?;
         let offline_config = OfflineConfig { horizon: MaxClockSkew::ONE_DAY, ..OfflineConfig::TEST };
         let offline = processor.into_offline(Producer::in_memory, offline_config);
         let application = &offline.application;
@@ -130,6 +137,7 @@ impl<'d> Replay<'d> {
             rows,
             schemas,
             placements,
+            identities,
             stored,
             recovery,
             recovered,
@@ -185,6 +193,7 @@ impl<'d> Replay<'d> {
         blocking(|| self.stored.extend_to_ends())?;
         let add = |topic, raw: &RawRecord<'_>| {
             self.placements.observe_stored(topic, raw);
+            self.identities.observe(topic, raw);
             if !(self.rows.is_changelog(topic) && self.schemas.observe(topic, raw)) {
                 self.rows.add_stored(topic, raw);
             }

@@ -56,6 +56,12 @@ impl RecordedSchemas {
             .try_for_each(|(partition, (own, _))| write(writer, *partition, &own.key(), Some(&own.to_record())))
     }
 
+    /// Removes all other schemas of a changelog partition, after its values were rewritten.
+    pub(super) fn remove_others(&self, writer: &StateWriter, partition: (&'static str, i32)) -> Result<(), SendError> {
+        let mut others = self.0.get(&partition).into_iter().flat_map(|(_, catalog)| catalog.others());
+        others.try_for_each(|key| write(writer, partition, key, None))
+    }
+
     /// Removes the schemas that no value has any more, unless the fingerprints of the values already show that.
     pub(super) fn end_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
         self.0.iter().try_for_each(|(partition, (own, catalog))| {

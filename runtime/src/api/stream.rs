@@ -41,6 +41,7 @@ pub use crate::streams::operator::windowed::{Final, Windows};
 pub use crate::streams::query;
 pub use crate::streams::query::Query;
 pub use crate::streams::state::evolution::{StoreSchema, StoredFunction};
+pub use crate::streams::state::identity::StoreIdentity;
 pub use crate::streams::state::key;
 pub use crate::streams::state::key::Key;
 pub use crate::streams::state::store::{Readable, Span, Store};

@@ -21,6 +21,7 @@ use crate::streams::operator::global_table::GlobalTable;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::resources::StreamResources;
 use crate::streams::state::evolution::StoreSchema;
+use crate::streams::state::identity::StoreIdentity;
 use crate::streams::state::key::Key;
 use crate::streams::sub_topology::{Stages, State, SubTopology};
 use crate::streams::task_factory::TaskFactory;
@@ -38,6 +39,8 @@ pub(crate) struct Definition {
     dated: Vec<&'static str>,
     /// The schemas of those that hold whole rows.
     pub(crate) schemas: Vec<StoreSchema>,
+    /// What the content of each depends on.
+    pub(crate) identities: Vec<StoreIdentity>,
     /// The topics of each sub-topology.
     pub(crate) topics: Vec<StateTopics>,
     /// The state stores of each sub-topology.
@@ -81,6 +84,7 @@ impl Processor {
         self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
         self.application.exactly_once = true;
         self.streams.schemas.extend(state_type.schemas());
+        self.streams.identities.extend(state_type.identities());
         state_type.create().each(&mut |changelog, store| {
             self.streams.changelogs.push(changelog);
             self.streams.dated.extend(store.has_dated_values().then_some(changelog));

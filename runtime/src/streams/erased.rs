@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use super::query::Query;
 use super::state::evolution::StoreSchema;
+use super::state::identity::StoreIdentity;
 use super::state::store::Store;
 use super::sub_topology::{State, Tick};
 use crate::engine::output::Output;
@@ -18,12 +19,18 @@ use crate::record::error::HandlerError;
 pub(crate) struct StateType {
     create: fn() -> AnyState,
     schemas: fn() -> Vec<StoreSchema>,
+    identities: fn() -> Vec<StoreIdentity>,
     pub(crate) is_on_disk: bool,
 }
 
 impl StateType {
     pub(crate) fn of<S: State>() -> Self {
-        Self { create: || AnyState(Box::new(S::new())), schemas: S::schemas, is_on_disk: S::is_on_disk() }
+        Self {
+            create: || AnyState(Box::new(S::new())),
+            schemas: S::schemas,
+            identities: S::identities,
+            is_on_disk: S::is_on_disk(),
+        }
     }
 
     /// Creates the empty state.
@@ -33,6 +40,10 @@ impl StateType {
 
     pub(crate) fn schemas(self) -> Vec<StoreSchema> {
         (self.schemas)()
+    }
+
+    pub(crate) fn identities(self) -> Vec<StoreIdentity> {
+        (self.identities)()
     }
 
     /// The changelog topics of its stores.

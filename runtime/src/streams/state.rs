@@ -9,7 +9,7 @@
 //! * [`small_key`], [`tag`]: how their indexes hold keys.
 //! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting from a
 //!   checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica where there is one.
-//! * [`evolution`]: converts the values that other versions of a schema have written.
+//! * [`evolution`]: converts the values that other versions of a schema have written. [`identity`]: refuses those of another flow.
 
 pub(crate) mod changelog;
 pub(crate) mod changelog_reader;
@@ -18,6 +18,7 @@ pub(crate) mod disk;
 pub(crate) mod elements;
 pub(crate) mod entry;
 pub(crate) mod evolution;
+pub(crate) mod identity;
 pub(crate) mod interner;
 pub mod key;
 pub(crate) mod key_value;

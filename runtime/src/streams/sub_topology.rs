@@ -11,6 +11,7 @@ use std::time::Duration;
 use super::erased::{AnyState, AnyTick, StateType, any_tick};
 use super::query::Query;
 use super::state::evolution::StoreSchema;
+use super::state::identity::StoreIdentity;
 use super::state::store::Store;
 use super::watermark::plan::{Watermark, WatermarkStage};
 use crate::engine::output::Output;
@@ -35,6 +36,11 @@ pub trait State: Send + Sync + 'static {
 
     /// The schemas of the stores that hold whole rows. Default: none, so no store reads the values of another schema.
     fn schemas() -> Vec<StoreSchema> {
+        Vec::new()
+    }
+
+    /// What the content of its stores depends on. Default: nothing is declared, so the state of any other flow is accepted.
+    fn identities() -> Vec<StoreIdentity> {
         Vec::new()
     }
 

@@ -7,6 +7,7 @@ use std::collections::HashSet;
 use std::hash::{BuildHasher as _, RandomState};
 
 use topology_codec::admin::RepartitionRequest;
+use topology_codec::state_identity;
 use topology_codec::state_schema::SCHEMA_KEY;
 
 use super::{Growth, not_moved};
@@ -81,7 +82,7 @@ impl Split<'_> {
         let key = raw.key.unwrap_or_default();
         if key == checkpoint::KEY {
             content.checkpoint = raw.value.and_then(|value| Checkpoint::read(value).ok());
-        } else if key.starts_with(SCHEMA_KEY) {
+        } else if key.starts_with(SCHEMA_KEY) || key == state_identity::KEY {
             self.added().try_for_each(|added| self.write((topic, added), key, raw.value, raw.timestamp))?;
         }
         let target = layout.record_key(key).and_then(|record_key| self.target(layout.kind, record_key));

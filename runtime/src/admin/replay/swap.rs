@@ -160,6 +160,7 @@ impl Replay<'_> {
             writer.write(StateRecord { topic, partition, key, value, timestamp: None }).map_err(io::Error::other)?;
         }
         self.schemas.end_rewrite(writer).map_err(io::Error::other)?;
+        self.identities.write(writer, &self.schemas).map_err(io::Error::other)?;
         self.placements.write(writer).map_err(io::Error::other)?;
         writer.write_checkpoints(checkpoints).map_err(io::Error::other)?;
         Ok(count)

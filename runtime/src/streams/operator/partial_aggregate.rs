@@ -18,6 +18,29 @@ pub trait Total: Encode + Decode + Send + Sync + 'static {
 
     /// Merges another accumulator into this one.
     fn merge(&mut self, other: Self);
+
+    /// Decodes an accumulator with another fingerprint, if that is this one's with the functions in another [order](function_order).
+    fn decode_reordered(_form: u32, _cursor: &mut Cursor<'_>) -> Option<Self> {
+        None
+    }
+}
+
+/// The order of some functions that has the fingerprint `form`. That is the FNV-1a hash of `stage` and of one line for each function.
+pub fn function_order(form: u32, stage: &str, functions: &[&str]) -> Option<Vec<usize>> {
+    let hash = |hash: u32, text: &str| {
+        text.bytes().fold(hash, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
+    };
+    let mut prefixes = vec![(hash(0x811c_9dc5, stage), Vec::new())];
+    while let Some((prefix, order)) = prefixes.pop() {
+        if order.len() == functions.len() && prefix == form {
+            return Some(order);
+        }
+        let unused = functions.iter().enumerate().filter(|(position, _)| !order.contains(position));
+        prefixes.extend(
+            unused.map(|(position, line)| (hash(hash(prefix, "\n"), line), [&order[..], &[position]].concat())),
+        );
+    }
+    None
 }
 
 /// A value in a repartition topic that may hold partial aggregates.
@@ -39,10 +62,11 @@ fn form_of<T: Total>(_: &T) -> u32 {
     T::FORM
 }
 
-/// Decodes a partial aggregate; `None` unless the bytes are one with this fingerprint.
+/// Decodes a partial aggregate; `None` unless the bytes are one with these functions.
 pub(crate) fn read<T: Total>(bytes: &[u8]) -> Option<T> {
-    let mut cursor = Cursor::new(bytes.strip_prefix(&MARK)?.strip_prefix(&T::FORM.to_be_bytes())?);
-    let total = T::decode(&mut cursor).ok()?;
+    let (form, body) = bytes.strip_prefix(&MARK)?.split_first_chunk()?;
+    let (form, mut cursor) = (u32::from_be_bytes(*form), Cursor::new(body));
+    let total = if form == T::FORM { T::decode(&mut cursor).ok()? } else { T::decode_reordered(form, &mut cursor)? };
     cursor.finish().is_ok().then_some(total)
 }
 
@@ -162,6 +186,13 @@ mod tests {
         let mut harness = counter::<2>();
         assert_eq!(harness.send(&LINES, "", "a"), Outcome::Done);
         assert_eq!(counts(&mut harness), []);
+    }
+
+    #[test]
+    fn the_fingerprint_of_a_partial_aggregate_shows_the_order_of_its_functions() {
+        let order = |functions: &[&str]| function_order(0x3cfb_8783, "subtotal sums", functions);
+        assert_eq!(order(&["count", "max", "sum"]), Some(vec![2, 0, 1]));
+        assert_eq!((order(&["count", "min", "sum"]), order(&["sum", "count"])), (None, None));
     }
 
     #[test]

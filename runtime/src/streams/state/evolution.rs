@@ -9,15 +9,19 @@
 //!
 //! * [`declaration`], [`function`]: the schemas that generated code declares for a store.
 //! * [`conversion`]: rewrites the rows inside one value.
+//! * [`order`]: moves the functions of an accumulator to the positions that they have in the changelog, and back.
 
 mod conversion;
 mod declaration;
 mod function;
+mod order;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use topology_codec::state_schema::{Chunk, INITIAL_ID, Layout, SCHEMA_KEY, StateSchema, WRITER_KEY, are_equivalent};
+use topology_codec::state_schema::{
+    Chunk, INITIAL_ID, Layout, LostField, SCHEMA_KEY, StateSchema, WRITER_KEY, are_equivalent,
+};
 
 use super::elements::ElementStore;
 use super::store::{ChangeSink, IncompatibleState, RESERVED_PREFIX};
@@ -26,17 +30,28 @@ use conversion::Conversion;
 pub use declaration::StoreSchema;
 pub use function::StoredFunction;
 use function::measure;
+use order::FunctionOrder;
 
 /// The schemas of a store, and those that one partition of its changelog has recorded.
 #[derive(Debug)]
 pub(crate) struct SchemaCatalog {
+    declared: StoreSchema,
+    /// The same with the functions in the order of the changelog, and the translation if that is another order.
     own: StoreSchema,
+    order: Option<FunctionOrder>,
     /// The records by their keys, each with its schemas if this release can parse them.
     recorded: BTreeMap<Vec<u8>, (Vec<u8>, Option<StateSchema>)>,
     /// How the values of each version are read, if they can be. Compiled on first use.
     conversions: BTreeMap<Version, Option<Conversion>>,
     /// Whether the rest of the changelog has no other schemas.
     is_complete: bool,
+    /// Every schema that it has seen. Their aliases are the history of the field names.
+    history: Vec<StateSchema>,
+    /// The schemas whose values it has converted, and whether a later one shows that those have lost a renamed field.
+    converted: Vec<StateSchema>,
+    has_lost_fields: bool,
+    /// Whether it has checked the record of the store's own schemas.
+    is_announced: bool,
 }
 
 /// The fingerprint of a value; `None` if it has the initial schemas.
@@ -49,7 +64,40 @@ pub(crate) fn is_schema_key(key: &[u8]) -> bool {
 
 impl SchemaCatalog {
     pub(crate) fn new(own: StoreSchema) -> Self {
-        Self { own, recorded: BTreeMap::new(), conversions: BTreeMap::new(), is_complete: false }
+        Self {
+            declared: own.clone(),
+            own,
+            order: None,
+            recorded: BTreeMap::new(),
+            conversions: BTreeMap::new(),
+            is_complete: false,
+            history: Vec::new(),
+            converted: Vec::new(),
+            has_lost_fields: false,
+            is_announced: false,
+        }
+    }
+
+    /// Sets the position in this version of each function of a stored accumulator. An empty order is that of this version.
+    pub(crate) fn reorder(&mut self, order: &[usize]) {
+        let (order, own) = (!order.is_empty()).then(|| FunctionOrder::new(&self.declared, order)).unzip();
+        (self.order, self.own) = (order, own.unwrap_or_else(|| self.declared.clone()));
+        self.conversions.clear();
+    }
+
+    /// The translation of accumulators, unless the changelog has them in the order of this version.
+    pub(crate) fn order(&self) -> Option<&FunctionOrder> {
+        self.order.as_ref()
+    }
+
+    /// Whether it has converted values before it saw that one of their fields was renamed.
+    pub(crate) fn has_lost_fields(&self) -> bool {
+        self.has_lost_fields
+    }
+
+    /// Starts with the schemas that another catalog has seen.
+    pub(crate) fn inherit_history(&mut self, other: &Self) {
+        self.history.clone_from(&other.history);
     }
 
     pub(crate) fn changelog(&self) -> &'static str {
@@ -69,14 +117,20 @@ impl SchemaCatalog {
             return Ok(());
         }
         self.conversions.clear();
+        self.is_announced = false;
         let Some(value) = value else {
             self.recorded.remove(key);
             return Ok(());
         };
         let schema = StateSchema::read(value);
+        if let Some(renamer) = schema.as_ref().filter(|schema| !self.history.contains(schema)) {
+            let own = self.own.describe();
+            self.has_lost_fields |= self.converted.iter().any(|writer| follows_renames(&own, writer, renamer).is_err());
+            self.history.push(renamer.clone());
+        }
         let is_sibling =
             |other: &&StateSchema| are_equivalent(other.fingerprint, self.own.fingerprint) && key != self.own.key();
-        let sibling = schema.as_ref().filter(is_sibling).map(|other| Conversion::new(other, &self.own));
+        let sibling = schema.as_ref().filter(is_sibling).map(|other| self.conversion_from(other));
         self.recorded.insert(key.to_vec(), (value.to_vec(), schema));
         sibling.transpose().map(drop).map_err(|reason| self.refuse(&reason))
     }
@@ -126,6 +180,10 @@ impl SchemaCatalog {
         }
         if !self.conversions.contains_key(&version) {
             let conversion = self.compile(version);
+            let writers = self.with_version(version).map(|(_, writer)| writer);
+            let writers: Vec<_> =
+                writers.filter(|writer| conversion.is_some() && !self.converted.contains(writer)).cloned().collect();
+            self.converted.extend(writers);
             self.conversions.insert(version, conversion);
         }
         Ok(Some((self.conversions[&version].as_ref().ok_or(IncompatibleState)?, &self.own)))
@@ -133,6 +191,14 @@ impl SchemaCatalog {
 
     /// Emits what precedes the changes of a commit: the store's schemas unless the changelog has them, and their id.
     pub(crate) fn announce(&mut self, sink: &mut dyn FnMut(&[u8], &[u8])) {
+        if !std::mem::replace(&mut self.is_announced, true) {
+            // The record is outdated if the accumulators had another order when this version last ran.
+            let (key, own) = (self.own.key(), self.own.describe().accumulator);
+            let recorded = self.recorded.get(&key).and_then(|(_, recorded)| recorded.as_ref());
+            if recorded.is_some_and(|recorded| recorded.accumulator != own) {
+                self.recorded.remove(&key);
+            }
+        }
         if !self.recorded.contains_key(&self.own.key()) {
             let initial = self.own.initial().map(|schema| (StateSchema::key(INITIAL_ID), schema));
             for (key, schema) in initial.into_iter().chain([(self.own.key(), self.own.describe())]) {
@@ -159,6 +225,19 @@ impl SchemaCatalog {
         self.with_version(Some(self.own.fingerprint)).filter(is_other).map(|(key, _)| key)
     }
 
+    /// The keys of all other schemas.
+    pub(crate) fn others(&self) -> impl Iterator<Item = &[u8]> {
+        self.recorded.keys().filter(|key| **key != self.own.key()).map(Vec::as_slice)
+    }
+
+    /// The error says why the writer's values cannot be read.
+    fn conversion_from(&self, writer: &StateSchema) -> Result<Conversion, String> {
+        let (own, conversion) = (self.own.describe(), Conversion::new(writer, &self.own)?);
+        let mut renamers = self.history.iter().chain([&own]);
+        renamers.try_for_each(|renamer| follows_renames(&own, writer, renamer)).map_err(|lost| lost.to_string())?;
+        Ok(conversion)
+    }
+
     fn with_version(&self, version: Version) -> impl Iterator<Item = (&[u8], &StateSchema)> {
         let schemas = self.recorded.iter().filter_map(|(key, (_, schema))| Some((key.as_slice(), schema.as_ref()?)));
         schemas.filter(move |(key, schema)| match version {
@@ -170,7 +249,7 @@ impl SchemaCatalog {
     /// A value does not say which of the versions with its fingerprint has written it, so all of them must be readable.
     fn compile(&self, version: Version) -> Option<Conversion> {
         let conversions = self.with_version(version).map(|(_, writer)| match writer.can_evolve {
-            true => Conversion::new(writer, &self.own),
+            true => self.conversion_from(writer),
             false => Err("the flow that wrote them retracts or joins these rows in their serialized form".to_owned()),
         });
         let conversions: Result<Vec<Conversion>, String> = conversions.collect();
@@ -194,6 +273,11 @@ impl SchemaCatalog {
         tracing::warn!(topic = self.own.changelog, "cannot read the values of another schema: {reason}");
         IncompatibleState
     }
+}
+
+fn follows_renames(own: &StateSchema, writer: &StateSchema, renamer: &StateSchema) -> Result<(), LostField> {
+    let mut rows = own.rows.iter().zip(&writer.rows).zip(&renamer.rows);
+    rows.try_for_each(|((own, written), renamed)| own.follows_renames(written, renamed))
 }
 
 /// Removes the fingerprint of a record schema from an [unversioned](declaration::Unversioned) value, and returns both. Builds after

@@ -190,6 +190,14 @@ pub(crate) async fn restore(
             Ok(Err(error)) => Ok(Err(error)),
             Err(error) => Err(error),
         };
+        if let Ok(Err(error)) = &outcome
+            && let Some(Misread(changelog)) = error.get_ref().and_then(|cause| cause.downcast_ref())
+        {
+            tracing::info!(partition = partition_state.partition(), "{error}");
+            state.discard_disks();
+            (*state, origin) = (state.restarted(changelog), Origin { is_discarded: true, ..Origin::default() });
+            continue;
+        }
         match outcome {
             Ok(Ok(restored)) => return Ok(restored),
             Ok(Err(error)) if origin.is_discarded || !is_repaired_by_rebuild(&error) => {
@@ -226,6 +234,11 @@ struct Origin {
     /// Whether local state has turned out to be unusable, so that none is used.
     is_discarded: bool,
 }
+
+/// The error that makes a restore start again, with what it has learned.
+#[derive(Debug, thiserror::Error)]
+#[error("restoring the state again, because later records of `{0}` say how to read its earlier values")]
+struct Misread(&'static str);
 
 /// The error that makes a restore discard the local state.
 fn unusable(reason: impl ToString) -> io::Error {
@@ -316,9 +329,19 @@ impl Reading {
             let snapshot = id.zip(files).and_then(|(id, all)| all.open(topic, partition, id));
             let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
             let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
-            let next = next.unwrap_or(first);
+            let (next, skipped_from) = (next.unwrap_or(first), next.filter(|next| *next > first).map(|_| first));
             let (incompatible, search) = (HashSet::new(), Search::of(state, topic));
-            logs.push(ChangelogRead { topic, id, snapshot, changes: None, end, next, incompatible, search });
+            logs.push(ChangelogRead {
+                topic,
+                id,
+                snapshot,
+                changes: None,
+                end,
+                next,
+                skipped_from,
+                incompatible,
+                search,
+            });
         }
         let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
         if !unread.is_empty() {
@@ -346,8 +369,14 @@ impl Reading {
                 }
             }
             let records = log.read(source, state, (partition_state, task_context)).await;
+            if records.is_ok() {
+                log.find_identity(source, state, (partition_state, task_context)).await?;
+            }
             if let Err(error) = state.check_disks() {
                 return Ok(Err(error));
+            }
+            if state.is_misread(log.topic) && !partition_state.is_halted() {
+                return Ok(Err(io::Error::other(Misread(log.topic))));
             }
             read += records?;
         }

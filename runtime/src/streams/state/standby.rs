@@ -17,7 +17,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::Sealed;
-use super::evolution::is_schema_key;
+use super::identity::describes_values;
 use super::local::{position_of, service_error};
 use super::restore::{
     ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, RestorePositions, StandaloneConsumer, ids, of_store,
@@ -55,6 +55,7 @@ struct ReplicaSlots {
     last_response: Instant,
 }
 
+#[expect(clippy::large_enum_variant, reason = "there is one for each partition, and most are replicas")]
 enum ReplicaSlot {
     /// Active in this instance, since this generation.
     Active(u64),
@@ -274,8 +275,9 @@ impl StandbyFollower {
                 }
                 let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition) else { continue };
                 match replica.put(log, &batch) {
-                    Ok(()) if log.is_searching && replica.searched.contains(&log.topic) => return Ok(()),
-                    Ok(()) => {}
+                    Ok(true) if replica.state.is_misread(log.topic) => return replica.restart(replicas, log),
+                    Ok(true) if log.is_searching => return Ok(()),
+                    Ok(_) => {}
                     Err(error) => {
                         // Closing its files can block, which must not delay an assignment.
                         let faulty = slots.of.remove(&log.partition);
@@ -318,7 +320,16 @@ impl Replica {
         open(changelogs).or_else(|_| open(&[]))
     }
 
-    fn put(&mut self, log: &mut FollowedLog, batch: &Batch) -> Result<(), ServiceError> {
+    /// Empties the replica, which then reads its changelogs again with what it has learned about them.
+    fn restart(&mut self, replicas: &StandbyReplicas, log: &FollowedLog) -> Result<(), ServiceError> {
+        self.state.discard_disks();
+        *self = Self { state: self.state.restarted(log.topic), marks: RestorePositions::new(), searched: Vec::new() };
+        let Some(directory) = &replicas.cluster.directory else { return Ok(()) };
+        self.state.open_disks(directory, log.partition, &[]).map(drop).map_err(ServiceError::Disk)
+    }
+
+    /// Returns whether it has reached the end of the changelog, or that of a search.
+    fn put(&mut self, log: &mut FollowedLog, batch: &Batch) -> Result<bool, ServiceError> {
         let FollowedLog { topic, id, .. } = *log;
         let place = self.marks.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
             self.marks.push((topic, ChangelogPosition { topic: id, next: 0 }));
@@ -331,7 +342,7 @@ impl Replica {
                     None => {
                         let (key, time) = (record.key().unwrap_or_default(), record.timestamp().unwrap_or_default());
                         if log.is_searching {
-                            is_schema_key(key).then(|| store.restore(key, record.value(), time).ok());
+                            describes_values(key).then(|| store.restore(key, record.value(), time).ok());
                             continue;
                         }
                         match store.restore(key, record.value(), time) {
@@ -347,7 +358,8 @@ impl Replica {
             }
             Ok(())
         })?;
-        if log.is_searching && self.searched.contains(&topic) {
+        let has_searched = log.is_searching && self.searched.contains(&topic);
+        if has_searched {
             self.state.end_schema_search(topic);
         }
         if is_at_end {
@@ -355,7 +367,7 @@ impl Replica {
         }
         let position = position_of(&self.marks, topic);
         self.state.seal_due(|changelog| (changelog == topic).then_some(position)).into_iter().for_each(Sealed::flush);
-        self.state.check_disks().map_err(service_error)
+        self.state.check_disks().map(|()| is_at_end || has_searched).map_err(service_error)
     }
 }
 

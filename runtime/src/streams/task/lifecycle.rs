@@ -61,6 +61,9 @@ impl Lifecycle for StreamTask {
             let repair = Repair { service: task_context.context.service().name, is_aggregate: self.events.is_some() };
             let (logs, guard) = ((partition, restored.logs), cluster.guard.clone());
             task_state.checkpoint = TaskCheckpoint::verify(&mut task_state.stores, logs, guard, repair)?;
+            if !partition_state.is_halted() {
+                task_state.stores.verify_identities(repair.service, self.resources.engine.settings())?;
+            }
             let clients = cluster.guard.clone().zip(self.resources.engine.producer.clone());
             task_state.router = clients
                 .filter(|_| self.resources.calls.is_some())
@@ -172,9 +175,9 @@ impl Lifecycle for StreamTask {
         task_state.stores.state.each(&mut |topic, store| {
             topics.push(topic);
             sizes.report(topic, partition, store.len());
-            // A store has no time before its first watermark, and Kafka rejects negative timestamps.
-            store.changes(&mut |key, value, time| changes.push(topics.len() - 1, key, value, time.max(0)));
         });
+        // A store has no time before its first watermark, and Kafka rejects negative timestamps.
+        task_state.stores.emit_changes(|store, key, value, time| changes.push(store, key, value, time.max(0)));
         let markers = task_state.tracker.markers(&mut task_state.stores.state);
         if self.plan.is_tracked() {
             task_state.tracker.checkpoint(&mut task_state.stores.checkpoints);

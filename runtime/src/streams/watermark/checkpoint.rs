@@ -14,6 +14,7 @@ use crate::streams::erased::{AnyState, StateType};
 use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::checkpoint::LocalStore;
 use crate::streams::state::evolution::{SchemaCatalog, is_schema_key};
+use crate::streams::state::identity::{self, IdentityRecord, LOCAL_ORDER_KEY};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 
 /// The key of the checkpoint in a changelog. No string key begins with these bytes.
@@ -140,13 +141,17 @@ pub(crate) struct Checkpointed {
     pub(crate) catalogs: Vec<Option<SchemaCatalog>>,
     /// For each store, the placement that its changelog has recorded.
     pub(crate) placements: Vec<Option<Placement>>,
+    /// For each store, its identity if it has one.
+    pub(crate) identities: Vec<Option<IdentityRecord>>,
 }
 
 impl Checkpointed {
     /// Creates the empty state.
     pub(crate) fn new(state_type: StateType) -> Self {
         let (mut state, schemas, mut catalogs) = (state_type.create(), state_type.schemas(), Vec::new());
+        let (declared, mut identities) = (state_type.identities(), Vec::new());
         state.each(&mut |changelog, _| {
+            identities.push(declared.iter().find(|own| own.changelog == changelog).cloned().map(IdentityRecord::new));
             catalogs.push(schemas.iter().find(|schema| schema.changelog == changelog).cloned().map(SchemaCatalog::new));
         });
         let (stores, disks) = (catalogs.len(), catalogs.iter().map(|_| None).collect());
@@ -158,6 +163,7 @@ impl Checkpointed {
             disks,
             catalogs,
             placements: vec![None; stores],
+            identities,
         }
     }
 
@@ -178,10 +184,10 @@ impl Checkpointed {
     /// Visits every store together with the reserved keys of its changelog.
     pub(crate) fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         let progress = self.checkpoints.iter_mut().zip(&mut self.offsets);
-        let mut reserved = progress.zip(self.catalogs.iter_mut().zip(&mut self.placements));
+        let mut reserved = progress.zip(self.catalogs.iter_mut().zip(&mut self.placements)).zip(&mut self.identities);
         self.state.each(&mut |changelog, store| {
-            if let Some(((checkpoint, offsets), (catalog, placement))) = reserved.next() {
-                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog, placement });
+            if let Some((((checkpoint, offsets), (catalog, placement)), identity)) = reserved.next() {
+                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog, placement, identity });
             }
         });
     }
@@ -195,6 +201,18 @@ struct WithCheckpoint<'a> {
     offsets: &'a mut Option<Vec<u8>>,
     catalog: &'a mut Option<SchemaCatalog>,
     placement: &'a mut Option<Placement>,
+    identity: &'a mut Option<IdentityRecord>,
+}
+
+impl WithCheckpoint<'_> {
+    /// Applies a changelog record of the store itself, in its schemas and its order of functions.
+    fn restore_entry(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let Some(catalog) = self.catalog.as_mut() else { return self.store.restore(key, value, time) };
+        let value = value.map(|value| catalog.convert(key, value)).transpose()?;
+        let Some(order) = catalog.order() else { return self.store.restore(key, value.as_deref(), time) };
+        let (key, value) = order.to_own(key, value.as_deref())?;
+        self.store.restore(&key, value.as_deref(), time)
+    }
 }
 
 impl Store for WithCheckpoint<'_> {
@@ -214,6 +232,8 @@ impl Store for WithCheckpoint<'_> {
         self.store.all(sink);
         self.checkpoint.iter().for_each(|checkpoint| sink(KEY, Some(&checkpoint.to_bytes()), 0));
         self.offsets.iter().for_each(|offsets| sink(STORE_KEY, Some(offsets), 0));
+        // The schemas are compared in the order that it records.
+        self.identity.iter().for_each(|identity| identity.emit_all(sink));
         self.catalog.iter().for_each(|catalog| catalog.emit_all(sink));
         self.placement.iter().for_each(|placement| sink(placement::KEY, Some(&placement.to_bytes()), 0));
     }
@@ -225,13 +245,16 @@ impl Store for WithCheckpoint<'_> {
             *self.offsets = value.map(<[u8]>::to_vec);
         } else if key == placement::KEY {
             *self.placement = value.map(|value| Placement::read(value).ok_or(IncompatibleState)).transpose()?;
+        } else if key == identity::KEY {
+            let is_empty = self.store.logged_len() == 0;
+            self.identity.iter_mut().for_each(|identity| identity.restore(value, is_empty, self.catalog));
+        } else if key == LOCAL_ORDER_KEY {
+            let (identity, value) = self.identity.as_mut().zip(value).ok_or(IncompatibleState)?;
+            return identity.restore_order(value, self.catalog);
         } else if is_schema_key(key) {
             return self.catalog.as_mut().map_or(Ok(()), |catalog| catalog.restore(key, value));
         } else if !is_reserved(key) {
-            return match self.catalog.as_mut().zip(value) {
-                Some((catalog, value)) => self.store.restore(key, Some(&catalog.convert(key, value)?), time),
-                None => self.store.restore(key, value, time),
-            };
+            return self.restore_entry(key, value, time);
         }
         Ok(())
     }
@@ -241,7 +264,11 @@ impl Store for WithCheckpoint<'_> {
     }
 
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
-        if key == KEY || is_reserved(key) || is_schema_key(key) {
+        if key == identity::KEY {
+            // The values are loaded before it, though the store may not count them yet.
+            self.identity.iter_mut().for_each(|identity| identity.restore(Some(value), false, self.catalog));
+            Ok(())
+        } else if key == KEY || key == LOCAL_ORDER_KEY || is_reserved(key) || is_schema_key(key) {
             self.restore(key, Some(value), time)
         } else {
             self.store.load(key, value, time)

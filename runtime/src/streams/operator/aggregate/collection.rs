@@ -64,8 +64,14 @@ impl Owner<'_> {
 
     /// The position of the collection that has an element with this name.
     pub(crate) fn position_in(name: &[u8]) -> Option<i32> {
+        Self::split_at_position(name).map(|(_, position, _)| position)
+    }
+
+    /// The same, with the number of bytes before it, and the bytes after it.
+    pub(crate) fn split_at_position(name: &[u8]) -> Option<(usize, i32, &[u8])> {
         let mut cursor = Cursor::new(name.get(size_of::<i64>()..)?);
-        cursor.byte_slice().and_then(|_| i32::decode(&mut cursor)).ok()
+        cursor.byte_slice().ok()?;
+        Some((name.len() - cursor.rest().len(), i32::decode(&mut cursor).ok()?, cursor.rest()))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The schemas of the rows in a state store, as generated code declares them.
 
+use topology_codec::state_identity::reordered;
 use topology_codec::state_schema::{Accumulator, Definition, Layout, RowType, StateSchema};
 use topology_codec::{Contract, Event, SchemaFormat};
 
@@ -19,7 +20,7 @@ pub struct StoreSchema {
     can_evolve: bool,
     pub(super) unknown_symbols: UnknownSymbols,
     rows: Vec<Row>,
-    definition: Option<&'static str>,
+    definition: Option<String>,
     pub(super) functions: Vec<StoredFunction>,
     pub(super) unversioned: Option<Unversioned>,
 }
@@ -61,7 +62,7 @@ impl StoreSchema {
     /// Makes it the store of an aggregation. `definition` describes its functions and its window without any type.
     #[must_use]
     pub fn aggregation(self, definition: &'static str, functions: impl Into<Vec<StoredFunction>>) -> Self {
-        Self { definition: Some(definition), functions: functions.into(), ..self }
+        Self { definition: Some(definition.to_owned()), functions: functions.into(), ..self }
     }
 
     /// Also reads the values with the fingerprint of release 0.1.0, which has only the name of a record that is a whole result.
@@ -106,6 +107,14 @@ impl StoreSchema {
         self
     }
 
+    /// The same with the functions at these positions.
+    pub(super) fn reordered(&self, order: &[usize]) -> Self {
+        let mut described = self.describe();
+        described.reorder(order);
+        let definition = described.accumulator.map(|accumulator| accumulator.definition);
+        Self { definition, functions: reordered(&self.functions, order), ..self.clone() }
+    }
+
     /// The key of its record in a changelog.
     pub(crate) fn key(&self) -> Vec<u8> {
         StateSchema::key(self.id)
@@ -134,8 +143,8 @@ impl StoreSchema {
         };
         let Self { fingerprint, layout, can_evolve, .. } = *self;
         let rows = self.rows.iter().map(row).chain(self.functions.iter().map(StoredFunction::row)).collect();
-        let accumulator = self.definition.map(|definition| Accumulator {
-            definition: definition.to_owned(),
+        let accumulator = self.definition.clone().map(|definition| Accumulator {
+            definition,
             functions: self.functions.iter().map(StoredFunction::describe).collect(),
         });
         StateSchema { fingerprint, layout, can_evolve, rows, accumulator }

@@ -13,7 +13,12 @@ pub struct StoredFunction {
     inputs: Vec<(&'static str, &'static str)>,
     /// The position of a `collect` among the collections of the accumulator.
     pub(super) list: Option<i32>,
+    /// How its whole accumulator is measured, and whether that is a collection.
+    pub(super) accumulator: Option<(Measure, bool)>,
 }
+
+/// Returns the length of the value at the start of some bytes.
+pub(super) type Measure = fn(&[u8]) -> Option<usize>;
 
 /// Where the values are in the encoding of a function.
 #[derive(Clone, Copy, Debug)]
@@ -56,7 +61,7 @@ impl StoredFunction {
     }
 
     fn new(name: &'static str, encoding: Encoding) -> Self {
-        Self { name, encoding, values: None, inputs: Vec::new(), list: None }
+        Self { name, encoding, values: None, inputs: Vec::new(), list: None, accumulator: None }
     }
 
     /// Sets the name and the Avro schema of its values.
@@ -76,6 +81,12 @@ impl StoredFunction {
     #[must_use]
     pub fn with_chunks(self, position: i32) -> Self {
         Self { list: Some(position), ..self }
+    }
+
+    /// Declares its accumulator `A`, so that it can be stored at another position than it has in the manifest.
+    #[must_use]
+    pub fn with_accumulator<A: Decode>(self, is_collection: bool) -> Self {
+        Self { accumulator: Some((measure::<A>, is_collection)), ..self }
     }
 
     pub(super) fn row(&self) -> RowType {

@@ -238,6 +238,28 @@ fn the_previous_version_reads_a_renamed_field_under_its_old_name() {
 }
 
 #[test]
+fn a_renamed_field_is_not_lost_to_a_missing_alias_or_a_reused_name() {
+    row!(First(i32) = |number| number, "User", r#"{"name":"age","type":"int"}"#);
+    row!(Renamed(i32) = |number| number, "User", r#"{"name":"years","aliases":["age"],"type":"int"}"#);
+    row!(Bare(i32) = |number| number, "User", r#"{"name":"years","type":"int","default":0}"#);
+    row!(
+        Reused((i32, i32)) = |number| (number, 0),
+        "User",
+        r#"{"name":"years","aliases":["age"],"type":"int","default":0},{"name":"age","type":"int"}"#
+    );
+    let (first, value) = (schema(1, Layout::Table).avro::<First>(), b"\0\0\0\x01\x0e");
+    assert!(catalog(schema(3, Layout::Table).avro::<Reused>(), &first).convert(b"a", value).is_err());
+
+    let (bare, renamed) = (schema(3, Layout::Table).avro::<Bare>(), schema(2, Layout::Table).avro::<Renamed>());
+    let mut early = catalog(bare.clone(), &first);
+    assert!(early.convert(b"a", value).is_ok() && !early.has_lost_fields(), "the rename is later in the changelog");
+    early.restore(&renamed.key(), Some(&renamed.to_record())).expect("the fingerprints differ");
+    let mut again = catalog(bare, &first);
+    again.inherit_history(&early);
+    assert!(early.has_lost_fields() && again.convert(b"a", value).is_err());
+}
+
+#[test]
 fn another_logical_type_is_refused_although_the_fingerprint_is_the_same() {
     let version = |id| StoreSchema::new("changelog", id, 1, Layout::Table);
     let mut catalog = SchemaCatalog::new(version(1).avro::<Date>());

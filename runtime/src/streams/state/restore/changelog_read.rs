@@ -18,7 +18,7 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::streams::state::changelog_reader::{ChangelogSource, ChangelogStream};
 use crate::streams::state::disk::checkpoint::Sealed;
-use crate::streams::state::evolution::is_schema_key;
+use crate::streams::state::identity::describes_values;
 use crate::streams::state::snapshot::{ChangelogPosition, Snapshot};
 use crate::streams::watermark::checkpoint::Checkpointed;
 
@@ -35,6 +35,8 @@ pub(super) struct ChangelogRead {
     /// The offset at which the restore ends. `next` is the current position.
     pub(super) end: i64,
     pub(super) next: i64,
+    /// The first offset, if local state has replaced the records from there.
+    pub(super) skipped_from: Option<i64>,
     /// The keys whose latest values are incompatible with the store. A later record may still replace them.
     pub(super) incompatible: HashSet<Vec<u8>>,
     pub(super) search: Search,
@@ -95,6 +97,19 @@ impl ChangelogRead {
         Err(ServiceError::Foreign { topic: self.topic.to_owned() })
     }
 
+    /// Searches the whole changelog for an identity if local state has none: an earlier release leaves it out of its files.
+    pub(super) async fn find_identity(
+        &mut self,
+        source: &dyn ChangelogSource,
+        state: &mut Checkpointed,
+        task: (&PartitionState, &TaskContext),
+    ) -> Result<(), ServiceError> {
+        let Some(first) = self.skipped_from.filter(|_| state.lacks_identity(self.topic)) else { return Ok(()) };
+        self.rewind(source, first, task.0).await;
+        self.search = Search::Running(self.end);
+        self.read(source, state, task).await.map(drop)
+    }
+
     /// Ends the search.
     async fn rewind(&mut self, source: &dyn ChangelogSource, offset: i64, partition_state: &PartitionState) {
         (self.search, self.next, self.changes) = (Search::Finished, offset, None);
@@ -124,7 +139,7 @@ impl ChangelogRead {
             let position = changes.take(&mut |key, value, time| {
                 if let Search::Running(_) = search {
                     // A conflict is found again when the record is applied in order.
-                    is_schema_key(key).then(|| store.restore(key, value, time).ok());
+                    describes_values(key).then(|| store.restore(key, value, time).ok());
                     return;
                 }
                 records += 1;

@@ -1,0 +1,246 @@
+//! Checks that a flow can continue with its state, by the [identity](topology_codec::state_identity) in each changelog partition.
+//!
+//! A task compares it after the restore, before it processes a record, and records its own with its first commit. State without an
+//! identity is adopted: an earlier release has written it.
+//!
+//! The identity also fixes the order of the functions in stored accumulators, so every version of a manifest writes the same bytes. A
+//! version with another order [translates](super::evolution) them. The last identity applies to all values, including those before it.
+//! A restore that has read values in another order therefore starts again.
+
+pub(crate) use topology_codec::state_identity::KEY;
+use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, StateIdentity};
+
+use super::evolution::{SchemaCatalog, is_schema_key};
+use super::store::{ChangeSink, IncompatibleState};
+use crate::engine::flow_settings::FlowSettings;
+use crate::service::ServiceError;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// The key under which local files record that their accumulators are not in the order of the changelog. Earlier releases cannot read
+/// it, and discard such files.
+pub(crate) const LOCAL_ORDER_KEY: &[u8] = b"\xff\xfftopology-order\x01";
+
+/// After how many offsets the identity is written again, so that `plan` finds it at the end of the changelog.
+const REPEAT_INTERVAL: usize = 100;
+/// How many offsets a commit takes beside its changes: checkpoints, the id of the schemas, and the transaction marker.
+const OFFSETS_PER_COMMIT: usize = 4;
+
+/// What the content of a state store depends on, as generated code declares it.
+#[derive(Clone, Debug)]
+pub struct StoreIdentity {
+    pub(crate) changelog: &'static str,
+    declared: StateIdentity,
+    files: Vec<(&'static str, &'static str)>,
+    settings: Vec<(&'static str, ReadSetting)>,
+}
+
+type ReadSetting = fn() -> String;
+
+/// The identity of a store, and the one that a partition of its changelog has recorded.
+#[derive(Debug)]
+pub(crate) struct IdentityRecord {
+    own: StoreIdentity,
+    recorded: Option<Vec<u8>>,
+    /// For each function of a stored accumulator, its position in this version; empty if those are the same.
+    recorded_order: Vec<usize>,
+    /// The order in which values have been read, and whether an earlier restore has determined it.
+    order: Vec<usize>,
+    is_order_known: bool,
+    /// What the task records, once it has verified the state.
+    adopted: Option<StateIdentity>,
+    offsets_since_record: usize,
+}
+
+/// Whether a changelog key is that of a record that says how to read the values.
+pub(crate) fn describes_values(key: &[u8]) -> bool {
+    key == KEY || is_schema_key(key)
+}
+
+impl StoreIdentity {
+    /// The identity of the store of a changelog, from the JSON that `topology generate` writes.
+    ///
+    /// # Panics
+    ///
+    /// If that is not such JSON.
+    pub fn new(changelog: &'static str, json: &'static str) -> Self {
+        let declared = serde_json::from_str(json).expect("`topology generate` has written the identity of a store");
+        Self { changelog, declared, files: Vec::new(), settings: Vec::new() }
+    }
+
+    /// Adds the `functions` file, or one that it includes.
+    #[must_use]
+    pub fn with_file(mut self, path: &'static str, text: &'static str) -> Self {
+        self.files.push((path, text));
+        self
+    }
+
+    /// Adds a function that returns the current value of a setting.
+    #[must_use]
+    pub fn with_setting(mut self, name: &'static str, read: fn() -> String) -> Self {
+        self.settings.push((name, read));
+        self
+    }
+
+    /// The identity with the functions of this build, and the settings of this process.
+    pub(crate) fn resolve(&self, settings: &FlowSettings) -> StateIdentity {
+        let mut identity = self.declared.clone();
+        for setting in &mut identity.settings {
+            let read = self.settings.iter().find(|(name, _)| *name == setting.name);
+            setting.value = read.map(|(_, read)| settings.scope(read));
+        }
+        identity.resolve(&FunctionIndex::new(self.files.iter().copied()))
+    }
+}
+
+impl IdentityRecord {
+    pub(crate) fn new(own: StoreIdentity) -> Self {
+        let (recorded_order, order) = (Vec::new(), Vec::new());
+        let offsets_since_record = REPEAT_INTERVAL;
+        Self { own, recorded: None, recorded_order, order, is_order_known: false, adopted: None, offsets_since_record }
+    }
+
+    /// Applies the record with the identity. A store that `is_empty` reads its values in that order from now on.
+    pub(crate) fn restore(&mut self, value: Option<&[u8]>, is_empty: bool, catalog: &mut Option<SchemaCatalog>) {
+        if self.recorded.as_deref() == value {
+            return;
+        }
+        self.recorded = value.map(<[u8]>::to_vec);
+        let order = value.and_then(StateIdentity::read).and_then(|recorded| self.own.declared.order_of(&recorded));
+        self.recorded_order = order.filter(|order| !order.is_sorted()).unwrap_or_default();
+        if is_empty && !self.is_order_known {
+            self.use_order(self.recorded_order.clone(), catalog);
+        }
+    }
+
+    /// Applies the record with the [`LOCAL_ORDER_KEY`]. Fails if the files have the fields of another version.
+    pub(crate) fn restore_order(
+        &mut self,
+        value: &[u8],
+        catalog: &mut Option<SchemaCatalog>,
+    ) -> Result<(), IncompatibleState> {
+        let (fields, order): (Vec<String>, Vec<usize>) =
+            serde_json::from_slice(value).map_err(|_| IncompatibleState)?;
+        if fields != self.field_names() {
+            return Err(IncompatibleState);
+        }
+        self.use_order(order, catalog);
+        Ok(())
+    }
+
+    /// Emits its records, for a snapshot or a checkpoint.
+    pub(crate) fn emit_all(&self, sink: ChangeSink<'_>) {
+        if !self.order.is_empty() {
+            let value =
+                serde_json::to_vec(&(self.field_names(), &self.order)).expect("it has only strings and numbers");
+            sink(LOCAL_ORDER_KEY, Some(&value), 0);
+        }
+        self.recorded.iter().for_each(|recorded| sink(KEY, Some(recorded), 0));
+    }
+
+    /// The record that follows so many changes in a commit, if one is due.
+    fn announce(&mut self, changes: usize, is_empty: bool) -> Option<&[u8]> {
+        let adopted = self.adopted.as_mut()?;
+        self.offsets_since_record += changes + OFFSETS_PER_COMMIT;
+        if self.offsets_since_record < REPEAT_INTERVAL && adopted.is_empty == is_empty {
+            return None;
+        }
+        (adopted.is_empty, self.offsets_since_record) = (is_empty, 0);
+        Some(self.recorded.insert(adopted.to_bytes()))
+    }
+
+    fn use_order(&mut self, order: Vec<usize>, catalog: &mut Option<SchemaCatalog>) {
+        if order != self.order {
+            catalog.iter_mut().for_each(|catalog| catalog.reorder(&order));
+            self.order = order;
+        }
+    }
+
+    fn field_names(&self) -> Vec<&str> {
+        self.own.declared.fields.iter().map(|field| field.name.as_str()).collect()
+    }
+}
+
+impl Checkpointed {
+    /// Checks that the flow can continue with the restored state, whose identity each commit records from then on.
+    pub(crate) fn verify_identities(&mut self, service: &str, settings: &FlowSettings) -> Result<(), ServiceError> {
+        let mut sizes = Vec::new();
+        self.state.each(&mut |_, store| sizes.push(store.logged_len()));
+        for (identity, size) in self.identities.iter_mut().zip(sizes) {
+            let Some(identity) = identity else { continue };
+            let (own, topic) = (identity.own.resolve(settings), identity.own.changelog);
+            let adopted = if let Some(recorded) = &identity.recorded {
+                own.adopt_record(recorded, Some(size == 0)).map_err(|edit| refusal(service, topic, &edit))?
+            } else {
+                if size > 0 {
+                    tracing::info!(topic, "adopting the state of an earlier release as that of this flow");
+                }
+                own
+            };
+            (identity.adopted, identity.offsets_since_record) = (Some(adopted), REPEAT_INTERVAL);
+        }
+        Ok(())
+    }
+
+    /// Emits the changes of each store, with its index, as its changelog has them.
+    pub(crate) fn emit_changes(&mut self, mut sink: impl FnMut(usize, &[u8], Option<&[u8]>, i64)) {
+        let mut stores = self.catalogs.iter().zip(&mut self.identities).enumerate();
+        self.state.each(&mut |_, store| {
+            let Some((index, (catalog, identity))) = stores.next() else { return };
+            let (order, mut count) = (catalog.as_ref().and_then(SchemaCatalog::order), 0);
+            store.changes(&mut |key, value, time| {
+                count += 1;
+                match order {
+                    None => sink(index, key, value, time),
+                    Some(order) => {
+                        let (key, value) = order.to_stored(key, value);
+                        sink(index, &key, value.as_deref(), time);
+                    }
+                }
+            });
+            if let Some(record) =
+                identity.as_mut().and_then(|identity| identity.announce(count, store.logged_len() == 0))
+            {
+                sink(index, KEY, Some(record), crate::record::time::now());
+            }
+        });
+    }
+
+    /// Whether the store of a changelog has an identity, and none was restored.
+    pub(crate) fn lacks_identity(&self, changelog: &str) -> bool {
+        self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.recorded.is_none())
+    }
+
+    /// Whether later records of a changelog show that its earlier values were not read as they had to be.
+    pub(crate) fn is_misread(&self, changelog: &str) -> bool {
+        self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.order != one.recorded_order)
+            || self.catalogs.iter().flatten().any(|one| one.changelog() == changelog && one.has_lost_fields())
+    }
+
+    /// An empty state that reads its changelogs with what this one knows, after it has read all of `changelog`.
+    pub(crate) fn restarted(&self, changelog: &str) -> Self {
+        let mut state = Self::new(self.state_type);
+        for (catalog, known) in state.catalogs.iter_mut().flatten().zip(self.catalogs.iter().flatten()) {
+            catalog.inherit_history(known);
+        }
+        for ((identity, catalog), known) in state.identities.iter_mut().zip(&mut state.catalogs).zip(&self.identities) {
+            let Some((identity, known)) = identity.as_mut().zip(known.as_ref()) else { continue };
+            let is_misread = known.own.changelog == changelog;
+            if is_misread || known.is_order_known {
+                identity.is_order_known = true;
+                identity.use_order(if is_misread { &known.recorded_order } else { &known.order }.clone(), catalog);
+            }
+        }
+        state
+    }
+}
+
+fn refusal(service: &str, changelog: &str, edit: &IncompatibleEdit) -> ServiceError {
+    let help = format!(
+        "run `topology replay {service}` with this version to rebuild the state (add `--restart` under `topology up`), or roll back to \
+         the flow and the settings that wrote `{changelog}`"
+    );
+    ServiceError::Record { record: edit.to_string(), help }
+}
+
+#[cfg(test)]
+mod tests;
