@@ -23,6 +23,7 @@
 //! * `subtotals`: partial aggregation before repartitioning.
 //! * `state`: state stores and internal topics.
 //! * `form`: the fingerprint that identifies the format of stored state; `evolution`: the schemas of stored rows.
+//! * `identity`: what the content of each store depends on.
 //! * `wiring`: which function reads which topic.
 
 mod collections;
@@ -32,6 +33,7 @@ mod enrich;
 mod evolution;
 mod form;
 mod held;
+mod identity;
 mod join;
 mod keys;
 mod operation;

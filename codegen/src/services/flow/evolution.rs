@@ -61,7 +61,9 @@ impl Flow<'_> {
             let inputs = declared.inputs.iter().map(|(path, input_type)| quote!(.comparing(#path, #input_type)));
             let position = result.is_collection().then(|| collections.next()).flatten();
             let chunks = position.filter(|_| function == Function::Collect).map(Literal::i32_unsuffixed).into_iter();
-            quote!(stream::StoredFunction::#new #(#values)* #(#inputs)* #(.with_chunks(#chunks))*)
+            let is_collection = result.is_collection();
+            let movable = (stored.values.len() > 1).then(|| quote!(.with_accumulator::<#accumulator>(#is_collection)));
+            quote!(stream::StoredFunction::#new #(#values)* #(#inputs)* #(.with_chunks(#chunks))* #movable)
         });
         let (definition, unversioned) =
             (&stored.accumulator.definition, self.unversioned_form(stage).map(Literal::u32_unsuffixed).into_iter());

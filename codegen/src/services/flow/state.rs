@@ -9,6 +9,7 @@ use quote::quote;
 use schema::Document;
 use syn::parse_quote;
 use topology::Topology;
+use topology::compatibility::StateIdentities;
 use topology::ir::{
     Aggregate, FlowRole, FlowTopic, Gives, Join, JoinKind, Medium, Operation, Part, Processor, Service, Side, StageId,
     TimeZone, Window, WindowShape,
@@ -62,8 +63,9 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
         Operation::Aggregate(aggregate) => flow.kept(index, aggregate),
         _ => None,
     });
+    let identities = flow.names.topology.declared_identities(service);
     let parts = flow.parts.iter().zip(&flow.state.parts);
-    let parts = parts.filter_map(|(part, name)| Some(flow.part_state(part, name.as_ref()?, &topics)));
+    let parts = parts.filter_map(|(part, name)| Some(flow.part_state(part, name.as_ref()?, &topics, &identities)));
     let title = format!(" The state stores and internal topics of `{}`.", service.name);
     Some(parse_quote! {
         #![doc = #title]
@@ -174,7 +176,7 @@ impl Flow<'_> {
     }
 
     /// The struct with a sub-topology's state stores for one partition.
-    fn part_state(&self, part: &Part, name: &Ident, topics: &[FlowTopic]) -> TokenStream {
+    fn part_state(&self, part: &Part, name: &Ident, topics: &[FlowTopic], identities: &StateIdentities) -> TokenStream {
         let mut fields = Vec::new();
         let mut news = Vec::new();
         let mut shown = Vec::new();
@@ -210,6 +212,7 @@ impl Flow<'_> {
         let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
         let on_disk = is_on_disk.then(|| quote! { fn is_on_disk() -> bool { true } });
         let (schemas, retained) = (self.store_schemas(part, topics), self.retain_versions(part));
+        let identities = self.store_identities(part, topics, identities);
         let doc = format!(" The per-partition state of the sub-topology that starts at `{first}`.");
         quote! {
             #[doc = #doc]
@@ -225,6 +228,7 @@ impl Flow<'_> {
 
                 #on_disk
                 #schemas
+                #identities
 
                 fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
                     #(#shown)*

@@ -15,6 +15,9 @@ use super::Flow;
 use super::form::number;
 use crate::services::aggregate::Result;
 
+/// The most functions in a partial aggregate. A reader may have to try all their orders.
+const MAX_FUNCTIONS: usize = 6;
+
 impl Flow<'_> {
     /// The aggregations that can read partial aggregates from a stage's repartition topic.
     fn added_up(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
@@ -62,7 +65,15 @@ impl Flow<'_> {
         // A rejected write fails the input record that caused it, which is unknown for a partial aggregate.
         let can_be_refused = facts.state.is_none() && part.stages.iter().any(is_sink);
         let is_sent = facts.apart.len() == 1 && !facts.tombstones && stops && !can_be_refused;
-        (is_sent && takes_plain_values(aggregate) && self.tells_the_last_value(index)).then_some(index)
+        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+        (is_sent && self.shows_order(&results) && takes_plain_values(aggregate) && self.tells_the_last_value(index))
+            .then_some(index)
+    }
+
+    /// Whether the fingerprint of a partial aggregate shows the order of its functions, which can change while it is in flight.
+    fn shows_order(&self, results: &[Result<'_>]) -> bool {
+        let forms: Vec<String> = results.iter().filter_map(|result| result.form(self.names)).collect();
+        forms.len() <= MAX_FUNCTIONS && (0..forms.len()).all(|position| !forms[..position].contains(&forms[position]))
     }
 
     /// Whether only the last of several values that a stage emits at once for a key is observable downstream.
@@ -148,6 +159,23 @@ impl Flow<'_> {
         meaning.extend(results.iter().filter_map(|result| result.form(self.names)));
         let form = Literal::u32_unsuffixed(number(&meaning.join("\n")));
         let merges = results.iter().filter_map(|result| result.merge(&TokenStream::new()));
+        let reordered = (meaning.len() > 2 && self.shows_order(results)).then(|| {
+            let (stage, forms) = (&meaning[0], &meaning[1..]);
+            let fields = results.iter().filter(|result| result.outcome.input().is_some()).map(Result::name);
+            let positions = (0..forms.len()).map(Literal::usize_unsuffixed);
+            quote! {
+                fn decode_reordered(form: u32, cursor: &mut Cursor<'_>) -> ::core::option::Option<Self> {
+                    let mut total = Self::default();
+                    for position in stream::operator::partial_aggregate::function_order(form, #stage, &[#(#forms),*])? {
+                        match position {
+                            #(#positions => total.#fields = Decode::decode(cursor).ok()?,)*
+                            _ => return ::core::option::Option::None,
+                        }
+                    }
+                    ::core::option::Option::Some(total)
+                }
+            }
+        });
         Some(quote! {
             impl stream::Total for #name {
                 const FORM: u32 = #form;
@@ -155,6 +183,8 @@ impl Flow<'_> {
                 fn merge(&mut self, other: Self) {
                     #(#merges)*
                 }
+
+                #reordered
             }
         })
     }
