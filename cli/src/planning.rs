@@ -29,7 +29,7 @@ use topology::Topology;
 use topology::ir::Environment;
 
 pub(crate) use self::recipe::Recipe;
-pub(crate) use self::state::refuse_incompatible_schemas;
+pub(crate) use self::state::refuse_incompatible_state;
 use crate::args::Format;
 use crate::failure::Failure;
 use crate::project::Project;
@@ -69,16 +69,16 @@ pub(crate) struct Compared {
 
 /// Observes and plans.
 pub(crate) async fn compare(
-    topology: &Topology,
+    manifest: (&Topology, &Environment),
     desired: Desired,
     connection: &Connection,
 ) -> Result<(Plan, Compared), Failure> {
-    let (plan, observed) = observe_and_plan(topology, &desired, connection).await?;
+    let (plan, observed) = observe_and_plan(manifest, &desired, connection).await?;
     Ok((plan, Compared { desired, observed }))
 }
 
 async fn observe_and_plan(
-    topology: &Topology,
+    (topology, environment): (&Topology, &Environment),
     desired: &Desired,
     connection: &Connection,
 ) -> Result<(Plan, Observed), provision::Error> {
@@ -87,7 +87,7 @@ async fn observe_and_plan(
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
     if !plan.destroys {
-        plan.notices.extend(state::outdated(topology, &observed, connection).await);
+        plan.notices.extend(state::outdated((topology, environment), &observed, connection).await);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;

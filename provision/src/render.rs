@@ -450,6 +450,10 @@ impl Display for Notice {
              function or window. Run `topology replay {processor}` to rebuild the state (add `--restart` under \
              `topology up`), or rename the stage to start with empty state"
         ),
+        Notice::RebuildRequired { processor, stage, reason } => format!(
+            "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
+             when you deploy this change (add `--restart` under `topology up`)"
+        ),
         Notice::StateSchemaChanged { service, stage, incompatibility } => {
             state_schema_changed(service, stage.as_deref(), incompatibility.as_deref())
         }

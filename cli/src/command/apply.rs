@@ -39,8 +39,11 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
             .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: false }),
     };
     let desired = planning::goal(&project, topology, environment, deletion);
-    let (plan, compared) =
-        unresponsive::block_on(&connection, terminal, planning::compare(topology, desired, &connection))?;
+    let (plan, compared) = unresponsive::block_on(
+        &connection,
+        terminal,
+        planning::compare((topology, environment), desired, &connection),
+    )?;
     let plan = if let Some(saved) = &saved {
         still_true(saved, plan.placed_as(saved))?
     } else {
@@ -54,7 +57,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let consent =
         if args.plan.is_some() { Consent::Given } else { Consent::Asked("Apply this plan?", "topology apply") };
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
-    let run = Some((invocation(topology, purpose), Recipe::Compare(topology, &compared.desired)));
+    let run = Some((invocation(topology, purpose), Recipe::Compare((topology, environment), &compared.desired)));
     let work = Work { plan: &plan, connection: &connection, run };
     carry_out(&work, &target, consent, &args.execution, terminal)
 }

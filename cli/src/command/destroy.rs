@@ -21,11 +21,15 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let deletion = Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true };
     let desired = planning::goal(&project, topology, environment, Some(deletion));
-    let (plan, compared) =
-        unresponsive::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
+    let (plan, compared) = unresponsive::block_on(
+        &connection,
+        scope.terminal,
+        planning::compare((topology, environment), desired, &connection),
+    )?;
     let plan = target.label(plan);
     let consent = Consent::Asked("Delete these resources?", "topology destroy");
-    let run = Some((invocation(topology, Purpose::Destroy), Recipe::Compare(topology, &compared.desired)));
+    let run =
+        Some((invocation(topology, Purpose::Destroy), Recipe::Compare((topology, environment), &compared.desired)));
     let work = Work { plan: &plan, connection: &connection, run };
     execution::carry_out(&work, &target, consent, &args.execution, scope.terminal)
 }

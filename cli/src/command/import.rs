@@ -168,7 +168,7 @@ fn compare(
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &global)?;
     let (found, compared) = interrupt::block_on(planning::compare(
-        topology,
+        (topology, environment),
         planning::desired(&project, topology, environment),
         connection,
     ))?;

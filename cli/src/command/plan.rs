@@ -24,8 +24,11 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
     let desired = planning::goal(&project, topology, environment, deletion);
-    let (plan, compared) =
-        unresponsive::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
+    let (plan, compared) = unresponsive::block_on(
+        &connection,
+        scope.terminal,
+        planning::compare((topology, environment), desired, &connection),
+    )?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     planning::show_broken(&project, &compared, scope.terminal);
     let cost =
@@ -51,7 +54,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if plan.is_blocked() {
         return Err(planning::blocked(&plan));
     }
-    planning::refuse_incompatible_schemas(topology, &plan)?;
+    planning::refuse_incompatible_state(topology, &plan)?;
     if args.detailed_exitcode && plan.is_empty() && plan.is_incomplete() {
         return Err(planning::incomplete("the plan"));
     }

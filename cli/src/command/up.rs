@@ -151,13 +151,13 @@ impl Job<'_> {
         if !is_external {
             Box::pin(stand_ins::create(self.topology, &connection, self.terminal)).await?;
         }
-        let (mut plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
+        let (mut plan, _) = planning::compare((self.topology, self.environment), desired.clone(), &connection).await?;
         let passwords = match passwords::read(self.project, &plan) {
             // A local cluster does not need users, and a new developer has no passwords yet.
             Err(missing) if !is_external => {
                 self.terminal.say(&format!("     attention: no users are created: {}", missing.sentence()));
                 desired = desired.without_users();
-                (plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
+                (plan, _) = planning::compare((self.topology, self.environment), desired.clone(), &connection).await?;
                 Passwords::default()
             }
             passwords => passwords?,
@@ -177,6 +177,7 @@ impl Job<'_> {
                 Notice::ProgressLeftBehind { .. }
                     | Notice::StateOutdated { .. }
                     | Notice::StageOutdated { .. }
+                    | Notice::RebuildRequired { .. }
                     | Notice::StateSchemaChanged { .. }
                     | Notice::StateSchemaNotChecked { .. }
                     | Notice::StateMustMove { .. }
@@ -211,7 +212,10 @@ impl Job<'_> {
             self.terminal.step("Applied", "nothing: topics and schemas already match the manifest");
             return Ok(());
         }
-        let run = Some((invocation(self.topology, Purpose::Apply), planning::Recipe::Compare(self.topology, desired)));
+        let run = Some((
+            invocation(self.topology, Purpose::Apply),
+            planning::Recipe::Compare((self.topology, self.environment), desired),
+        ));
         let work = execution::Work { plan, connection, run };
         let report = execution::execute(&work, provision::Parallelism::default(), self.terminal).await?;
         execution::outcome(&report, self.terminal).map(|_| ())

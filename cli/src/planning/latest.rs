@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use codec::state_schema::WRITER_KEY;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::partitions::{Bounds, PartitionId};
@@ -19,8 +18,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const OFFSETS: i64 = 200;
 const PARTITIONS: usize = 8;
 
-/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are no state of the stage, and
-/// only the id of the writer's schemas is sampled.
+/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are no state of the stage.
 pub(super) const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 
 /// Records by topic and partition, in their order.
@@ -40,6 +38,33 @@ pub(super) async fn records<'t>(
     let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
     let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
+}
+
+/// Whether the first partition of a sample may have earlier records.
+pub(super) fn is_partial(partitions: &BTreeMap<i32, Vec<Record>>) -> bool {
+    partitions.get(&0).and_then(|records| records.first()).is_some_and(|first| first.place.offset > 0)
+}
+
+/// The last value of a key in the first partition of each topic; nothing unless they can be read in time.
+pub(super) async fn search(
+    key: &[u8],
+    topics: Vec<&str>,
+    observed: &Observed,
+    connection: &Connection,
+) -> BTreeMap<String, Vec<u8>> {
+    let (partitions, mut found) = (read::partitions(topics.into_iter(), observed, 1), BTreeMap::new());
+    if partitions.is_empty() {
+        return found;
+    }
+    let search = async {
+        let mut reader = read::open(&partitions, connection, |_, bounds| bounds.first)?;
+        while let Some(record) = reader.next().await? {
+            let value = record.value.filter(|_| record.key.as_deref() == Some(key));
+            found.extend(value.map(|value| (record.place.topic, value)));
+        }
+        Ok::<_, records::Error>(found)
+    };
+    tokio::time::timeout(READ_TIMEOUT, search).await.ok().and_then(Result::ok).unwrap_or_default()
 }
 
 /// The first records of the first partitions of a topic, as far as they can be read.
@@ -94,9 +119,6 @@ async fn sample(
 ) -> Result<(), records::Error> {
     let mut reader = open(partitions, connection)?;
     while let Some(record) = reader.next().await? {
-        if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT) && key != WRITER_KEY) {
-            continue;
-        }
         latest.entry(record.place.topic.clone()).or_default().entry(record.place.partition).or_default().push(record);
     }
     Ok(())

@@ -6,12 +6,13 @@ use provision::plan::{self, Adoption};
 use provision::runs::Run;
 use provision::{Connection, Desired, Error, Plan, observe_with_claims};
 use topology::Topology;
+use topology::ir::Environment;
 
 /// The inputs of a plan.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Recipe<'a> {
     /// `apply`, `destroy` and `up`.
-    Compare(&'a Topology, &'a Desired),
+    Compare((&'a Topology, &'a Environment), &'a Desired),
     Adopt(&'a Desired, &'a Adoption),
     /// The names to release, and the manifest of `--declared-by`.
     Release(&'a Desired, &'a BTreeSet<String>, Option<&'a str>),
@@ -22,7 +23,7 @@ impl Recipe<'_> {
     /// Observes the cluster and plans.
     pub(crate) async fn plan(self, connection: &Connection) -> Result<Plan, Error> {
         match self {
-            Self::Compare(topology, desired) => Ok(super::observe_and_plan(topology, desired, connection).await?.0),
+            Self::Compare(manifest, desired) => Ok(super::observe_and_plan(manifest, desired, connection).await?.0),
             Self::Adopt(desired, adoption) => {
                 let (observed, claims) = observe_with_claims(connection, desired).await?;
                 Ok(plan::adopt(desired, &observed, &claims, adoption))

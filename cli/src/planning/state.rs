@@ -1,5 +1,6 @@
 //! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
+mod identity;
 mod recorded;
 
 use codec::state_schema::WRITER_KEY;
@@ -9,17 +10,27 @@ use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
 use topology::compatibility::{STATE_CHANGED, allows_state_change};
+use topology::ir::Environment;
 
-use super::latest;
+use super::latest::{self, CHECKPOINT};
 use crate::failure::Failure;
 
 /// A notice for each stage whose state is converted or must be rebuilt.
-pub(super) async fn outdated(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
+pub(super) async fn outdated(
+    (topology, environment): (&Topology, &Environment),
+    observed: &Observed,
+    connection: &Connection,
+) -> Vec<Notice> {
     let stores = codegen::services::stores(topology);
     let (latest, denied) =
         latest::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
-    let mut notices = Vec::new();
+    let identities = identity::declared(topology, environment, &stores);
+    let (recorded, mut notices) = (Box::pin(identity::recorded(&latest, observed, connection)).await, Vec::new());
     for store in &stores {
+        let own = identities.get(store.changelog.as_str());
+        let edit = own
+            .zip(recorded.get(store.changelog.as_str()))
+            .and_then(|(own, records)| identity::check(store, own, records));
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
         let tails = partitions.map(|records| Tail::of(records));
         let mut values = tails.clone().filter_map(|tail| tail.value);
@@ -31,11 +42,18 @@ pub(super) async fn outdated(topology: &Topology, observed: &Observed, connectio
             if tails.clone().all(is_current) {
                 None
             } else {
-                Box::pin(recorded::check((topology, store, rows), observed, connection)).await
+                Box::pin(recorded::check((topology, store, rows), own, observed, connection)).await
             }
         } else {
             values.clone().any(|value| !store.can_read(value)).then(|| notice(store))
         };
+        // Several stores record the same dependency. The reason for an unreadable schema is the more specific one.
+        if let Some(edit) =
+            edit.filter(|_| !matches!(outdated, Some(Notice::StateSchemaChanged { incompatibility: Some(_), .. })))
+        {
+            notices.extend((!notices.contains(&edit)).then_some(edit));
+            continue;
+        }
         notices.extend(outdated.or_else(|| {
             let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
             values
@@ -47,9 +65,25 @@ pub(super) async fn outdated(topology: &Topology, observed: &Observed, connectio
     notices
 }
 
-/// Fails if a service could not read its stored schemas, unless the manifest allows that. `apply` does not check this, because a
-/// rebuild needs the new schemas to be registered.
-pub(crate) fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+/// Fails if a service would refuse its state, unless the manifest allows that. `apply` does not check this, because a rebuild needs
+/// the new schemas and topics.
+pub(crate) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+    refuse_incompatible_schemas(topology, plan)?;
+    for notice in &plan.notices {
+        let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };
+        let flows = topology.processors().filter(|(service, _)| service.name.as_str() == processor);
+        let mut stages = flows.flat_map(|(_, processor)| &processor.flow);
+        if stages.any(|own| own.name.as_str() == stage && !allows_state_change(topology, own)) {
+            return Err(Failure::findings(format!("stage `{stage}` of `{processor}` has to be rebuilt")).help(format!(
+                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, and run `topology apply` and \
+                 `topology replay {processor}` before you deploy it"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
     let is_incompatible = |store: &Store<'_>| {
         plan.notices.iter().any(|notice| {
             matches!(notice, Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) }
@@ -77,12 +111,11 @@ struct Tail<'r> {
 
 impl<'r> Tail<'r> {
     fn of(records: &'r [Record]) -> Self {
-        let last = |is_writer: bool| {
-            let mut chosen =
-                records.iter().rev().filter(|record| (record.key.as_deref() == Some(WRITER_KEY)) == is_writer);
+        let last = |is_chosen: fn(&[u8]) -> bool| {
+            let mut chosen = records.iter().rev().filter(|record| is_chosen(record.key.as_deref().unwrap_or_default()));
             chosen.find_map(|record| record.value.as_deref())
         };
-        Self { writer: last(true), value: last(false) }
+        Self { writer: last(|key| key == WRITER_KEY), value: last(|key| !key.starts_with(CHECKPOINT)) }
     }
 }
 

@@ -189,6 +189,15 @@ pub enum Notice {
         /// The stage.
         stage: String,
     },
+    /// An edit of a flow, its functions or its settings would make the results of a stage wrong, so its processor will not start.
+    RebuildRequired {
+        /// The processor.
+        processor: String,
+        /// The stage.
+        stage: String,
+        /// What has changed.
+        reason: String,
+    },
     /// The state of a stage or an aggregate has other schemas than it declares now, which its changelog has recorded.
     StateSchemaChanged {
         /// The processor or aggregate.

@@ -74,7 +74,7 @@ fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Obse
     observed.groups.iter().find(|group| group.name == reader.group && !group.topics.is_empty())?;
     let service = &reader.service;
     let until_then = if reader.sums_of_rows.contains(changelog) {
-        " Until then, the processor stops at the first update of an existing row."
+        " Until then, the processor refuses to start, or stops at the first update of an existing row."
     } else {
         ""
     };

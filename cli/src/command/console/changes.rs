@@ -34,7 +34,7 @@ impl Backend {
         let loaded = self.latest()?;
         let (project, topology, environment) = manifest(&loaded)?;
         let goal = planning::goal(project, topology, environment, None);
-        let comparison = planning::compare(topology, goal, &loaded.session.context.connection);
+        let comparison = planning::compare((topology, environment), goal, &loaded.session.context.connection);
         let (mut plan, compared) = self.client_runtime.block_on(comparison)?;
         add_schema_warnings(&mut plan, &compared);
         Ok(plan)

@@ -82,7 +82,9 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
 fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
     let repair = plan.notices.iter().find_map(|notice| match notice {
         Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),
-        Notice::StageOutdated { processor, .. } => Some((processor, "replay")),
+        Notice::StageOutdated { processor, .. } | Notice::RebuildRequired { processor, .. } => {
+            Some((processor, "replay"))
+        }
         Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) } => {
             Some((service, if stage.is_some() { "replay" } else { "aggregates rebuild" }))
         }

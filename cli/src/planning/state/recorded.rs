@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
+use codec::state_identity::{self, StateIdentity};
 use codec::state_schema::{Chunk, ELEMENT_KEY, Mismatch, SCHEMA_KEY, StateSchema, are_equivalent};
 use codegen::services::Store;
 use provision::plan::Notice;
@@ -30,20 +31,30 @@ struct Content {
     schemas: BTreeMap<Vec<u8>, StateSchema>,
     /// The fingerprint of each value that does not have the store's own, by a hash of its key.
     outdated: HashMap<u64, Option<u32>>,
+    identity: Option<StateIdentity>,
     hasher: RandomState,
 }
 
 /// What happens to the state of a store at its next start; `None` if it is read as it is.
 pub(super) async fn check(
     (topology, store, rows): (&Topology, &Store<'_>, &StoredRows),
+    identity: Option<&StateIdentity>,
     observed: &Observed,
     connection: &Connection,
 ) -> Option<Notice> {
     let topic = store.changelog.to_string();
     let partitions = read::partitions([topic.as_str()].into_iter(), observed, usize::MAX);
-    let Ok(Ok(contents)) = tokio::time::timeout(READ_TIMEOUT, contents(store, &partitions, connection)).await else {
+    let Ok(Ok(mut contents)) = tokio::time::timeout(READ_TIMEOUT, contents(store, &partitions, connection)).await
+    else {
         return Some(Notice::StateSchemaNotChecked { topic });
     };
+    // The functions of an aggregation are compared in the order of the manifest.
+    for Content { schemas, identity: recorded, .. } in contents.values_mut() {
+        let order = recorded.as_ref().zip(identity).and_then(|(recorded, own)| recorded.order_of(own));
+        for schema in schemas.values_mut() {
+            schema.reorder(order.as_deref().unwrap_or_default());
+        }
+    }
     if contents.values().any(|content| content.has_unknown_schema(store)) {
         return Some(super::notice(store));
     }
@@ -102,6 +113,8 @@ impl Content {
                 Some(schema) => self.schemas.insert(key, schema),
                 None => self.schemas.remove(&key),
             };
+        } else if key == state_identity::KEY {
+            self.identity = value.as_deref().and_then(StateIdentity::read);
         } else if key.starts_with(ELEMENT_KEY) {
             let fingerprint = value.and_then(|value| Chunk::split(&value).fingerprint);
             match fingerprint.filter(|fingerprint| !are_equivalent(*fingerprint, store.form)) {

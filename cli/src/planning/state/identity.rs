@@ -1,0 +1,54 @@
+//! Checks the identity of each store against the one that its changelog has recorded, as the service does when it starts.
+
+use std::collections::BTreeMap;
+
+use codec::state_identity::{KEY, StateIdentity};
+use codegen::services::Store;
+use provision::plan::Notice;
+use provision::{Connection, Observed};
+use topology::Topology;
+use topology::compatibility::StateIdentities;
+use topology::ir::Environment;
+
+use crate::planning::latest::{self, Latest};
+
+/// The identity of each store that has one, by its changelog.
+pub(super) fn declared<'s>(
+    topology: &Topology,
+    environment: &Environment,
+    stores: &'s [Store<'_>],
+) -> BTreeMap<&'s str, StateIdentity> {
+    let (mut services, mut all) = (BTreeMap::<_, StateIdentities>::new(), BTreeMap::new());
+    for Store { service, stage, changelog, .. } in stores {
+        let identities =
+            services.entry(&service.name).or_insert_with(|| topology.state_identities(service, Some(environment)));
+        let own = identities.values().find(|identity| identity.stage == stage.name.as_str());
+        all.extend(own.map(|own| (changelog.as_str(), own.clone())));
+    }
+    all
+}
+
+/// The last record of an identity in each sampled partition, by changelog. A service repeats it often enough, unless only other
+/// tasks write to its changelog.
+pub(super) async fn recorded(
+    latest: &Latest,
+    observed: &Observed,
+    connection: &Connection,
+) -> BTreeMap<String, Vec<Vec<u8>>> {
+    let mut all = BTreeMap::new();
+    for (topic, partitions) in latest {
+        let last =
+            partitions.values().filter_map(|tail| tail.iter().rfind(|record| record.key.as_deref() == Some(KEY)));
+        all.insert(topic.clone(), last.filter_map(|record| record.value.clone()).collect::<Vec<_>>());
+    }
+    let unknown = latest.iter().filter(|(topic, partitions)| all[*topic].is_empty() && latest::is_partial(partitions));
+    let found = latest::search(KEY, unknown.map(|(topic, _)| topic.as_str()).collect(), observed, connection).await;
+    all.extend(found.into_iter().map(|(topic, value)| (topic, vec![value])));
+    all
+}
+
+/// The notice for the first of these records that a store cannot continue with.
+pub(super) fn check(store: &Store<'_>, own: &StateIdentity, records: &[Vec<u8>]) -> Option<Notice> {
+    let edit = records.iter().find_map(|record| own.adopt_record(record, None).err())?;
+    Some(Notice::RebuildRequired { processor: store.service.name.to_string(), stage: edit.stage, reason: edit.reason })
+}
