@@ -1,5 +1,6 @@
-//! Changes the schema of the state in `tests/fixtures/evolution` under running services, and the partition count of its source.
+//! Changes the schema of the state in `tests/fixtures/evolution` under running services, the partition count of its source, and a flow.
 
+pub(crate) mod edits;
 pub(crate) mod partitions;
 pub(crate) mod retractions;
 
@@ -37,7 +38,13 @@ fn versions() -> &'static [Version; 2] {
     static BUILT: OnceLock<[Version; 2]> = OnceLock::new();
     BUILT.get_or_init(|| {
         [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
-            let make = || build(Version::of(name, fields).0, &["tracker", "counter", "ballot"]);
+            let make = || {
+                let Version(folder) = Version::of(name, fields);
+                for (before, after) in edits::REORDERED.iter().filter(|_| name == "new") {
+                    project::edit(&folder.join("topology.yaml"), before, after);
+                }
+                build(folder, &["tracker", "counter", "ledger", "ballot"])
+            };
             Version(project::once(&format!("services-evolution-{name}"), make))
         })
     })

@@ -418,6 +418,10 @@ const CLAIMS: &[Claim] = &[
         "evolution::chunks_without_a_fingerprint_have_the_initial_schema",
         evolution::chunks_without_a_fingerprint_have_the_initial_schema,
     ),
+    (
+        "evolution::an_edited_flow_is_right_or_refused_until_a_replay",
+        evolution::edits::an_edited_flow_is_right_or_refused_until_a_replay,
+    ),
     ("evolution::an_aggregate_continues_with_a_new_schema", evolution::an_aggregate_continues_with_a_new_schema),
     (
         "evolution::state_follows_its_keys_into_added_partitions_on_apache_kafka",
