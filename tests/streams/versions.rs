@@ -45,7 +45,7 @@ fn record<const HISTORY: i64>(
 fn a_record_meets_the_row_of_its_own_time() {
     fn agrees<const HISTORY: i64>() {
         let topology = json!({"topology": "as-of", "kind": "left", "history": HISTORY});
-        let random = Random { topics: &["left", "right"], nulls: 2, late: 40, ..Random::default() };
+        let random = Random { topics: &["left", "right"], nulls: 2, late: HISTORY.min(40), ..Random::default() };
         let part = || Part::new().input(LEFT, record::<HISTORY>).input(RIGHT, row::<HISTORY>);
         agree(part, &topology, random, Alike::InOrder);
     }

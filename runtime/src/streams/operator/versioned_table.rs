@@ -1,7 +1,8 @@
 //! A versioned table: one value for each key and time.
 //!
 //! A lookup returns the row that was valid at the record's event time, even if the record is late. Old versions are
-//! retained for the table's history, measured in its own stream time. The latest row of a key never expires.
+//! retained for the table's history, measured in its own stream time. The latest row of a key is stored however old it
+//! is, and never expires. The versions of a key expire in order, so a lookup finds the right version or none.
 //!
 //! Stages that retain the prices of one day, and use the price at the time of each order:
 //!
@@ -45,6 +46,8 @@ pub struct VersionedTable<K, V> {
     history: i64,
     /// The earliest time that a delayed record will look up.
     retained_since: i64,
+    /// Whether the time of a tombstone says nothing about its order among the versions of its key.
+    has_untimed_tombstones: bool,
     /// A deletion is a version too.
     store: TimeIndexedStore<i64, Option<V>>,
     key: Vec<u8>,
@@ -56,7 +59,21 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     /// still be looked up, in milliseconds.
     pub fn new(fingerprint: u32, history: i64) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |from, _| from);
-        Self { history, retained_since: i64::MAX, store, key: Vec::new(), keys: PhantomData }
+        Self {
+            history,
+            retained_since: i64::MAX,
+            has_untimed_tombstones: false,
+            store,
+            key: Vec::new(),
+            keys: PhantomData,
+        }
+    }
+
+    /// Declares that rows have the time of a field, which a tombstone lacks. A tombstone then deletes the latest row of its key, and
+    /// the next row replaces the tombstone, whatever their times are.
+    #[must_use]
+    pub fn with_untimed_tombstones(self) -> Self {
+        Self { has_untimed_tombstones: true, ..self }
     }
 
     /// Retains the versions from `time` on, even beyond the history. A join with a grace period calls this with the time of its earliest
@@ -65,19 +82,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         self.retained_since = time;
     }
 
-    /// The row that was valid at a time. Before the retained history, only the latest row can be returned.
+    /// The row that was valid at a time, unless it [has expired](Self::has_expired).
     pub fn get(&mut self, key: &K::Borrowed, time: i64) -> Option<&V> {
         self.row_at(key, time).map(|(row, _)| row)
     }
 
     /// The row that was valid at a time, and the start of its validity.
     pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
-        let horizon = self.horizon().min(self.retained_since);
-        let key = written::<K>(&mut self.key, key);
-        if time < horizon && self.store.first(key, time.saturating_add(1)..=i64::MAX).is_some() {
-            return None;
-        }
-        let (_, row, since) = self.store.last(key, i64::MIN..=time)?;
+        let (_, row, since) = self.store.last(written::<K>(&mut self.key, key), i64::MIN..=time)?;
         row.as_ref().map(|row| (row, since))
     }
 
@@ -86,22 +98,55 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         self.row_at(key, i64::MAX)
     }
 
+    /// Whether the version of a key that was valid at a time can have expired. Nothing remains of it, so there may have been none.
+    #[inline]
+    pub fn has_expired(&mut self, key: &K::Borrowed, time: i64) -> bool {
+        time < self.horizon() && self.first_version(key).is_none_or(|first| time < first)
+    }
+
     /// Sets or deletes the row that is valid from `time` on. Returns a change only if this is the latest version by
-    /// event time.
-    pub fn change(&mut self, key: &K::Borrowed, time: i64, row: Option<V>) -> Option<Change<V>> {
-        if time < self.horizon() {
+    /// event time. A version is discarded if all stored ones are later, and the first of them precedes the history. Its time
+    /// then [has expired](Self::has_expired).
+    pub fn change(&mut self, key: &K::Borrowed, mut time: i64, row: Option<V>) -> Option<Change<V>> {
+        let mut was_deleted = false;
+        if self.has_untimed_tombstones {
+            (time, was_deleted) = self.order_by_arrival(key, time, row.as_ref());
+        }
+        let horizon = self.horizon();
+        if time < horizon && self.first_version(key).is_some_and(|first| time < first && first <= horizon) {
             return None;
         }
         self.store.pass(time);
         let key = written::<K>(&mut self.key, key);
         let is_latest = self.store.first(key, time.saturating_add(1)..=i64::MAX).is_none();
         let before = self.store.last(key, i64::MIN..=time);
-        let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest);
+        let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest && !was_deleted);
         if let Some(from) = before.map(|(from, ..)| from).filter(|from| *from < time) {
             self.store.remind(key, from, time);
         }
         self.store.replace(key, time, time, Some(row.clone()));
         is_latest.then_some(Change { old, new: row, time })
+    }
+
+    /// Makes a tombstone, or the row that follows one, the latest version of its key. Returns its time, and whether it has removed a
+    /// later tombstone.
+    fn order_by_arrival(&mut self, key: &K::Borrowed, time: i64, row: Option<&V>) -> (i64, bool) {
+        let (key, later) = (written::<K>(&mut self.key, key), time.saturating_add(1)..=i64::MAX);
+        match self.store.last(key, later.clone()) {
+            Some((latest, ..)) if row.is_none() => (latest, false),
+            Some((_, None, _)) => {
+                for from in self.store.range(key, later).map(|(from, ..)| from).collect::<Vec<_>>() {
+                    self.store.replace(key, from, self.store.now(), None);
+                }
+                (time, true)
+            }
+            _ => (time, false),
+        }
+    }
+
+    /// The time of the earliest stored version of a key.
+    fn first_version(&mut self, key: &K::Borrowed) -> Option<i64> {
+        self.store.first(written::<K>(&mut self.key, key), i64::MIN..=i64::MAX).map(|(from, ..)| from)
     }
 
     /// The earliest time in the retained history.
@@ -233,6 +278,41 @@ mod tests {
         // A tombstone expires.
         assert_eq!((rows.len(), rows.row("a")), (2, None));
         assert_eq!(rows.row("b"), Some((&2, 220)));
+    }
+
+    #[test]
+    fn the_latest_row_of_a_key_is_stored_however_far_other_keys_are_ahead() {
+        let mut rows = VersionedTable::new(1, 10);
+        rows.change("b", 1000, Some(0));
+        assert_eq!(put(&mut rows, 20, Some(2)), Some((None, Some(2))));
+        assert_eq!(put(&mut rows, 30, Some(3)), Some((Some(2), Some(3))));
+        assert_eq!(put(&mut rows, 25, Some(0)), None);
+        assert_eq!([29, 30, 1000].map(|time| rows.get("a", time).copied()), [None, Some(3), Some(3)]);
+        assert_eq!([29, 30].map(|time| rows.has_expired("a", time)), [true, false]);
+        assert_eq!(put(&mut rows, 40, None), Some((Some(3), None)));
+        assert_eq!((rows.len(), rows.row("a")), (1, None));
+    }
+
+    #[test]
+    fn an_old_version_is_stored_while_it_is_valid_within_the_history() {
+        let mut rows = VersionedTable::new(1, 10);
+        put(&mut rows, 1000, Some(2));
+        assert_eq!(put(&mut rows, 20, Some(1)), None);
+        assert_eq!([19, 20].map(|time| rows.has_expired("a", time)), [true, false]);
+        assert_eq!([19, 20, 995].map(|time| rows.get("a", time).copied()), [None, Some(1), Some(1)]);
+    }
+
+    #[test]
+    fn an_untimed_tombstone_and_the_row_after_it_apply_in_the_order_of_arrival() {
+        let mut rows = VersionedTable::new(1, 100).with_untimed_tombstones();
+        put(&mut rows, 10, Some(1));
+        put(&mut rows, 50, Some(5));
+        assert_eq!(put(&mut rows, 20, None), Some((Some(5), None)));
+        assert_eq!([49, 50].map(|time| rows.get("a", time).copied()), [Some(1), None]);
+        assert_eq!(put(&mut rows, 30, Some(3)), Some((None, Some(3))));
+        assert_eq!(put(&mut rows, 60, None), Some((Some(3), None)));
+        assert_eq!(put(&mut rows, 5, Some(7)), Some((None, Some(7))));
+        assert_eq!((rows.len(), rows.row("a")), (1, Some((&7, 5))));
     }
 
     #[test]
