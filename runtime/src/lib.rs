@@ -87,6 +87,7 @@ pub use record::time::Moment;
 pub use schema::format::Format;
 pub use schema::topic::{self, Topic};
 pub use service::context::{self, Context, ServiceInfo};
+pub use service::drops::DropReason;
 pub use service::{embed, own_settings};
 #[cfg(feature = "outbox")]
 pub use sqlx;

@@ -12,6 +12,7 @@
 pub(crate) mod admin_arguments;
 pub(crate) mod backoff;
 pub mod context;
+pub(crate) mod drops;
 pub mod embed;
 mod error;
 pub(crate) mod group_protocol;

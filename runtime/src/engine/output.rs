@@ -1,9 +1,10 @@
 //! The output of a handler or a flow for one input record.
 //!
-//! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`write`](mod@write)
+//! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`drops`], [`write`](mod@write)
 //! and [`refused`], and those of stateful stages in `streams::output`.
 
 mod command;
+mod drops;
 mod event_time;
 mod refused;
 mod write;
@@ -39,6 +40,7 @@ pub struct Output {
     bytes: Vec<u8>,
     records: Vec<Staged>,
     stages: StageCounts,
+    drops: drops::Drops,
     pub(crate) stage_context: StageContext,
     command: command::CommandContext,
     checks: refused::StepChecks,
@@ -47,8 +49,6 @@ pub struct Output {
 /// What the stages of a stream processor share while they process a record.
 #[derive(Default)]
 pub(crate) struct StageContext {
-    /// The stages that dropped the current record as late.
-    pub(crate) late: Vec<&'static str>,
     /// The start and the end of the window whose result is being emitted.
     pub(crate) window: (i64, i64),
     /// The global tables of the processor, whose type the engine does not know.
@@ -110,6 +110,7 @@ impl Output {
             bytes: Vec::new(),
             records: Vec::new(),
             stages: StageCounts::default(),
+            drops: drops::Drops::default(),
             stage_context: StageContext::default(),
             command: command::CommandContext::default(),
             checks: refused::StepChecks::default(),
@@ -218,7 +219,7 @@ impl Output {
         (self.time, self.extracted_time) = (None, None);
         self.bytes.clear();
         self.records.clear();
-        self.stage_context.late.clear();
+        self.drops.pending.clear();
         self.command.reply = None;
         self.checks.clear();
     }

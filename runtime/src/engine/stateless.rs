@@ -81,6 +81,8 @@ impl Task for StatelessTask {
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         self.apply(raw, output).await?;
-        output.write(Some(raw), acks).await
+        output.write(Some(raw), acks).await?;
+        output.count_drops(&self.resources.metrics);
+        Ok(())
     }
 }

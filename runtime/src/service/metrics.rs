@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use super::context::ServiceInfo;
+use super::drops::DropReason;
 use super::readiness::Readiness;
 
 /// Upper bounds of the handler histogram in microseconds: 100 µs to 60 s.
@@ -27,8 +28,8 @@ pub(crate) struct Metrics {
     lag: Series<(&'static str, i32), Lag>,
     /// Records received, by stage.
     stages: Series<&'static str, AtomicU64>,
-    /// Late records dropped, by stage.
-    late: Series<&'static str, AtomicU64>,
+    /// Records dropped, by stage and reason.
+    drops: Series<(&'static str, DropReason), AtomicU64>,
     /// The watermarks of the tasks that this instance runs.
     pub(crate) watermarks: watermarks::Watermarks,
     /// Commands rejected by an aggregate.
@@ -123,14 +124,14 @@ impl Metrics {
         self.refused.fetch_add(1, Relaxed);
     }
 
-    /// Counts a late record that a stage dropped. Returns whether it was the first.
-    pub(crate) fn late(&self, stage: &'static str) -> bool {
-        self.late.get(stage).fetch_add(1, Relaxed) == 0
+    /// The counter of the records that a stage has dropped for a reason.
+    pub(crate) fn drops(&self, stage: &'static str, reason: DropReason) -> Arc<AtomicU64> {
+        self.drops.get((stage, reason))
     }
 
     /// Exposes the late-record counter of a stage before its first record, so that an alert sees it rise.
     pub(crate) fn expect_late(&self, stage: &'static str) {
-        self.late.get(stage);
+        self.drops(stage, DropReason::Late);
     }
 
     /// Sets the number of keys in a store partition. `None` removes the series.

@@ -12,6 +12,7 @@ use crate::librdkafka::Compaction;
 use crate::record::error::HandlerError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
+use crate::service::drops::DropReason;
 
 impl Output {
     /// Writes the new value of a key to `topic`. Only the last value of each key in a commit is written.
@@ -92,12 +93,7 @@ impl Output {
 
     /// Reports that a stage dropped the record in flight as late.
     pub fn late(&mut self, stage: &'static str) {
-        self.stage_context.late.push(stage);
-    }
-
-    /// The stages that dropped the record as late.
-    pub(crate) fn late_stages(&self) -> &[&'static str] {
-        &self.stage_context.late
+        self.dropped(stage, DropReason::Late);
     }
 
     /// Marks all that the step has emitted and changed so far as due. `stage` fired last.

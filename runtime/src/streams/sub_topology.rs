@@ -19,6 +19,7 @@ use crate::record::error::HandlerError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::drops::DropReason;
 
 /// The state of a sub-topology for one partition. Generated code implements it.
 pub trait State: Send + Sync + 'static {
@@ -144,11 +145,7 @@ impl<K: Format, V: Format, S: State> Input for TypedInput<K, V, S> {
         if matches!(passed, Err(Failure::Undecodable { .. }))
             && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
         {
-            tracing::warn!(
-                topic = self.topic.name(),
-                offset = raw.offset,
-                "skipped a partial aggregate: the flow no longer has a stage that merges it"
-            );
+            output.dropped(self.topic.name(), DropReason::ObsoleteAggregate);
             return Ok(());
         }
         passed?.map_err(Failure::Handler)

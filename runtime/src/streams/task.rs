@@ -338,16 +338,7 @@ impl StreamTask {
             // A failed read may be the cause, so the record must not be blamed. Nothing is committed until the store is rebuilt.
             return if task_state.stores.check_disks().is_ok() { Err(failure) } else { Ok(()) };
         }
-        for stage in task_state.output.late_stages() {
-            if self.resources.engine.metrics.late(stage) {
-                tracing::warn!(
-                    stage,
-                    time = task_state.output.time_of_record(),
-                    "dropped a late record: its event time is behind the watermark by more than the stage waits. \
-                     `topology_records_late_total` counts all of them; raise `grace` if the source is out of order"
-                );
-            }
-        }
+        task_state.output.count_drops(&self.resources.engine.metrics);
         task_state.tracker.commit(&mut task_state.stores.state);
         Ok(())
     }

@@ -75,10 +75,19 @@ impl TestState for StreamState {
 
 #[cfg(test)]
 impl Harness {
+    fn shared(&self) -> &OfflineState {
+        let state: &dyn std::any::Any = self.state.as_deref().expect("it is a processor");
+        &state.downcast_ref::<StreamState>().expect("there is no other state").shared
+    }
+
     /// The content of the changelogs.
     pub(crate) fn changelogs(&self) -> &crate::streams::state::changelog::MemoryChangelogs {
-        let state: &dyn std::any::Any = self.state.as_deref().expect("it is a processor");
-        &state.downcast_ref::<StreamState>().expect("there is no other state").shared.kept
+        &self.shared().kept
+    }
+
+    /// What the tasks have counted, as `/metrics` shows it.
+    pub(crate) fn metrics(&self) -> String {
+        self.shared().metrics.text()
     }
 
     /// Starts from the state of another version of the service.

@@ -9,6 +9,7 @@ use crate::eventsourcing::event_log::EventLog;
 use crate::processor::Processor;
 use crate::record::time::MaxClockSkew;
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::metrics::Metrics;
 use crate::streams::operator::global_table::Globals;
 use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::{Changelogs, MemoryChangelogs};
@@ -45,6 +46,7 @@ pub(crate) struct OfflineState {
     pub(crate) past: Option<EventLog>,
     pub(crate) calls: Arc<PendingReplies>,
     pub(crate) ends: Arc<Ends>,
+    pub(crate) metrics: Arc<Metrics>,
 }
 
 impl Processor {
@@ -63,9 +65,14 @@ impl Processor {
             past: streams.past,
             calls: Arc::new(PendingReplies::of_test()),
             ends: Arc::new(Ends::new(streams.event_time, config.buffer)),
+            metrics: Metrics::new(),
         };
         let mut application = application.into_offline(connect, |engine| StreamResources {
-            engine: TaskResources { global_tables: Some(Arc::clone(&state.globals) as _), ..engine },
+            engine: TaskResources {
+                metrics: Arc::clone(&state.metrics),
+                global_tables: Some(Arc::clone(&state.globals) as _),
+                ..engine
+            },
             changelogs: config.changelogs.unwrap_or_else(|| Changelogs::Memory(state.kept.clone())),
             ends: Arc::clone(&state.ends),
             horizon: config.horizon,

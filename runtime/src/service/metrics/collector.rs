@@ -13,6 +13,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
 
 use super::{BUCKET_BOUNDS_MICROS, Metrics, Series};
+use crate::service::drops::DropReason;
 
 impl Metrics {
     /// The response body of `/metrics`, in the Prometheus text format.
@@ -73,14 +74,31 @@ impl Metrics {
         out.gauges("topology_consumer_lag_seconds", help, ages)
     }
 
+    fn encode_drops(&self, out: &mut Families<'_>) -> fmt::Result {
+        let drops = self.drops.all();
+        let late = drops.iter().filter(|((_, reason), _)| *reason == DropReason::Late);
+        let late = late.map(|((stage, _), count)| ([("stage", *stage)], count.load(Relaxed)));
+        out.counter_family(
+            "topology_records_late_total",
+            "Records that a window or a stream join dropped as late.",
+            late,
+        )?;
+        let drops = drops.iter().map(|((stage, reason), count)| (*stage, reason.label(), count.load(Relaxed)));
+        let skipped =
+            self.consumed.all().into_iter().map(|(topic, series)| (topic, "skipped", series.skipped.load(Relaxed)));
+        let all = drops.chain(skipped.filter(|(.., count)| *count > 0));
+        let all = all.map(|(stage, reason, count)| ([("stage", stage), ("reason", reason)], count));
+        let help = "Records and rows that a stage dropped, or whose result may be incomplete.";
+        out.counter_family("topology_records_dropped_total", help, all)
+    }
+
     fn encode_streams(&self, out: &mut Families<'_>) -> fmt::Result {
         let help = "Records received by a stage of the flow, counted once per attempt.";
         out.counters("topology_stage_records_total", help, ("stage", &self.stages), |count| count)?;
         out.counter("topology_commands_refused_total", "Commands rejected by an aggregate.", &self.refused)?;
         let help = "Failed attempts to delete processed records from a partition of a repartition topic.";
         out.counter("topology_purges_failed_total", help, &self.purges_failed)?;
-        let help = "Records that a window or a stream join dropped as late.";
-        out.counters("topology_records_late_total", help, ("stage", &self.late), |count| count)?;
+        self.encode_drops(out)?;
         let rows = self.watermarks.rows();
         let rows = rows.iter().map(|row| (partition_labels("stage", (row.stage, row.partition)), row));
         let times = rows.clone().filter_map(|(labels, row)| Some((labels, Seconds(row.watermark? as f64 / 1000.0))));
@@ -137,10 +155,19 @@ impl Families<'_> {
         (label, series): (&str, &Series<&'static str, T>),
         count: fn(&T) -> &AtomicU64,
     ) -> fmt::Result {
+        let samples = series.all().into_iter().map(|(value, series)| ([(label, value)], count(&series).load(Relaxed)));
+        self.counter_family(name, help, samples)
+    }
+
+    fn counter_family(
+        &mut self,
+        name: &str,
+        help: &str,
+        samples: impl IntoIterator<Item = (impl EncodeLabelSet, u64)>,
+    ) -> fmt::Result {
         let mut family = self.0.encode_descriptor(name.trim_end_matches("_total"), help, None, MetricType::Counter)?;
-        series.all().into_iter().try_for_each(|(value, series)| {
-            let count = count(&series).load(Relaxed);
-            family.encode_family(&[(label, value)])?.encode_counter::<NoLabelSet, _, u64>(&count, None)
+        samples.into_iter().try_for_each(|(labels, count)| {
+            family.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(&count, None)
         })
     }
 

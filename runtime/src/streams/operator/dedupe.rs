@@ -57,6 +57,11 @@ impl<K: Key> Deduplicate<K> {
         }
         is_first
     }
+
+    /// Whether a record with this event time can be the duplicate of one whose key has expired.
+    pub fn has_expired(&self, time: i64) -> bool {
+        time < self.store.now().saturating_sub(self.within)
+    }
 }
 
 impl<K: Key> Store for Deduplicate<K> {

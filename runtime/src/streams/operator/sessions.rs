@@ -110,6 +110,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         Some(session(first, last)).into_iter()
     }
 
+    /// Whether a session that would have been merged with this one, by a record with this event time, can have closed.
+    pub fn has_closed(&self, window: Window, time: i64) -> bool {
+        window.start.0 == time && time < self.store.now().saturating_sub(self.gap.grace)
+    }
+
     /// Updates the value of a key in a session, starting from the default. Returns it with the time of the session's
     /// last record.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {

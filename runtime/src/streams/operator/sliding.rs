@@ -134,6 +134,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         windows.into_iter()
     }
 
+    /// Whether a window that contains this event time has closed.
+    pub fn has_closed(&self, time: i64) -> bool {
+        time.saturating_sub(self.reach.reach).max(0) < self.open(self.store.now())
+    }
+
     /// Updates the value of a key in a window, starting from the default. The window that starts after the record is
     /// left unchanged. Returns the value with the time of its latest record.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
@@ -364,6 +369,15 @@ mod tests {
         add(&mut windows, 100, 'b');
         assert_eq!(add(&mut windows, 84, 'c'), []);
         assert_eq!(add(&mut windows, 85, 'd'), values(&[(85, "ad"), (86, "a")]));
+    }
+
+    #[test]
+    fn a_record_beyond_the_grace_misses_the_window_that_ends_with_it() {
+        let mut windows = windows(5);
+        add(&mut windows, 100, 'a');
+        assert_eq!([94, 95].map(|time| windows.has_closed(time)), [true, false]);
+        let starts = [94, 95].map(|time| add(&mut windows, time, 'b').iter().map(|(start, _)| *start).min());
+        assert_eq!(starts, [Some(90), Some(85)]);
     }
 
     #[test]

@@ -192,6 +192,11 @@ where
         self.was_late
     }
 
+    /// Whether records that match one with this event time can have expired. Their keys are not retained, so there may be none.
+    pub fn has_expired(&self, time: i64) -> bool {
+        time < self.left.now().saturating_sub(self.within.grace)
+    }
+
     /// A time that no buffered left record precedes.
     pub fn earliest_left(&self) -> i64 {
         self.left.first_due(i64::MIN).unwrap_or(i64::MAX)

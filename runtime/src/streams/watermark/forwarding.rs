@@ -79,6 +79,7 @@ impl Task for Forwarding {
         tracker.aim(raw, super::UNKNOWN);
         tracker.stamp(0, output).map_err(Failure::Handler)?;
         output.write(Some(raw), acks).await?;
+        output.count_drops(&self.source.resources.metrics);
         tracker.commit(&mut AnyState::stateless());
         Ok(())
     }
