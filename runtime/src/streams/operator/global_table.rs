@@ -1,23 +1,31 @@
 //! Global tables: topics that every instance holds in full, so that a record can be joined with any row.
 //!
 //! Other tables are partitioned, and move with their partitions. A global table is shared by all tasks and is outside
-//! any transaction: a record sees the rows that the table has when the record is processed.
+//! any transaction: a record sees the rows that the table has when the record is processed. [`candidates`] decides between
+//! the rows that a key has in several partitions.
 
+mod candidates;
 pub(crate) mod follow;
 
 use std::any::Any;
 use std::borrow::Borrow as _;
-use std::collections::HashMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::collections::{HashMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use crate::engine::{Failure, RawRecord};
+use crate::librdkafka::partitions::partition_of;
 use crate::schema::format::{Format, Nothing};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::key::Key;
+use candidates::{Candidate, Candidates};
+
+/// How long the tombstone of a loaded table is retained, in case a partition that lags has an earlier row of its key.
+const TOMBSTONE_RETENTION: Duration = Duration::from_mins(10);
 
 /// A value of the topic's value type.
 type Row = Arc<dyn Any + Send + Sync>;
@@ -33,10 +41,23 @@ pub(crate) struct GlobalTable {
     pub(crate) schemas: TopicSchemas,
     read: Read,
     rows: Rows,
+    /// Held while a row changes.
+    writer: Mutex<Writer>,
+}
+
+/// What the tasks that follow the partitions share.
+#[derive(Default)]
+struct Writer {
+    /// The partition count of the topic; unknown in a test.
+    partitions: Option<i32>,
+    /// Whether all partitions have been read to their ends once.
+    is_loaded: bool,
+    /// The keys that were deleted since, each with when.
+    deleted: VecDeque<(Instant, Vec<u8>)>,
 }
 
 enum Rows {
-    Memory(RwLock<HashMap<Vec<u8>, Row>>),
+    Memory(RwLock<HashMap<Vec<u8>, Candidates<Row>>>),
     /// The values as they are in the topic. Each lookup decodes one.
     Disk(ScratchStore),
 }
@@ -57,11 +78,14 @@ impl Globals {
         K::write(key, &mut bytes);
         match &table.rows {
             Rows::Memory(rows) => {
-                let row = rows.read().unwrap_or_else(PoisonError::into_inner).get(&bytes).cloned();
+                let row =
+                    rows.read().unwrap_or_else(PoisonError::into_inner).get(&bytes).and_then(Candidates::row).cloned();
                 Ok(row.and_then(|row| row.downcast().ok()))
             }
             Rows::Disk(store) => {
-                store.get(&bytes, |value| V::decode(Some(value), &table.schemas.value).ok().map(Arc::new))
+                let decode = |row: &Vec<u8>| V::decode(Some(row), &table.schemas.value).map(Arc::new);
+                let row = store.get(&bytes, |bytes| Candidates::read(bytes).ok()?.row().map(decode).transpose().ok());
+                row.map(Option::flatten)
             }
         }
     }
@@ -85,7 +109,7 @@ impl GlobalTable {
             };
             Ok((key, row))
         };
-        Self { schemas, read: Box::new(read), rows: Rows::Memory(RwLock::default()) }
+        Self { schemas, read: Box::new(read), rows: Rows::Memory(RwLock::default()), writer: Mutex::default() }
     }
 
     /// Moves an empty table to disk.
@@ -94,18 +118,55 @@ impl GlobalTable {
         Ok(())
     }
 
-    /// Applies the next record of the topic.
-    pub(crate) fn put(&self, raw: &RawRecord<'_>) -> Result<(), Failure> {
+    /// Applies the next record of a partition. Returns whether it is the latest of its key.
+    pub(crate) fn put(&self, raw: &RawRecord<'_>) -> Result<bool, Failure> {
         let (key, row) = (self.read)(raw)?;
-        match &self.rows {
-            Rows::Disk(store) => store.put(&key, raw.value),
+        let mut writer = self.writer();
+        if writer.is_loaded && row.is_none() {
+            let now = Instant::now();
+            self.expire_tombstones(&mut writer, now);
+            writer.deleted.push_back((now, key.clone()));
+        }
+        let (partition, timestamp) = (raw.partition, raw.timestamp.unwrap_or(i64::MIN));
+        let own_partition = || Some(partition_of(raw.key?, writer.partitions?));
+        Ok(match &self.rows {
             Rows::Memory(rows) => {
                 let mut rows = rows.write().unwrap_or_else(PoisonError::into_inner);
-                drop(if let Some(row) = row { rows.insert(key, row) } else { rows.remove(&key) });
+                rows.entry(key).or_default().put(Candidate { partition, timestamp, row }, own_partition)
+            }
+            Rows::Disk(store) => {
+                let (mut all, row) = (stored(store, &key), raw.value.map(<[u8]>::to_vec));
+                let is_latest = all.put(Candidate { partition, timestamp, row }, own_partition);
+                store.put(&key, Some(&all.to_bytes()));
+                is_latest
+            }
+        })
+    }
+
+    /// Removes the keys that have been deleted for long enough, unless their tombstones hide rows of other partitions.
+    fn expire_tombstones(&self, writer: &mut Writer, now: Instant) {
+        while let Some((_, key)) = writer.deleted.pop_front_if(|(time, _)| *time + TOMBSTONE_RETENTION <= now) {
+            match &self.rows {
+                Rows::Memory(rows) => {
+                    let mut rows = rows.write().unwrap_or_else(PoisonError::into_inner);
+                    if rows.get(&key).is_some_and(Candidates::has_only_tombstones) {
+                        rows.remove(&key);
+                    }
+                }
+                Rows::Disk(store) if stored(store, &key).has_only_tombstones() => store.put(&key, None),
+                Rows::Disk(_) => {}
             }
         }
-        Ok(())
     }
+
+    fn writer(&self) -> MutexGuard<'_, Writer> {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The candidates of a key on disk. If they cannot be read, the store fails every later lookup.
+fn stored(store: &ScratchStore, key: &[u8]) -> Candidates<Vec<u8>> {
+    store.get(key, |bytes| Candidates::read(bytes).ok()).ok().flatten().unwrap_or_default()
 }
 
 impl fmt::Debug for GlobalTable {
@@ -158,6 +219,75 @@ mod tests {
         assert!(!files(folder.path()).is_empty());
         drop(globals);
         assert_eq!(files(folder.path()).len(), 0);
+    }
+
+    /// A table in memory, and one on disk.
+    fn both(folder: &Folder) -> [Globals; 2] {
+        let mut on_disk = GlobalTable::of(NAMES);
+        on_disk.attach(folder.directory()).expect("the folder is writable");
+        [GlobalTable::of(NAMES), on_disk].map(|table| Globals(vec![table]))
+    }
+
+    /// A partition, a timestamp and a value.
+    type Record = (i32, i64, Option<&'static str>);
+
+    /// Applies records of a key, and returns its row.
+    fn apply(globals: &Globals, key: &str, records: impl IntoIterator<Item = Record>) -> Option<String> {
+        for (partition, time, value) in records {
+            let (key, value) = (Some(key.into()), value.map(Into::into));
+            let record = OwnedRecord { partition, timestamp: Some(time), key, value, ..OwnedRecord::default() };
+            globals.0[0].put(&RawRecord::given(&record)).expect("it is text");
+        }
+        globals.look_up(&NAMES, key).expect("the files are intact").and_then(|row| (*row).clone())
+    }
+
+    #[test]
+    fn the_latest_row_wins_in_any_order_of_partitions() {
+        let cases: [(&[Record], Record, Option<&str>); 5] = [
+            (&[(0, 1, Some("old"))], (2, 5, Some("new")), Some("new")),
+            (&[(1, 1, Some("old"))], (0, 5, Some("new")), Some("new")),
+            (&[(0, 1, Some("old"))], (2, 5, None), None),
+            (&[(0, 1, Some("old")), (0, 2, None)], (2, 5, Some("new")), Some("new")),
+            // Within a partition the offset decides.
+            (&[(0, 9, Some("older")), (0, 1, Some("old"))], (2, 5, Some("new")), Some("new")),
+        ];
+        let folder = Folder::new("global-grown", 256 << 10);
+        for globals in both(&folder) {
+            for (number, (old, new, expected)) in cases.into_iter().enumerate() {
+                for position in 0..=old.len() {
+                    let mut records = old.to_vec();
+                    records.insert(position, new);
+                    let row = apply(&globals, &format!("{number} {position}"), records.clone());
+                    assert_eq!(row.as_deref(), expected, "{records:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn of_equal_timestamps_the_row_in_the_partition_of_its_key_wins() {
+        let globals = Globals(vec![GlobalTable::of(NAMES)]);
+        globals.0[0].writer().partitions = Some(3);
+        for key in (0..20).map(key) {
+            let own = partition_of(key.as_bytes(), 3);
+            let records = (0..3).map(|partition| (partition, 1, Some(if partition == own { "new" } else { "old" })));
+            assert_eq!(apply(&globals, &key, records).as_deref(), Some("new"));
+        }
+    }
+
+    #[test]
+    fn a_tombstone_expires_unless_it_hides_a_row() {
+        let folder = Folder::new("global-deleted", 256 << 10);
+        for globals in both(&folder) {
+            let table = &globals.0[0];
+            table.writer().is_loaded = true;
+            apply(&globals, "moved", [(0, 1, Some("old")), (2, 5, None)]);
+            apply(&globals, "deleted", [(2, 5, None)]);
+            apply(&globals, "again", [(2, 5, None), (2, 6, Some("new"))]);
+            table.expire_tombstones(&mut table.writer(), Instant::now() + TOMBSTONE_RETENTION);
+            let rows = ["moved", "deleted", "again"].map(|key| apply(&globals, key, [(0, 1, Some("old"))]));
+            assert_eq!(rows, [None, Some("old".to_owned()), Some("new".to_owned())]);
+        }
     }
 
     #[test]

@@ -17,6 +17,8 @@ use crate::librdkafka::PartitionQueue;
 use crate::schema::registry::{Registry, RegistryError};
 use crate::schema::topic_schemas::{Reading, SideSchemas};
 use crate::service::backoff::Backoff;
+use crate::service::drops::DropReason;
+use crate::service::metrics::Metrics;
 use crate::service::readiness::{Need, Readiness};
 use crate::service::{Service, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
@@ -31,7 +33,7 @@ const UNKNOWN_SCHEMA_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long to wait for records before the client is polled again.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the partition count is refreshed.
-const METADATA_INTERVAL: Duration = Duration::from_secs(30);
+const METADATA_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Follows one table.
 #[derive(Clone)]
@@ -42,6 +44,7 @@ struct GlobalTableFollower {
     registry: Registry,
     ending: Shutdown,
     readiness: Arc<Readiness>,
+    metrics: Arc<Metrics>,
     /// Dropped by each partition once it is read to its end.
     reading: Option<mpsc::Sender<()>>,
 }
@@ -58,6 +61,7 @@ impl Globals {
                 registry: service.registry().clone(),
                 ending: service.ending().clone(),
                 readiness: Arc::clone(service.readiness()),
+                metrics: Arc::clone(service.metrics()),
                 reading: Some(reading.clone()),
             };
             let (topic, mut backoff) = (table.schemas.topic, Backoff::startup());
@@ -80,6 +84,7 @@ impl Globals {
             _ = read.recv() => {}
             () = service.ending().wait() => {}
         }
+        self.0.iter().for_each(|table| table.writer().is_loaded = true);
         service.readiness().met(Need::State);
     }
 }
@@ -105,6 +110,7 @@ impl GlobalTableFollower {
             Ok((client, queues, count))
         });
         let (client, queues, count) = ended(begun).await?;
+        self.table().writer().partitions = Some(count);
         for queue in queues {
             tokio::spawn(self.clone().partition(Arc::clone(&client), queue));
         }
@@ -145,7 +151,9 @@ impl GlobalTableFollower {
     async fn put(&self, raw: &RawRecord<'_>) {
         loop {
             match self.table().put(raw) {
-                Ok(()) => return,
+                // While the table is loaded, the rows that have been replaced in other partitions are expected.
+                Ok(false) if self.table().writer().is_loaded => return self.dropped(raw, DropReason::OutdatedRow),
+                Ok(_) => return,
                 Err(Failure::UnknownSchema { schemas, id }) => {
                     let mut learning = std::pin::pin!(learn(&self.registry, &self.ending, &schemas, id));
                     if timeout(POLL_INTERVAL, &mut learning).await.is_err() {
@@ -156,13 +164,17 @@ impl GlobalTableFollower {
                 Err(failure) => {
                     let (topic, partition, offset) = (self.table().schemas.topic, raw.partition, raw.offset);
                     tracing::error!(topic, partition, offset, "skipped a record of a global table: {failure}");
-                    return;
+                    return self.dropped(raw, DropReason::UnreadableRow);
                 }
             }
             if self.ending.is_set() {
                 return;
             }
         }
+    }
+
+    fn dropped(&self, raw: &RawRecord<'_>, reason: DropReason) {
+        self.metrics.dropped(self.table().schemas.topic, reason, raw.timestamp.unwrap_or_default());
     }
 }
 
