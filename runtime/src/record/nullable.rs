@@ -35,6 +35,12 @@ impl<T> Nullable<T> {
         }
     }
 
+    /// Whether its type cannot be null.
+    #[inline]
+    pub fn is_required(&self) -> bool {
+        matches!(self, Self::Required(_))
+    }
+
     /// Calls a function with the value, unless it is null.
     #[inline]
     pub fn unless_null(self, call: impl FnOnce(T)) {

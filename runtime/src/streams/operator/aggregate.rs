@@ -7,6 +7,7 @@
 //! * `number`: the numeric types of results.
 //! * `collect`, `distinct`: lists, and distinct counts.
 //! * `rows`: the minimum, the maximum and the distinct count of values that can be retracted.
+//! * `row_count`: the number of rows of a group whose functions do not count them.
 //! * `upgraded`: how those read the state of a release in which they could not.
 //! * `top`: `max_by` and `min_by`. `rank`: what they compare.
 //! * `collection`: how those spill when they are large. `multiset`: the spilled form of `rows` and `top`.
@@ -18,6 +19,7 @@ mod exact;
 mod multiset;
 mod number;
 mod rank;
+mod row_count;
 mod rows;
 mod sum;
 mod top;
@@ -34,6 +36,7 @@ pub use collection::{Accumulator, Collection};
 pub use distinct::CountDistinct;
 pub use number::{Number, OutOfRange};
 pub use rank::Rank;
+pub use row_count::RowCount;
 pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};
 pub use sum::Sum;
 pub use top::Top;
@@ -78,6 +81,11 @@ impl Count {
     /// Adds a partial count.
     pub fn merge(&mut self, other: Self) {
         self.0 = self.0.saturating_add(other.0);
+    }
+
+    /// Whether it has no records.
+    pub fn is_empty(&self) -> bool {
+        self.0 <= 0
     }
 
     /// Checks that the count fits a type. `what` names the count in the error.

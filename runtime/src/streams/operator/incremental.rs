@@ -92,6 +92,11 @@ impl<K: Key, V: Stored> Incremental<Table<K, V>> {
         Some((self.spiller.current.as_ref().unwrap_or(value), time))
     }
 
+    /// See [`Table::remove`].
+    pub fn remove(&mut self, key: &K::Borrowed, time: i64) {
+        self.spiller.remove::<K>(key, self.store.remove(key, time));
+    }
+
     /// See [`Table::previous`].
     pub fn previous(&self) -> Option<&V> {
         self.spiller.previous.as_ref().or(self.store.previous())
@@ -119,6 +124,11 @@ impl<K: Key, V: Stored> Incremental<Windows<K, V>> {
             self.spiller.settle::<K>((key, time), window.start.0, value);
         });
         (self.spiller.current.as_ref().unwrap_or(value), time)
+    }
+
+    /// See [`Windows::remove`].
+    pub fn remove(&mut self, key: &K::Borrowed, window: Window, time: i64) {
+        self.spiller.remove::<K>(key, self.store.remove(key, window, time));
     }
 
     /// See [`Windows::next_final`].

@@ -94,6 +94,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         self.store.replace(written::<K>(&mut self.key, key), time, value).cloned()
     }
 
+    /// Removes a value, and returns it.
+    pub fn remove(&mut self, key: &K::Borrowed, time: i64) -> Option<V> {
+        self.replace(key, time, None)
+    }
+
     /// Sets or removes a row, and returns the change. The last row to arrive wins, regardless of its event time.
     pub fn change(&mut self, key: &K::Borrowed, time: i64, row: Option<V>) -> Change<V> {
         Change { old: self.replace(key, time, row.clone()), new: row, time }

@@ -113,6 +113,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         grid.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
+    /// Whether a window that contains this event time has closed.
+    pub fn has_closed(&self, time: i64) -> bool {
+        let (grid, now) = (self.grid, self.clock.now());
+        time < now.saturating_sub(grid.windows.grace)
+            && grid.containing(time).next().is_some_and(|first| grid.close_time(first) <= now)
+    }
+
     /// Updates the value of a key in a window, starting from the default. Returns it with the time of its latest
     /// change.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
@@ -121,6 +128,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         let slots =
             self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
         slots.update(written::<K>(&mut self.key, key), time, change)
+    }
+
+    /// Removes the value of a key from an open window, and returns it.
+    pub fn remove(&mut self, key: &K::Borrowed, window: Window, time: i64) -> Option<V> {
+        self.touch(window.start.0);
+        self.open.get_mut(&window.start.0)?.replace(written::<K>(&mut self.key, key), time, None).cloned()
     }
 
     /// Advances the stream time without a record.

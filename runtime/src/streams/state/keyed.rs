@@ -169,6 +169,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
             backing.cached_bytes += disk::cached_size::<V>(key.len() + value.map_or(0, <[u8]>::len));
             sink(key, value, time);
         }));
+        backing.skip_tombstones();
         backing.cached_bytes
     }
 
@@ -210,7 +211,6 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
             self.cache.restore(key, value, time);
             return Ok(());
         };
-        backing.popped = None;
         let old = backing.entries.get(&backing.entries.name(key));
         if let Some(see) = see {
             let old = old.as_ref().and_then(|record| backing.decode::<V>(self.fingerprint, record));
@@ -280,8 +280,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         Some(visit(key, value, time))
     }
 
-    /// Removes the entry at a position as of time `now`, and returns it with its timestamp. Once such a removal is committed, the store
-    /// must not be changed in any other way.
+    /// Removes the entry at a position as of time `now`, and returns it with its timestamp.
     pub(crate) fn pop(&mut self, position: &mut Position, now: i64) -> Option<(Vec<u8>, V, i64)> {
         let (key, value, time) = self.next(position, |key, value, time| (key.to_vec(), value.clone(), time))?;
         if let Some(backing) = &mut self.backing {
@@ -331,12 +330,17 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
 impl Backing {
     fn write(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) {
         let name = self.entries.name(key);
-        if let Some(value) = value {
-            return self.entries.put(&name, &disk::timestamped(time, value));
-        }
-        self.entries.remove(&name);
-        if let Some(popped) = self.popped.as_mut().filter(|popped| popped[..] < name[..]) {
-            name[..].clone_into(popped);
+        let Some(value) = value else { return self.entries.remove(&name) };
+        self.entries.put(&name, &disk::timestamped(time, value));
+        self.popped.take_if(|popped| name[..] < popped[..]);
+    }
+
+    /// Advances `popped` to the first entry. A removed name says nothing about those before it, unless it was popped.
+    fn skip_tombstones(&mut self) {
+        if self.popped.is_some()
+            && let Some((first, _)) = self.scan().next()
+        {
+            self.popped = Some(first);
         }
     }
 

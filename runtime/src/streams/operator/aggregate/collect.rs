@@ -80,6 +80,11 @@ impl<T: Clone> Collect<T> {
         }
     }
 
+    /// Whether it has no values; `None` if it has spilled.
+    pub fn try_is_empty(&self) -> Option<bool> {
+        self.chunks.is_none().then_some(self.tail.is_empty())
+    }
+
     /// All values.
     ///
     /// # Panics

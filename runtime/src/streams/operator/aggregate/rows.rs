@@ -150,6 +150,11 @@ impl DistinctRows {
         value.unless_null(|value| self.0.remove(hash(value)));
     }
 
+    /// Whether it has no values.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// The number of distinct values.
     pub fn value<T: Number>(&self) -> T {
         let inline = i64::try_from(self.0.counts.len()).unwrap_or(i64::MAX);

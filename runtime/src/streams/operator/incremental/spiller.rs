@@ -75,6 +75,13 @@ impl<V: Accumulator> Spiller<V> {
         self.settle::<K>((key, time), NO_WINDOW, value);
     }
 
+    /// Removes the elements of an accumulator that its store no longer has.
+    pub(super) fn remove<K: Key>(&mut self, key: &K::Borrowed, value: Option<V>) {
+        if let Some(mut value) = value {
+            remove_elements(&mut value, written::<K>(&mut self.key, key), &mut self.elements);
+        }
+    }
+
     pub(super) fn settle<K: Key>(&mut self, (key, time): (&K::Borrowed, i64), origin: i64, value: &mut V) {
         let (key, fingerprint) = (written::<K>(&mut self.key, key), self.fingerprint);
         each(value, key, |collection, owner| {

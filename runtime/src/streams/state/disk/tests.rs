@@ -451,3 +451,25 @@ fn only_expired_stores_that_are_not_in_use_are_deleted() {
     folder.1.delete_expired();
     assert_eq!([0, 1, 2].map(|number| store(number).exists()), [true, false, true]);
 }
+
+#[test]
+fn a_removed_key_hides_no_other_while_a_window_closes_in_steps() {
+    let (folder, mut log) = (Folder::new("windows-removed", 1), Vec::new());
+    let mut windows = Windows::<Utf8, i64>::new(1, TimeWindows { size: 60, every: 60, grace: 0 });
+    let _local = folder.open(&mut windows, 0).expect("the directory is writable");
+    let window = windows.of(1).next().expect("it is open");
+    for key in ["a", "b", "c"] {
+        windows.update(key, window, 1, |count| *count += 1);
+    }
+    windows.keep();
+    commit(&mut windows, &mut log);
+    assert_eq!(windows.remove("c", window, 2), Some(1));
+    windows.pass(60);
+    for expected in ["a", "b"] {
+        windows.limit(1);
+        assert_eq!(windows.next_final().map(|closed| closed.key).as_deref(), Some(expected));
+        windows.keep();
+        commit(&mut windows, &mut log);
+    }
+    assert_eq!(windows.len(), 0);
+}
