@@ -22,6 +22,7 @@ mod accumulator;
 mod aggregate;
 mod time_zone;
 mod extremes;
+mod groups;
 mod context;
 mod unused_keys;
 mod routing;

@@ -72,5 +72,5 @@ pub mod fix;
 pub use check::{check, check_on};
 pub use diagnostic::{Diagnostic, Severity};
 pub use ir::Topology;
-pub use lint::{POLICY_VIOLATION, lint};
+pub use lint::{POLICY_VIOLATION, UPDATES_AS_RECORDS, lint};
 pub use load::{Loaded, load, load_project};

@@ -45,6 +45,7 @@ pub(crate) use config::{keys as config_keys, needs_external_cluster, refusal};
 pub(crate) use environments::merged;
 pub use policy::POLICY_VIOLATION;
 pub(crate) use topics::is_internal;
+pub use updates::UPDATES_AS_RECORDS;
 pub(crate) use usage::depends_on_grants;
 
 /// Returns all lint findings about a topology in all of its environments, in source order. No exemption from a policy counts as

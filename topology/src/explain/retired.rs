@@ -3,11 +3,21 @@
 use super::Rule;
 use crate::diagnostic::Severity;
 
-pub(super) const RULES: &[Rule] = &[Rule {
-    code: "flow::join-with-itself",
-    severity: Severity::Warning,
-    summary: "No longer reported: a join of two tables that derive from the same table.",
-    why: "Such a join gives the same result as in SQL. Remove the code from `allow`.",
-    example: "",
-    fix: "",
-}];
+pub(super) const RULES: &[Rule] = &[
+    Rule {
+        code: "flow::join-with-itself",
+        severity: Severity::Warning,
+        summary: "No longer reported: a join of two tables that derive from the same table.",
+        why: "Such a join gives the same result as in SQL. Remove the code from `allow`.",
+        example: "",
+        fix: "",
+    },
+    Rule {
+        code: "flow::empty-groups",
+        severity: Severity::Warning,
+        summary: "No longer reported: an aggregate that includes the empty groups of another aggregate.",
+        why: "A group is deleted with its last row, as in SQL. Remove the code from `allow`.",
+        example: "",
+        fix: "",
+    },
+];

@@ -155,7 +155,7 @@ impl Processor {
                 Some(Updates { deletion: Deletion::Tombstone, is_table: true, ..Updates::stored(id) })
             }
             Operation::Aggregate(aggregate) => aggregated(id, aggregate).map(|updates| {
-                let deletes = self.deletes_empty_groups(id, modes).is_some();
+                let deletes = self.groups_can_become_empty(id, modes) || self.deletes_empty_groups(id, modes).is_some();
                 if deletes { Updates { deletion: Deletion::Tombstone, ..updates } } else { updates }
             }),
             Operation::Peek { .. } | Operation::Map { .. } => input(),
@@ -213,6 +213,8 @@ impl Processor {
             Some(right) if left.is_queryable && right.is_queryable && !join.is_global && !is_temporal() => {
                 Updates { deletion: Deletion::Tombstone, is_table: left.is_table && right.is_table, ..left }
             }
+            // A lookup forwards the deletions of its input, unless it buffers records.
+            _ if join.grace.is_none() => left.without_retractions(id),
             _ => Updates { deletion: Deletion::Never, ..left.without_retractions(id) },
         }
     }

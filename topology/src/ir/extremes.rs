@@ -15,7 +15,8 @@ impl Processor {
         self.stores_all(stage, outcome, &self.changelog_modes())
     }
 
-    /// The position of a result that cannot be null, and has no value once all rows of its group are retracted. Such a group is deleted.
+    /// The position of a result that cannot be null, and has no value once all rows of its group are retracted. Such a group has no result,
+    /// even if it is stored.
     pub fn deletes_empty_groups(&self, stage: StageId, modes: &[ChangelogMode]) -> Option<usize> {
         let Operation::Aggregate(Aggregate { results, nullable_fields, .. }) = &self.stage(stage).operation else {
             return None;

@@ -1,7 +1,8 @@
 //! Stages that read updates and cannot produce the result that SQL would.
 //!
 //! Wherever the existing state allows it, generated code retracts the previous version of a row. These rules report the
-//! remaining cases, which need another state store or another flow. They are warnings because such flows run as documented.
+//! remaining cases, which need another state store or another flow. They are warnings, so that a released manifest still passes `lint`.
+//! The CLI refuses to deploy a flow with [`UPDATES_AS_RECORDS`], unless the manifest allows it.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
@@ -24,13 +25,16 @@ macro_rules! sales {
     };
 }
 
+/// The code of a warning about a wrong result, which stops a deployment unless it is allowed.
+pub const UPDATES_AS_RECORDS: &str = "flow::updates-as-records";
+
 const AS_RECORDS: Rule = Rule {
-    code: "flow::updates-as-records",
+    code: UPDATES_AS_RECORDS,
     severity: Severity::Warning,
     summary: "An aggregate or a join that treats every update of a row as a new record.",
     why: "The output of a table, of an aggregate and of an eager window is updating: each value replaces an earlier one. A stage \
           that cannot retract the earlier value includes all intermediate values in its result. `to_stream` states that this is \
-          intended.",
+          intended. `up` and `apply` refuse the manifest until the finding is fixed or allowed.",
     example: sales!(
         "minutes: { from: sales, window: { tumbling: 1m }, aggregate: count(), into: long }",
         "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: first(event), into: long }"
@@ -80,32 +84,7 @@ const SUPPRESS: Rule = Rule {
     ),
 };
 
-const EMPTY_GROUPS: Rule = Rule {
-    code: "flow::empty-groups",
-    severity: Severity::Warning,
-    summary: "An aggregate that includes the empty groups of another aggregate.",
-    why: "When all rows of a group are retracted, the group keeps a result, such as a count of 0. In SQL it would have none. A \
-          count, an average or a list of such groups includes the empty ones, unless a filter removes them.",
-    example: sales!(
-        "counts: { from: sales, aggregate: count(), into: long }",
-        "by-count: { from: counts, key_by: event }",
-        "sizes: { from: by-count, aggregate: count(), into: long }",
-        "all: { from: sizes, key_by: '\"all\"' }",
-        "number: { from: all, aggregate: count(), into: long }",
-        "result: { from: number, suppress: 1m }"
-    ),
-    fix: sales!(
-        "counts: { from: sales, aggregate: count(), into: long }",
-        "by-count: { from: counts, key_by: event }",
-        "sizes: { from: by-count, aggregate: count(), into: long }",
-        "used: { from: sizes, filter: event > 0 }",
-        "all: { from: used, key_by: '\"all\"' }",
-        "number: { from: all, aggregate: count(), into: long }",
-        "result: { from: number, suppress: 1m }"
-    ),
-};
-
-pub(super) const RULES: &[Rule] = &[AS_RECORDS, DELETION, SUPPRESS, EMPTY_GROUPS];
+pub(super) const RULES: &[Rule] = &[AS_RECORDS, DELETION, SUPPRESS];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
@@ -113,9 +92,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, stage) in processor.flow.iter().enumerate() {
             let site = Site { processor, retractions: &retractions, id: StageId(index), stage };
             findings.extend(match &stage.operation {
-                Operation::Aggregate(aggregate) => site.updating_inputs().find_map(|input| {
-                    site.aggregate(aggregate, &input).or_else(|| site.empty_groups(aggregate, &input))
-                }),
+                Operation::Aggregate(aggregate) => {
+                    site.updating_inputs().find_map(|input| site.aggregate(aggregate, &input))
+                }
                 Operation::Join(Join { within: Some(_), .. }) => {
                     site.updating_inputs().find_map(|input| site.stream_join(&input))
                 }
@@ -191,37 +170,6 @@ impl<'p> Site<'p> {
         Some(self.as_records(message, input, &fix).note("It cannot retract a value when an update replaces it."))
     }
 
-    /// The stages from an input up to the origin of its updates, without the origin.
-    fn path(&self, input: &UpdatingInput<'p>) -> impl Iterator<Item = &'p Stage> {
-        self.processor.path_to_origin(input.id.value, input.updates)
-    }
-
-    fn empty_groups(&self, aggregate: &Aggregate, input: &UpdatingInput<'p>) -> Option<Diagnostic> {
-        let upstream = Site { id: input.updates.origin, stage: input.origin, ..*self };
-        let rows = upstream.first_input().filter(|_| self.retractions.are_consumed_by(upstream.id))?;
-        let can_be_empty = rows.updates.deletion != Deletion::Never
-            || upstream
-                .path(&rows)
-                .any(|stage| matches!(stage.operation, Operation::KeyBy { .. }) && !stage.keeps_rows_of(rows.origin));
-        let is_filtered = self.processor.deletes_empty_groups(upstream.id, &self.retractions.modes).is_some()
-            || self.path(input).any(|stage| matches!(stage.operation, Operation::Filter { .. } | Operation::Else));
-        let function = aggregate.results.iter().find_map(|(_, outcome)| match outcome {
-            Outcome::Function { function, filter: None, .. } if *function != Function::Sum => Some(function.name()),
-            _ => None,
-        })?;
-        let (name, origin) = (&self.stage.name, &input.origin.name);
-        let count = input.origin.functions().find(|(_, function)| *function == Function::Count).map(|(field, _)| field);
-        let (add, field) = count
-            .map_or((format!("give `{origin}` a field `rows: count()`, "), "rows"), |field| (String::new(), field));
-        (can_be_empty && !is_filtered).then(|| {
-            EMPTY_GROUPS
-                .finding(format!("`{function}` of stage `{name}` includes the empty groups of `{origin}`"))
-                .label(input.id.location, "this input has a row for every group that ever existed")
-                .label(input.origin.declared, "a group keeps a result when all its rows are retracted")
-                .help(format!("{add}add `{origin}-used: {{ from: {origin}, filter: {field} > 0 }}` and read that instead of `{origin}`"))
-        })
-    }
-
     fn stream_join(&self, input: &UpdatingInput<'_>) -> Option<Diagnostic> {
         // `within` with a table on the `join` side is an error.
         if input.updates.is_table && (input.position == 1 || input.updates.row_key != RowKey::Key) {
@@ -245,12 +193,7 @@ impl<'p> Site<'p> {
         let (name, table) = (&self.stage.name, &self.processor.stage(table.value).name);
         // A lookup is what is meant with a global or versioned table, and for windows.
         if join.is_global || input.updates.is_queryable || input.is_of_windows() {
-            let is_lost = input.updates.deletion == Deletion::Tombstone && self.retractions.stores_deletions(self.id);
-            return is_lost.then(|| {
-                self.deletion(format!("stage `{name}` drops the deletions of `{}`", input.stage.name), &input)
-                    .note("A deleted row stays in the compacted topic or the table downstream.")
-                    .help("join first, then add a `to_table`, and filter after that")
-            });
+            return None;
         }
         let fix = match input.updates.row_key {
             RowKey::Regrouped => "join before the `key_by`, and give the join its expression as `on`".to_owned(),
@@ -291,7 +234,7 @@ impl<'p> Site<'p> {
             self.deletion(format!("stage `{}` leaves rows under their previous key", self.stage.name), &input)
                 .note("When a row is deleted or gets another key, its last value stays in the compacted topic or the table downstream.")
                 .help(format!(
-                    "aggregate the rows of each new key, for example with `collect`, and filter out empty results{}",
+                    "aggregate the rows of each new key, for example with `collect`{}",
                     or_to_stream(input.stage)
                 ))
         })

@@ -128,16 +128,17 @@ fn a_result_that_earlier_versions_cannot_change_is_no_finding() {
 }
 
 #[test]
-fn counting_groups_that_can_become_empty_needs_a_filter() {
+fn a_group_that_can_become_empty_is_deleted() {
     let groups = |key: &str| format!("keyed: {{ from: counts, key_by: \"{key}\" }}");
     let sizes = "sizes: { from: keyed, aggregate: count(), into: long }";
-    let count = |from: &str| format!("result: {{ from: {from}, aggregate: count(), into: long }}");
-    assert_eq!(findings(&[&groups("event"), sizes, &count("sizes")]), ["flow::empty-groups"]);
-    assert_eq!(
-        findings(&[&groups("event"), sizes, "used: { from: sizes, filter: event > 0 }", &count("used")]),
-        [""; 0]
-    );
-    assert_eq!(findings(&[&groups("&key[..2]"), sizes, &count("sizes")]), [""; 0]);
+    let result = |function: &str| format!("result: {{ from: sizes, aggregate: {function}, into: long }}");
+    assert_eq!(findings(&[&groups("event"), sizes, &result("count()")]), [""; 0]);
+    // `last` would keep the value of a deleted group.
+    assert_eq!(findings(&[&groups("event"), sizes, &result("last(event)")]), ["flow::updates-as-records"]);
+    assert_eq!(findings(&[&groups("&key[..2]"), sizes, &result("last(event)")]), [""; 0]);
+    let renamed =
+        ["keys: { from: counts, map: event.to_string(), into: string }", "keyed: { from: keys, key_by: event }"];
+    assert_eq!(findings(&[renamed[0], renamed[1], sizes, &result("last(event)")]), ["flow::updates-as-records"]);
 }
 
 #[test]
