@@ -1,8 +1,9 @@
 //! Flows over updates give the result that SQL would, in any order of their stages.
 //!
-//! `queries`, `extremes` and `time` pair each flow with a batch computation over the complete input. All flows form one processor, which is declared
-//! twice: as listed and shuffled. `topology test` runs both on the same random inputs, with crashes.
+//! `queries`, `extremes`, `empty` and `time` pair each flow with a batch computation over the complete input. All flows form one processor,
+//! which is declared twice: as listed and shuffled. `topology test` runs both on the same random inputs, with crashes.
 
+mod empty;
 mod extremes;
 mod queries;
 mod time;
@@ -90,7 +91,7 @@ fn put<V: Clone + Into<Value>>(rows: &mut Rows<V>, key: &str, row: Option<V>) ->
 }
 
 fn all_queries() -> impl Iterator<Item = &'static Query> {
-    [queries::QUERIES, extremes::QUERIES, time::QUERIES].into_iter().flatten()
+    [queries::QUERIES, extremes::QUERIES, empty::QUERIES, time::QUERIES].into_iter().flatten()
 }
 
 /// A processor whose output topics start with its name.

@@ -338,6 +338,35 @@ impl<'a> Result<'a> {
         })
     }
 
+    /// The function, if it can tell that it has no values and sees all rows except those with a null argument.
+    fn unfiltered(&self) -> Option<Function> {
+        let Outcome::Function { function, filter: None, .. } = self.outcome else { return None };
+        let retracts = matches!(function, Function::Count | Function::Average | Function::Collect) || self.stores_all;
+        (retracts && !self.is_upgraded).then_some(*function)
+    }
+
+    /// The functions of its arguments that may return null, in which case it ignores the row.
+    fn nullable_arguments(&self) -> impl Iterator<Item = &Ident> {
+        let has_argument = matches!(self.outcome, Outcome::Function { argument: Some(_), .. });
+        let value = (has_argument && self.skips_nulls()).then_some(&self.functions.own);
+        value.into_iter().chain((self.is_ranked() && self.skips_null_ranks()).then_some(&self.functions.rank))
+    }
+
+    /// Whether its accumulator is empty exactly when its group has no rows.
+    pub(crate) fn counts_every_row(&self) -> bool {
+        self.unfiltered().is_some_and(|function| function != Function::Collect)
+            && self.nullable_arguments().count() == 0
+    }
+
+    /// An `Option` of whether the row that was just retracted from the variable `kept` was the last of its group. The function knows that
+    /// if the compiler finds that its arguments cannot be null.
+    pub(crate) fn has_lost_last_row(&self, arguments: &TokenStream) -> Option<TokenStream> {
+        let (name, nullable) = (self.name(), self.nullable_arguments());
+        let is_list = self.unfiltered()? == Function::Collect;
+        let is_empty = if is_list { quote!(kept.#name.try_is_empty()) } else { quote!(Some(kept.#name.is_empty())) };
+        Some(quote!(#is_empty #(.filter(|_| expressions::#nullable(#arguments).is_required()))*))
+    }
+
     /// A `Result` that says whether the value in the variable `kept` fits its type; none where it always does.
     pub(crate) fn range_check(&self, stage: &Stage) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };

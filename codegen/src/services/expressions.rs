@@ -8,7 +8,7 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::visit::{self, Visit};
-use syn::{Expr, ItemFn, Stmt, parse_quote};
+use syn::{Expr, ItemFn, Lifetime, Stmt, TypeReference, parse_quote};
 use topology::Topology;
 use topology::expression::{Expression, Used};
 use topology::ir::{
@@ -17,6 +17,7 @@ use topology::ir::{
 
 use super::aggregate::{Result, Target};
 use super::fields::{self, Bound, Field};
+use super::flow::mentions;
 use super::names::{Names, StageNames, ident};
 use super::syntax::{self, bare_name, is_field_path, is_inferred, qualify_calls};
 use super::{context, settings};
@@ -306,16 +307,19 @@ fn function(
     hidden: &[&str],
 ) -> ItemFn {
     let name = &site.function;
-    let key = passed(names, site.key);
-    let event = passed(names, site.event);
+    let expression = with_qualified_calls(names, site, processor);
+    let used = Used::of(&expression);
     let returns = returned(names, &site.makes).map(|returned| quote!(-> #returned));
+    let lifetime = returns.as_ref().and_then(|returns| shared_lifetime(names, site, &used, returns));
+    let passed = |payload| passed(names, payload, lifetime.as_ref());
+    let (key, event, generics) = (passed(site.key), passed(site.event), lifetime.as_ref().map(|name| quote!(<#name>)));
     let seen = match &site.instead {
         Some(instead) => instead.clone(),
         None if site.is_optional => quote!(event: Option<#event>),
         None => quote!(event: #event),
     };
     let other = site.other.map(|(payload, is_optional)| {
-        let other = passed(names, payload);
+        let other = passed(payload);
         if is_optional { quote!(, other: Option<#other>) } else { quote!(, other: #other) }
     });
     let context = context::parameters(site.context);
@@ -329,8 +333,6 @@ fn function(
         _ => TokenStream::new(),
     };
     let doc = format!(" {}{}.", site.title[..1].to_uppercase(), &site.title[1..]);
-    let expression = with_qualified_calls(names, site, processor);
-    let used = Used::of(&expression);
     let imports = hidden.iter().filter(|name| used.contains(name)).map(|name| ident(name));
     let header = (asks_for_header(names, site, processor) && !site.has_variable(names, HEADER)).then(|| {
         quote!(
@@ -351,7 +353,7 @@ fn function(
     let bindings = bindings(site.seen(names), &used);
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
-        pub(crate) fn #name(key: #key, #seen #context #other #before #process) #returns {
+        pub(crate) fn #name #generics(key: #key, #seen #context #other #before #process) #returns {
             #(use crate::functions::#imports;)*
             #header
             #not_null
@@ -446,8 +448,29 @@ fn named(names: &Names<'_>, payload: Payload) -> TokenStream {
     names.in_glob(payload).unwrap_or_else(|| names.owned(payload))
 }
 
-fn passed(names: &Names<'_>, payload: Payload) -> TokenStream {
-    names.in_glob(payload).map_or_else(|| names.passed(payload), |record| quote!(&#record))
+/// The type of a parameter. If that is a reference, it has this lifetime.
+fn passed(names: &Names<'_>, payload: Payload, lifetime: Option<&Lifetime>) -> syn::Type {
+    let passed = names.in_glob(payload).map_or_else(|| names.passed(payload), |record| quote!(&#record));
+    match parse_quote!(#passed) {
+        syn::Type::Reference(reference) => {
+            syn::Type::Reference(TypeReference { lifetime: lifetime.cloned(), ..reference })
+        }
+        value => value,
+    }
+}
+
+/// One lifetime for all parameters, if the result can borrow from either of two, as `other.unwrap_or(event)` does. An opaque type cannot
+/// capture the intersection of their own lifetimes.
+fn shared_lifetime(names: &Names<'_>, site: &Site<'_>, used: &Used, returns: &TokenStream) -> Option<Lifetime> {
+    let uses_event = used.contains("event") || site.seen(names).iter().any(|field| used.contains(&field.ident));
+    let parameters = [
+        used.contains("key").then_some(site.key),
+        (uses_event && site.instead.is_none()).then_some(site.event),
+        site.other.filter(|_| used.contains("other")).map(|(payload, _)| payload),
+    ];
+    let is_reference = |payload: &Payload| matches!(passed(names, *payload, None), syn::Type::Reference(_));
+    let parameters = parameters.into_iter().flatten().filter(is_reference);
+    (mentions(returns, "impl") && parameters.count() > 1).then(|| parse_quote!('record))
 }
 
 /// Parses an expression. Lint reports a syntax error; generating regardless produces a compile error.

@@ -5,12 +5,14 @@
 //!
 //! A tombstone (a null value, on compacted topics) is forwarded without evaluating any expression, and is written by
 //! sinks whose topics are compacted: a key deleted upstream must be deleted downstream. A stage that needs a value
-//! (`key_by`, `flat_map`, `aggregate`) drops it.
+//! (`key_by`, `flat_map`, `aggregate`) drops it, and `drops` reports that.
 //!
 //! * `operation`: the function of each operation.
 //! * `totals`: `aggregate` and `late` stages; `held`: `suppress` stages.
 //! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
 //! * `range`: checks that an aggregate has a result.
+//! * `groups`: deletes a group with its last row.
+//! * `drops`: reports what a stage drops.
 //! * `collections`: accumulators that spill large collections.
 //! * `keys`: keys that expressions compute.
 //! * `rows`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
@@ -28,9 +30,11 @@
 mod collections;
 mod decide;
 mod diamond;
+mod drops;
 mod enrich;
 mod evolution;
 mod form;
+mod groups;
 mod held;
 mod join;
 mod keys;
@@ -159,6 +163,10 @@ impl<'a> Flow<'a> {
             Operation::Table { .. } | Operation::Map { .. } | Operation::Peek { .. } => of_inputs(),
             _ if self.emits_changes(index) => {
                 self.retractions.modes[index].updates().is_some_and(|updates| updates.deletion == Deletion::Tombstone)
+            }
+            Operation::Join(_) if self.retractions.stores_deletions(StageId(index)) => {
+                self.retractions.modes[index].updates().is_some_and(|updates| updates.deletion == Deletion::Tombstone)
+                    && self.facts[stage.inputs[0].value.0].tombstones
             }
             Operation::KeyBy { .. } => of_inputs() && self.key_of_tombstone(index).is_some(),
             Operation::FlatMap { .. }

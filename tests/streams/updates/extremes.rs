@@ -21,7 +21,7 @@ pub(super) const QUERIES: &[Query] = &[
         stages: &["kinds: { from: shops, aggregate: count_distinct(event), into: long }"],
         batch: |input| by_prefix(&counts(input), 1, |values| BTreeSet::from_iter(values).len().try_into().ok()),
     },
-    // A group without rows is deleted, unless its result can be null.
+    // A group without rows is deleted.
     Query {
         stages: &[
             "shop-losses: { from: losses, key_by: \"&key[..1]\" }",
@@ -72,7 +72,7 @@ pub(super) const QUERIES: &[Query] = &[
 ];
 
 /// Groups rows by the first letters of their keys.
-fn by_prefix(rows: &Rows, length: usize, result: fn(&[i64]) -> Option<i64>) -> Expected {
+pub(super) fn by_prefix(rows: &Rows, length: usize, result: fn(&[i64]) -> Option<i64>) -> Expected {
     let mut groups = Rows::<Vec<i64>>::new();
     for (key, value) in rows {
         groups.entry(key[..length].to_owned()).or_default().push(*value);

@@ -355,7 +355,7 @@ pub(super) const SEQUENCES: &str = "      a diamond emits no intermediate result
           NAME-sides: [{ key: a1, value: -1 }, { key: a1, value: 10 }, { key: a1, value: null }]
 ";
 
-/// `SELECT key, SUM(value) GROUP BY key`. A group whose rows were all retracted keeps the value 0, and is not compared.
+/// `SELECT key, SUM(value) GROUP BY key`. Keys without rows are not compared.
 pub(super) fn groups(rows: impl Iterator<Item = (String, i64)>) -> Expected {
     sum_by_key(rows).into_iter().map(|(key, sum)| (key, Some(sum))).collect()
 }

@@ -24,7 +24,7 @@ impl Flow<'_> {
             " Stage `{}`: executes each command on `{aggregate}` and emits the resulting events.",
             self.name(index)
         );
-        self.stage_function(index, &doc, &self.with_value(from, &body))
+        self.stage_function(index, &doc, &self.with_value(index, from, &body))
     }
 
     /// The function that applies a stored event during replay.

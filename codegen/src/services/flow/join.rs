@@ -79,9 +79,14 @@ impl Flow<'_> {
         let is_followed = self.facts[index].readers.iter().any(|reader| self.follows_rows(reader.stage));
         let body = if has_history {
             // An out-of-order row updates only the history, and is not forwarded.
-            let onward = self.onward_change(index, &quote!(key));
+            let (onward, dropped) = (self.onward_change(index, &quote!(key)), self.dropped(index, "ExpiredRow"));
             quote! {
-                let Some(change) = state.#store.change(key, output.time(), #kept) else { return Ok(()) };
+                let Some(change) = state.#store.change(key, output.time(), #kept) else {
+                    if state.#store.has_expired(key, output.time()) {
+                        #dropped
+                    }
+                    return Ok(());
+                };
                 #onward
             }
         } else if is_followed {
@@ -158,6 +163,22 @@ impl Flow<'_> {
         };
         let arguments = self.arguments(index, from);
         let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#arguments, other));
+        let expired = self.report_expired_versions(index, with);
+        if self.facts[index].tombstones {
+            let passed = match join.into.value {
+                Payload::String | Payload::Bytes => quote!(event.as_deref()),
+                _ => quote!(event.as_ref()),
+            };
+            let onward = self.onward(index, &quote!(key), &passed);
+            let body = quote! {
+                let event = match event {
+                    Some(event) => { #expired #row #other Some(#made) }
+                    None => None,
+                };
+                #onward
+            };
+            return self.stage_function(index, &doc, &body);
+        }
         let onward = self.onward(index, &quote!(key), &quote!(&event));
         let body = quote! {
             #row
@@ -166,24 +187,27 @@ impl Flow<'_> {
             #onward
         };
         if join.grace.is_some() {
-            return self.delayed(index, from, &doc, &body);
+            return self.delayed(index, [from, with], &doc, &body);
         }
-        self.stage_function(index, &doc, &self.with_value(from, &body))
+        self.stage_function(index, &doc, &self.with_value(index, from, &quote!(#expired #body)))
     }
 
     /// A join with a grace period buffers each record, and runs `body` for it when the watermark has passed its time by that period.
-    fn delayed(&self, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
+    fn delayed(&self, index: usize, [from, with]: [StageId; 2], doc: &str, body: &TokenStream) -> TokenStream {
         let (store, due, look_up) = (self.stages.stage(index), self.stages.pair(index), self.stages.call(index));
         let (name, stream) = (self.name(index), self.processor.stage(from));
         let row = self.keep(stream.value, &quote!(event));
+        // The table retains the version of a buffered record, so that can only have expired before.
+        let expired = self.report_expired_versions(index, with);
         let buffer = quote! {
+            #expired
             for pair in state.#store.left(key, output.time(), #row) {
                 #due(&pair, state, output)?;
             }
             Ok(())
         };
         let buffer_doc = format!(" Stage `{name}`: buffers each record for the grace period.");
-        let buffer = self.stage_function(index, &buffer_doc, &self.with_value(from, &buffer));
+        let buffer = self.stage_function(index, &buffer_doc, &self.with_value(index, from, &buffer));
         let [key, event] = [stream.key, stream.value].map(|payload| self.names.borrowed(payload));
         let joined = self.signature(&quote!(fn #look_up), doc, &key, ("event", &event), index, body);
         let (key_type, row_type) = (self.names.owned(stream.key), self.kept_type(stream.value));

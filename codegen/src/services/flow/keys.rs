@@ -4,7 +4,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Join, Mapping, Operation, Payload, StageId, TopicId};
+use topology::ir::{Join, JoinKind, Mapping, Operation, Payload, StageId, TopicId};
 
 use super::Flow;
 use crate::services::expressions::may_be_null;
@@ -44,20 +44,21 @@ impl Flow<'_> {
             return self.regrouped(index, from, doc);
         }
         let same = self.key_of_tombstone(index).filter(|_| self.facts[index].tombstones);
+        let dropped = self.dropped(index, "NullKey");
         let key = match (self.new_key(index, from), &same) {
             (NewKey::Required(key), None) => quote!(let key = #key;),
-            (NewKey::Optional(key), None) => quote!(let Some(key) = #key else { return Ok(()) };),
+            (NewKey::Optional(key), None) => quote!(let Some(key) = #key else { #dropped return Ok(()) };),
             (NewKey::Required(key), Some(same)) => {
                 quote!(let key = if let Some(event) = event { #key } else { #same };)
             }
             (NewKey::Optional(key), Some(same)) => quote! {
                 let key = if let Some(event) = event { #key } else { Some(#same) };
-                let Some(key) = key else { return Ok(()) };
+                let Some(key) = key else { #dropped return Ok(()) };
             },
         };
         let onward = self.onward(index, &quote!(&key), &quote!(event));
         let body = quote!(#key #onward);
-        self.stage_function(index, doc, &if same.is_some() { body } else { self.with_value(from, &body) })
+        self.stage_function(index, doc, &if same.is_some() { body } else { self.with_value(index, from, &body) })
     }
 
     /// The new key of a tombstone, if the stage is `key_by: key`, which needs no value, and a downstream stage deletes the key.
@@ -94,14 +95,18 @@ impl Flow<'_> {
     /// `key_by` over a table: a row is retracted from its previous group, and is in no group while its key is null.
     fn regrouped(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
         let lent = self.lent(self.processor.stage(from).value);
-        let groups = match self.new_key(index, from) {
-            NewKey::Required(key) => quote!(by(|event| { #lent #key })),
+        let dropped = self.dropped(index, "NullKey");
+        let (key, not_null) = match self.new_key(index, from) {
+            NewKey::Required(key) => (key, None),
             NewKey::Optional(key) => {
-                quote!(by(|event| { #lent #key }).filter_map(|(group, change)| Some((group?, change))))
+                let skip = quote!(if change.new.is_some() { #dropped } return Ok(()));
+                (key, Some(quote!(let Some(group) = group else { #skip };)))
             }
         };
         let onward = self.onward_change(index, &quote!(&group));
-        self.stage_function(index, doc, &quote!(change.clone().#groups.try_for_each(|(group, change)| { #onward })))
+        let body =
+            quote!(change.clone().by(|event| { #lent #key }).try_for_each(|(group, change)| { #not_null #onward }));
+        self.stage_function(index, doc, &body)
     }
 
     /// Joins each record with a row of a global table.
@@ -118,7 +123,16 @@ impl Flow<'_> {
             let arguments = self.arguments(index, from);
             self.nullable_key(table.key, &quote!(expressions::#on(#arguments)))
         });
+        let dropped = self.dropped(index, "NullJoinKey");
         let row = match (key, self.processor.has_globals_on_disk()) {
+            (Some(key), is_on_disk) if join.kind.value == JoinKind::Inner => {
+                let row = if is_on_disk {
+                    quote!(output.try_look_up(&topics::#constant, &foreign_key)?)
+                } else {
+                    quote!(output.look_up(&topics::#constant, &foreign_key))
+                };
+                quote!(let Some(foreign_key) = #key else { #dropped return Ok(()) }; let row = #row;)
+            }
             (Some(key), false) => quote!(let row = #key.and_then(|key| output.look_up(&topics::#constant, &key));),
             (Some(key), true) => {
                 quote!(let row = #key.map_or(Ok(None), |key| output.try_look_up(&topics::#constant, &key))?;)

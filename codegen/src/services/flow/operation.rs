@@ -44,9 +44,15 @@ impl Flow<'_> {
                 let is_known = quote!(!state.#store.is_first(key, output.time()));
                 // A tombstone is never a duplicate of the record that it deletes.
                 let is_known = if facts.tombstones { quote!(event.is_some() && #is_known) } else { is_known };
+                let has_expired = quote!(state.#store.has_expired(output.time()));
+                let has_expired = if facts.tombstones { quote!(event.is_some() && #has_expired) } else { has_expired };
+                let dropped = self.dropped(index, "ExpiredKey");
                 let body = quote! {
                     if #is_known {
                         return Ok(());
+                    }
+                    if #has_expired {
+                        #dropped
                     }
                     #onward
                 };
@@ -224,7 +230,7 @@ impl Flow<'_> {
             }
             Ok(())
         };
-        self.stage_function(index, doc, &self.with_value(from, &body))
+        self.stage_function(index, doc, &self.with_value(index, from, &body))
     }
 
     /// Borrows a key returned by a state store as a stage argument.
@@ -233,17 +239,6 @@ impl Flow<'_> {
             Payload::String => quote!(#key.as_str()),
             Payload::Bytes => quote!(#key.as_slice()),
             _ => quote!(&#key),
-        }
-    }
-
-    /// Drops tombstones before a body that needs a value.
-    pub(super) fn with_value(&self, from: StageId, body: &TokenStream) -> TokenStream {
-        if !self.facts[from.0].tombstones {
-            return body.clone();
-        }
-        quote! {
-            let Some(event) = event else { return Ok(()) };
-            #body
         }
     }
 

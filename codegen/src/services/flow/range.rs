@@ -22,7 +22,7 @@ impl Flow<'_> {
         self.range_check(index).filter(|_| self.tolerates_overflow(index))
     }
 
-    /// Whether the group in the variable `kept` still has rows; none where an empty group has a result too.
+    /// Whether the group in the variable `kept` still has the rows that a result needs; none where no result needs any.
     pub(super) fn has_rows(&self, index: usize) -> Option<TokenStream> {
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
         let position = self.processor.deletes_empty_groups(StageId(index), &self.retractions.modes)?;
@@ -35,9 +35,10 @@ impl Flow<'_> {
         both(self.has_rows(index), self.stored_range(index).map(|range| quote!(#range.is_ok())))
     }
 
-    /// The same for state that has just changed. It logs a result that is out of range.
+    /// The same for state that has just changed. It reports a result that is out of range.
     pub(super) fn has_new_result(&self, index: usize) -> Option<TokenStream> {
-        let fits = |range| quote!(#range.inspect_err(stream::aggregate::OutOfRange::log).is_ok());
+        let dropped = self.dropped(index, "OutOfRange");
+        let fits = |range| quote!(#range.inspect_err(|error| { error.log(); #dropped }).is_ok());
         both(self.has_rows(index), self.stored_range(index).map(fits))
     }
 

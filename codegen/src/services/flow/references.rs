@@ -5,7 +5,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{FlowRole, Join, Payload, StageId};
+use topology::ir::{FlowRole, Join, JoinKind, Payload, StageId};
 
 use super::Flow;
 
@@ -14,7 +14,7 @@ impl Flow<'_> {
     pub(super) fn refer(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         let [from, with] = sides;
         let functions = [
-            self.asking(index, from),
+            self.asking(index, from, join),
             self.asked(index, with),
             self.answering(index, with),
             self.answered(index, sides),
@@ -32,13 +32,14 @@ impl Flow<'_> {
         quote!(|event| { #lent #key })
     }
 
-    fn asking(&self, index: usize, from: StageId) -> TokenStream {
+    fn asking(&self, index: usize, from: StageId, join: &Join) -> TokenStream {
         let [_, by] = self.reference_keys(StageId(index));
         let (by, foreign_key) = (self.names.format(by), self.foreign_key(index, from));
         let both = self.stages.pair(index);
         let questions = self.stages.constant(FlowRole::Questions(StageId(index)));
         let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
         let doc = format!(" Stage `{}`: subscribes to the row that a foreign key refers to.", self.name(index));
+        let dropped = (join.kind.value == JoinKind::Inner).then(|| self.dropped(index, "NullJoinKey")).into_iter();
         // Every subscription gets a response, as for a left join. A row's foreign key can change and change back while
         // a response is in flight, and only a second response corrects the stale one.
         let body = quote! {
@@ -50,6 +51,7 @@ impl Flow<'_> {
             if awaits_answer {
                 return Ok(());
             }
+            #(if change.new.is_some() { #dropped })*
             // The row is deleted, or its reference is null: it has no partner.
             let row = change.new.as_ref().and_then(|event| #both(key, Some(event), None));
             let change = state.#store.change(key, output.time(), row);

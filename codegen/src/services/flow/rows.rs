@@ -4,7 +4,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{FlowRole, Join, JoinKind, Mapping, Operation, Payload, Stage, StageId};
+use topology::ir::{FlowRole, Join, JoinKind, Mapping, Operation, Payload, RowKey, Stage, StageId};
 
 use super::operation::argument;
 use super::{Flow, Reader};
@@ -28,17 +28,21 @@ impl Flow<'_> {
 
     /// Code that forwards the variable `change` downstream.
     pub(super) fn onward_change(&self, index: usize, key: &TokenStream) -> TokenStream {
-        let facts = &self.facts[index];
+        self.onward_change_to(index, &self.facts[index].readers, key)
+    }
+
+    /// The same, to its repartition topic and to only some of the stages that it calls.
+    pub(super) fn onward_change_to(&self, index: usize, readers: &[Reader], key: &TokenStream) -> TokenStream {
         // A stage that forwards its input unchanged already holds a reference.
         let is_lent = matches!(self.processor.flow[index].operation, Operation::Else | Operation::Peek { .. });
         let change = if is_lent { quote!(change) } else { quote!(&change) };
-        let calls = self.change_calls(index, &facts.readers, key, &change);
-        if facts.apart.is_empty() {
+        let calls = self.change_calls(index, readers, key, &change);
+        if self.facts[index].apart.is_empty() {
             return calls;
         }
         let constant = self.stages.constant(FlowRole::Repartition(StageId(index)));
         let send = quote!(output.send(&state::#constant, #key, #change));
-        if facts.readers.is_empty() { send } else { quote!(#send?; #calls) }
+        if readers.is_empty() { send } else { quote!(#send?; #calls) }
     }
 
     /// The calls that forward a change. Stages that do not consume retractions receive only the new row.
@@ -51,6 +55,10 @@ impl Flow<'_> {
     ) -> TokenStream {
         let origin = self.retractions.modes[index].updates().map(|updates| self.processor.stage(updates.origin));
         let is_aggregated = origin.is_some_and(|origin| matches!(origin.operation, Operation::Aggregate(_)));
+        let deletes_groups = self.retractions.modes[index].updates().is_some_and(|updates| {
+            updates.row_key != RowKey::Regrouped
+                && self.processor.groups_can_become_empty(updates.origin, &self.retractions.modes)
+        });
         let calls = readers.iter().map(|reader| {
             if self.follows_rows(reader.stage) {
                 return self.call(*reader, key, change);
@@ -60,7 +68,8 @@ impl Flow<'_> {
                 quote!(event.map_or(Ok(()), |event| #call))
             } else if is_aggregated && !self.retractions.stores_deletions(StageId(reader.stage)) {
                 // What a `process` receives from an aggregate must not depend on whether another reader needs deletions.
-                quote!(event.map_or(Ok(()), |_| #call))
+                let dropped = deletes_groups.then(|| self.dropped(reader.stage, "Tombstone")).into_iter();
+                quote!(#(if event.is_none() { #dropped })* event.map_or(Ok(()), |_| #call))
             } else {
                 call
             }

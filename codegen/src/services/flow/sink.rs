@@ -33,11 +33,10 @@ impl Flow<'_> {
         if !self.facts[index].tombstones {
             return quote!(match #call.as_ref() { #arms });
         }
-        let compacted = sink.topics.iter().filter(|topic| self.names.topology[topic.value].tombstones);
-        let deletions = compacted.map(|topic| self.send(index, from, topic.value).deletion());
+        let deletions = self.deletions(index, sink, |topic| self.send(index, from, topic));
         quote! {
             let Some(chosen) = event.map(|event| #call) else {
-                #(#deletions)*
+                #deletions
                 return Ok(());
             };
             match chosen.as_ref() { #arms }
@@ -61,16 +60,22 @@ impl Flow<'_> {
         if !self.facts[index].tombstones {
             return written;
         }
-        let compacted = sink.topics.iter().filter(|topic| topology[topic.value].tombstones);
         let deletions =
-            compacted.map(|topic| Send::new(self.names, topic.value, [stage.key, Payload::Nothing], false).deletion());
+            self.deletions(index, sink, |topic| Send::new(self.names, topic, [stage.key, Payload::Nothing], false));
         quote! {
             let Some(event) = event else {
-                #(#deletions)*
+                #deletions
                 return Ok(());
             };
             #written
         }
+    }
+
+    /// The statements that write a tombstone to every compacted topic of a sink, or drop it if there is none.
+    fn deletions(&self, index: usize, sink: &Sink, send: impl Fn(TopicId) -> Send) -> TokenStream {
+        let compacted = sink.topics.iter().filter(|topic| self.names.topology[topic.value].tombstones);
+        let deletions: TokenStream = compacted.map(|topic| send(topic.value).deletion()).collect();
+        if deletions.is_empty() { self.dropped(index, "Tombstone") } else { deletions }
     }
 
     fn send(&self, index: usize, from: StageId, topic: TopicId) -> Send {
@@ -84,15 +89,15 @@ impl Flow<'_> {
         let written = match (self.facts[index].tombstones, node.tombstones) {
             (false, false) => send.plain(),
             (false, true) => send.value(),
-            (true, false) => send.value_or_nothing(),
+            (true, false) => send.value_or_nothing(&self.dropped(index, "Tombstone")),
             (true, true) => send.value_or_tombstone(),
         };
         let added = self.added(index, from, sink);
         if added.is_empty() {
             return written;
         }
-        let added = self.with_value(from, &quote!(#(#added)* Ok(())));
-        quote!(#written?; #added)
+        let value = self.facts[index].tombstones.then(|| quote!(let Some(event) = event else { return Ok(()) };));
+        quote!(#written?; #value #(#added)* Ok(()))
     }
 
     /// The statements that set the partition and the headers of the last record.
@@ -156,12 +161,12 @@ impl Send {
         }
     }
 
-    fn value_or_nothing(&self) -> TokenStream {
+    fn value_or_nothing(&self, dropped: &TokenStream) -> TokenStream {
         let plain = self.plain();
         quote! {
             match event {
                 Some(event) => #plain,
-                None => Ok(()),
+                None => { #dropped Ok(()) }
             }
         }
     }

@@ -124,8 +124,9 @@ impl Flow<'_> {
     fn kept(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
         let name = self.state.kept[index].as_ref()?;
         let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
-        let fields: Vec<(Ident, TokenStream)> =
+        let mut fields: Vec<(Ident, TokenStream)> =
             results.iter().filter_map(|result| Some((result.name(), result.keeper()?))).collect();
+        fields.extend(self.row_count(index).map(|name| (name, quote!(aggregate::RowCount))));
         let (names, types): (Vec<_>, Vec<_>) = fields.into_iter().unzip();
         let is_merged = aggregate.window.as_ref().is_some_and(|window| matches!(window.shape, WindowShape::Session(_)));
         let merge = is_merged.then(|| {
@@ -296,7 +297,13 @@ impl Flow<'_> {
         Some(match &stage.operation {
             Operation::Table { history: Some(history), .. } => {
                 let history = milliseconds(*history);
-                (quote!(stream::VersionedTable<#key, #value>), quote!(stream::VersionedTable::new(#form, #history)))
+                let is_timed = |id: &StageId| self.processor.stage(*id).time.is_some();
+                let untimed =
+                    self.processor.leading_to(id).iter().any(is_timed).then(|| quote!(.with_untimed_tombstones()));
+                (
+                    quote!(stream::VersionedTable<#key, #value>),
+                    quote!(stream::VersionedTable::new(#form, #history) #untimed),
+                )
             }
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => {
                 (quote!(stream::Table<#key, #value>), quote!(stream::Table::new(#form)))

@@ -13,7 +13,7 @@ impl Flow<'_> {
         let stage = &self.processor.flow[index];
         let (store, pair) = (self.stages.stage(index), self.stages.pair(index));
         let names = [self.stages.stage(index), self.stages.other(index)];
-        let stage_name = stage.name.as_str();
+        let (stage_name, expired) = (stage.name.as_str(), self.dropped(index, "ExpiredPartner"));
         let methods = [quote!(left), quote!(right)];
         let functions = sides.iter().zip(names).zip(methods).map(|((side, name), method)| {
             let from = self.processor.stage(*side);
@@ -24,13 +24,15 @@ impl Flow<'_> {
                 let pairs = state.#store.#method(key, output.time(), #kept);
                 if state.#store.was_late() {
                     output.late(#stage_name);
+                } else if state.#store.has_expired(output.time()) {
+                    #expired
                 }
                 for pair in pairs {
                     #pair(&pair, state, output)?;
                 }
                 Ok(())
             };
-            self.reading(&name, index, *side, &doc, &self.with_value(*side, &body))
+            self.reading(&name, index, *side, &doc, &self.with_value(index, *side, &body))
         });
         let both = self.pair(index, sides, join);
         quote!(#(#functions)* #both)

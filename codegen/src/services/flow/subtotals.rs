@@ -148,6 +148,7 @@ impl Flow<'_> {
         meaning.extend(results.iter().filter_map(|result| result.form(self.names)));
         let form = Literal::u32_unsuffixed(number(&meaning.join("\n")));
         let merges = results.iter().filter_map(|result| result.merge(&TokenStream::new()));
+        let merges = merges.chain(self.row_count(index).map(|rows| quote!(self.#rows.merge(other.#rows);)));
         Some(quote! {
             impl stream::Total for #name {
                 const FORM: u32 = #form;

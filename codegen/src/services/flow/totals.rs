@@ -6,7 +6,7 @@ use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, RecordContext,
 
 use super::operation::argument;
 use super::state::milliseconds;
-use super::{Facts, Flow};
+use super::{Flow, Reader};
 use crate::services::aggregate::Result;
 use crate::services::made::Value;
 
@@ -23,7 +23,7 @@ impl Flow<'_> {
     fn adding(&self, (index, position): (usize, usize), aggregate: &Aggregate, results: &[Result<'_>]) -> TokenStream {
         let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
         let change = self.accumulate((index, position), results);
-        let pass_on = self.pass_on(index, aggregate);
+        let (delete, pass_on) = (self.delete_empty_group(index, aggregate), self.pass_on(index, aggregate));
         let windows = aggregate.window.as_ref().map(|window| match window.shape {
             WindowShape::Regular { .. } => quote!(state.#store.of(time)),
             WindowShape::Sliding(_) => quote!(state.#store.of(key, time)),
@@ -35,12 +35,13 @@ impl Flow<'_> {
         let windows = windows.zip(aggregate.window.as_ref()).map(|(windows, window)| {
             let (previous, late) =
                 (self.previous_results(index, window), self.when_late(index, from, window.late.value));
+            let partly_late = self.report_closed_windows(index, window.shape);
             quote! {
                 #previous
                 let mut windows = #windows.peekable();
                 if windows.peek().is_none() {
                     #late
-                }
+                } #partly_late
             }
         });
         let (what, body) = match aggregate.window.as_ref().map(|window| window.emit) {
@@ -52,6 +53,7 @@ impl Flow<'_> {
                         let time = output.time();
                         let updated = state.#store.update_by(key, time, change, #change);
                         let Some((kept, time)) = updated else { return Err(stream::unknown_row(#name)) };
+                        #delete
                         #pass_on
                     },
                 )
@@ -71,6 +73,7 @@ impl Flow<'_> {
                     #windows
                     for window in windows {
                         let (kept, time) = state.#store.update(key, window, time, #change);
+                        #delete
                         #pass_on?;
                     }
                     Ok(())
@@ -80,8 +83,8 @@ impl Flow<'_> {
                 let finals = self.finals((index, from), aggregate, &TokenStream::new());
                 let update = quote!(state.#store.update(key, window, time, #change););
                 let update = match self.reject_out_of_range(index) {
-                    Some(check) => quote!(let (kept, _) = #update #check),
-                    None => update,
+                    None if delete.is_none() => update,
+                    check => quote!(let (kept, _) = #update #check #delete),
                 };
                 (
                     "aggregates records by key and window, and emits the result when the window closes",
@@ -98,7 +101,7 @@ impl Flow<'_> {
             }
         };
         let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
-        let body = if self.follows_rows(index) { body } else { self.with_value(from, &body) };
+        let body = if self.follows_rows(index) { body } else { self.with_value(index, from, &body) };
         self.reading(&self.stages.input(index, position), index, from, &doc, &body)
     }
 
@@ -114,11 +117,12 @@ impl Flow<'_> {
         let prepares = own.clone().filter_map(Result::make_retractable);
         let removes = own.filter_map(|result| result.remove(&arguments));
         let lent = self.lent(self.processor.stage(from).value);
+        let [remove_row, add_row] = self.count_rows(index, &arguments).unwrap_or_default();
         quote! {
             |kept| {
                 #(#prepares)*
-                if let Some(event) = &change.old { #lent #(#removes)* }
-                if let Some(event) = &change.new { #lent #(#adds)* }
+                if let Some(event) = &change.old { #lent #(#removes)* #remove_row }
+                if let Some(event) = &change.new { #lent #(#adds)* #add_row }
             }
         }
     }
@@ -176,10 +180,25 @@ impl Flow<'_> {
         quote!(#check #emit)
     }
 
+    /// Whether a stage reads the results of an aggregation.
+    pub(super) fn has_readers(&self, index: usize) -> bool {
+        !self.facts[index].readers.is_empty() || !self.facts[index].apart.is_empty()
+    }
+
+    /// A statement that retracts a result which is out of range only from the stages that consume retractions, so that sinks keep it.
+    fn retract_out_of_range(&self, index: usize) -> Option<TokenStream> {
+        let (consumers, others): (Vec<Reader>, Vec<Reader>) =
+            self.facts[index].readers.iter().partition(|reader| self.follows_rows(reader.stage));
+        if others.is_empty() || !self.facts[index].tombstones || self.has_rows(index).is_some() {
+            return None;
+        }
+        let emit = self.emit(index, &self.onward_change_to(index, &consumers, &quote!(key)));
+        Some(quote!(if change.new.is_none() { return #emit; }))
+    }
+
     fn emit_result(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
         let (had_result, fits) = (self.has_result(index), self.has_new_result(index));
-        let Facts { readers, apart, .. } = &self.facts[index];
-        if readers.is_empty() && apart.is_empty() {
+        if !self.has_readers(index) {
             let check = fits.map(|fits| quote!(let _fits = #fits;));
             return quote!(#check Ok::<(), HandlerError>(()));
         }
@@ -193,6 +212,7 @@ impl Flow<'_> {
         }
         let row = self.stored(aggregate.into.value, &result);
         let emit = self.emit(index, &self.onward_change(index, &quote!(key)));
+        let out_of_range = self.retract_out_of_range(index);
         match aggregate.window.as_ref().map(|window| window.shape) {
             None if fits.is_some() => quote! {
                 let (new, previous) = (if #fits { Some(#row) } else { None }, state.#store.previous());
@@ -200,6 +220,7 @@ impl Flow<'_> {
                 if change.old.is_none() && change.new.is_none() {
                     return Ok(());
                 }
+                #out_of_range
                 #emit
             },
             None => quote! {
@@ -229,7 +250,7 @@ impl Flow<'_> {
     }
 
     /// Runs `onward` with the variable `time` as event time and, if a downstream stage needs it, with the variable `window`.
-    fn emit(&self, index: usize, onward: &TokenStream) -> TokenStream {
+    pub(super) fn emit(&self, index: usize, onward: &TokenStream) -> TokenStream {
         let needs_window = |(stage, context): (&Stage, &RecordContext)| {
             (context.has_window || matches!(stage.operation, Operation::Suppress { .. }))
                 && self.processor.windows_before(stage).is_some_and(|(aggregate, _)| aggregate.0 == index)
@@ -283,10 +304,13 @@ impl Flow<'_> {
     ) -> TokenStream {
         let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(closed.key)));
         let pass_on = self.pass_on(index, aggregate);
+        // Earlier releases have stored empty groups.
+        let skip = self.is_empty_group(index).map(|is_empty| quote!(if #is_empty { continue; }));
         quote! {
             while let Some(closed) = state.#store.next_final() {
                 #note
                 let (key, window, kept, time) = (#key, closed.window, &closed.value, closed.time);
+                #skip
                 #pass_on?;
             }
         }
