@@ -10,7 +10,7 @@ use std::time::UNIX_EPOCH;
 use topology::ir::{Date, Environment};
 use topology::name::EnvironmentName;
 use topology::source::Sources;
-use topology::{Diagnostic, POLICY_VIOLATION, Severity, Topology};
+use topology::{Diagnostic, POLICY_VIOLATION, Severity, Topology, UPDATES_AS_RECORDS};
 
 pub(crate) use self::files::{OnDisk, read_file};
 use crate::args::Global;
@@ -64,9 +64,29 @@ impl Project {
         self.topology.as_ref().filter(|_| !self.diagnostics.iter().any(is_fatal)).ok_or_else(|| self.refusal(terminal))
     }
 
-    /// The topology if it can run and follows its policies. Commands that provision or deploy it start here.
+    /// The topology if it can run and follows its policies. Commands that plan or export it start here.
     pub(crate) fn compliant(&self, terminal: Terminal) -> Result<&Topology, Failure> {
         self.topology.as_ref().filter(|_| !self.has_errors()).ok_or_else(|| self.refusal(terminal))
+    }
+
+    /// The topology if it is [compliant](Self::compliant), and no flow is known to give a wrong result. `up` and `apply` start here.
+    pub(crate) fn deployable(&self, terminal: Terminal) -> Result<&Topology, Failure> {
+        let topology = self.compliant(terminal)?;
+        if !self.show_wrong_results(terminal) {
+            return Ok(topology);
+        }
+        Err(Failure::findings("a flow would give a wrong result; nothing was changed").help(format!(
+            "change the flow as each finding says, or accept its result with `allow: {{ {UPDATES_AS_RECORDS}: REASON }}` in the processor"
+        )))
+    }
+
+    /// Shows the warnings that stop a deployment. Returns whether there are any.
+    pub(crate) fn show_wrong_results(&self, terminal: Terminal) -> bool {
+        let wrong: Vec<_> = self.diagnostics.iter().filter(|found| found.code == UPDATES_AS_RECORDS).cloned().collect();
+        if !wrong.is_empty() {
+            terminal.findings(&self.sources, &wrong);
+        }
+        !wrong.is_empty()
     }
 
     fn refusal(&self, terminal: Terminal) -> Failure {

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use broker::Cluster;
 use serde_json::Value;
 use topology_tests::up::Up;
 use topology_tests::{binary, project};
@@ -31,4 +32,33 @@ fn a_cluster_remembers_what_up_has_made_and_has_the_users() {
     assert!(left.contains("topic notes") && left.contains("user analyst"), "{left}");
     assert!(!format!("{}{}", up.text(), again.transcript()).contains("first-of-them"));
     up.end_well();
+}
+
+#[test]
+fn a_flow_that_takes_updates_for_records_is_deployed_only_if_that_is_allowed() {
+    let manifest = MANIFEST.replace(
+        "{ notes: { value: string } }",
+        "{ notes: { key: string, value: long }, firsts: { key: string, value: long } }",
+    ) + "processors:
+  first:
+    flow:
+      notes: { source: notes }
+      sums: { from: notes, aggregate: sum(event), into: long }
+      firsts: { from: sums, aggregate: first(event), into: long }
+      out: { from: firsts, sink: firsts }
+";
+    let (folder, cluster) =
+        (project::manifest(&manifest), Cluster::builder().brokers(1).start().expect("a cluster starts"));
+    let run = |words: &[&str]| {
+        binary::run_with(folder.path(), words, &[("TOPOLOGY_BOOTSTRAP_SERVERS", &cluster.bootstrap_servers())])
+    };
+    run(&["lint"]).expect_code(0);
+    for command in [&["apply", "--yes"][..], &["up"]] {
+        let refusal = run(command).expect_code(1).transcript();
+        assert!(refusal.contains("allow: { flow::updates-as-records: REASON }"), "{refusal}");
+    }
+    let allowed = manifest + "    allow: { flow::updates-as-records: the first sum is meant }\n";
+    fs::write(folder.path().join("topology.yaml"), allowed).expect("it is writable");
+    let applied = run(&["apply", "--yes"]).expect_code(0).transcript();
+    assert!(applied.contains("topic/firsts/create"), "{applied}");
 }

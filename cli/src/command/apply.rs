@@ -27,7 +27,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let env = scope.global.env.clone().or_else(|| ambiguous?.environment.clone());
     let scope = &Scope { global: Global { env, ..scope.global.clone() }, ..*scope };
     let project = Project::load(&scope.global)?;
-    let topology = project.compliant(terminal)?;
+    let topology = project.deployable(terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     // Deletions in a saved plan are recomputed with the options that it was saved with.

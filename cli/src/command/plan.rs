@@ -19,6 +19,9 @@ use crate::unresponsive;
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.compliant(scope.terminal)?;
+    if project.show_wrong_results(scope.terminal) {
+        scope.terminal.say("`apply` and `up` refuse this manifest until these findings are fixed or allowed");
+    }
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.endpoints, scope)?;
     let deletion = (args.destroy || args.deletion.delete)

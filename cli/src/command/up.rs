@@ -71,7 +71,7 @@ struct Planned {
 
 pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    let topology = project.compliant(scope.terminal)?;
+    let topology = project.deployable(scope.terminal)?;
     let instances = services::instances(topology);
     let environment = project::environment(topology, &scope.global)?;
     let settings = services::settings(topology, environment)?;
