@@ -72,6 +72,19 @@ groups:
         expr: increase(topology_records_late_total[5m]) > 0
         labels: { severity: warning }
         annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped late records, so its results are incomplete: an input is out of order by more than `grace`" }
+      # A series appears with its first record, which `increase` does not see.
+      - alert: RecordsDropped
+        expr: >-
+          increase(topology_records_dropped_total{reason!~"late|null_key|null_join_key|tombstone"}[5m]) > 0
+          or (topology_records_dropped_total{reason!~"late|null_key|null_join_key|tombstone"} unless topology_records_dropped_total offset 5m)
+        labels: { severity: warning }
+        annotations: { summary: "The results of {{ $labels.stage }} in {{ $labels.instance }} may be incomplete: {{ $labels.reason }}; its log has the remedy" }
+      - alert: NullsDropped
+        expr: >-
+          increase(topology_records_dropped_total{reason=~"null_key|null_join_key|tombstone"}[5m]) > 0
+          or (topology_records_dropped_total{reason=~"null_key|null_join_key|tombstone"} unless topology_records_dropped_total offset 5m)
+        labels: { severity: info }
+        annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped records with a null key or value: {{ $labels.reason }}" }
       - alert: RecordsLost
         expr: increase(topology_records_lost_total[5m]) > 0
         labels: { severity: critical }

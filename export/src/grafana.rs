@@ -19,7 +19,7 @@ const SERVICE_DOWN: &str = r#"      - alert: ServiceDown
 /// A time series panel: title, unit, query and legend format.
 type Panel = (&'static str, &'static str, &'static str, &'static str);
 
-const PANELS: [Panel; 19] = [
+const PANELS: [Panel; 20] = [
     ("Consumer lag, by group", "short", "sum by (group_id) (kminion_kafka_consumer_group_topic_lag)", "{{group_id}}"),
     ("Age of the oldest unconsumed record, by group", "s", "topology_consumer_group_oldest_seconds", "{{group_id}}"),
     (
@@ -64,6 +64,12 @@ const PANELS: [Panel; 19] = [
         "short",
         "sum by (stage) (increase(topology_records_late_total[$__rate_interval]))",
         "{{stage}}",
+    ),
+    (
+        "Dropped records, by stage and reason",
+        "short",
+        "sum by (stage, reason) (increase(topology_records_dropped_total[$__rate_interval]))",
+        "{{stage}}: {{reason}}",
     ),
     ("Watermark lag, by stage", "s", "time() - min by (stage) (topology_watermark_seconds)", "{{stage}}"),
     (
