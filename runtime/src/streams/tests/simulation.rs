@@ -9,7 +9,7 @@
 //! * `client`, `logs`, `instance`: a process of the service, and its connections to that cluster.
 //! * `files`: the state directory.
 //! * `faults`: runs with only one or two kinds of fault, for the rules that concern them.
-//! * `drawn`: flows that are generated from the seed too; `plain` is their reference implementation. `collections`: one of their stages.
+//! * `drawn`: flows that are generated from the seed too; `plain` is their reference implementation. `collections`, `groups`: two of their stages.
 //! * `pipelines`: drawn flows with repartitions and watermarks; `batch` computes their results from the complete input.
 
 mod batch;
@@ -19,6 +19,7 @@ mod collections;
 mod drawn;
 mod faults;
 mod files;
+mod groups;
 mod instance;
 mod logs;
 mod pipelines;
@@ -56,7 +57,7 @@ const RECORDS: usize = 60;
 const SEEDS: u64 = 12;
 /// How many steps are taken with faults, and at most afterwards.
 const STORM: usize = 3000;
-const CALM: usize = 20_000;
+const CALM: usize = 100_000;
 
 /// One simulation run.
 struct Simulation {

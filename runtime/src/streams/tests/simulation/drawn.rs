@@ -2,20 +2,23 @@
 //!
 //! Each stage exists twice: built from the engine's stores as generated code builds it, and in the
 //! [`plain`](super::plain) reference implementation. The output of every stage is written, so a difference shows in the
-//! stage where it starts.
+//! stage where it starts. So is every drop, with its reason.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use super::collections::Collections;
+use super::groups::Group;
 use super::world::World;
 use super::*;
+use crate::DropReason;
 use plain::Plain;
 
 const PASSED: Topic<Utf8, Long> = Topic::new("passed");
 const CHANGELOGS: [&str; MOST] =
     ["first-changelog", "second-changelog", "third-changelog", "fourth-changelog", "last-changelog"];
+const NAMES: [&str; MOST] = ["1", "2", "3", "4", "5"];
 /// How many stages a flow has at most.
 const MOST: usize = 5;
 /// All durations are multiples of this. The remainder of a record's time is its number, so no two times are equal.
@@ -51,16 +54,27 @@ pub(super) enum Kind {
     Sliding(SlidingWindows, Emit),
     /// Joins even values with odd ones.
     Pairs(JoinWindow, Join),
-    /// Treats every third value as a row, and joins the others with it.
+    /// Treats every third value as a [`row`], and joins the others with it.
     Lookup(Medium),
-    /// As `Lookup`, with a versioned table.
-    History(i64),
+    /// As `Lookup`, with a versioned table, whose changes it emits too.
+    History(i64, Tombstones),
     /// Sums values, and emits the sum after this time, and once more if it is odd.
     Remind(i64),
-    /// Sets one of three named timers to fire after this time, and emits its number when it does.
+    /// Sets one of three named timers to fire after this time, or cancels it, and emits its number when it fires.
     Alarms(i64),
     /// Adds and retracts many values for each record.
     Collections,
+    /// Adds and retracts the rows of a group, and emits -1 when it deletes the group.
+    Groups,
+    /// The same in each window.
+    WindowedGroups(TimeWindows),
+}
+
+/// Whether the time of a tombstone orders it among the versions of its key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Tombstones {
+    Timed,
+    Untimed,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,8 +96,8 @@ struct Flow(Vec<(Vec<usize>, Kind)>);
 
 /// A running stage.
 pub(super) trait Stage {
-    /// Processes an event, and returns its output.
-    fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError>;
+    /// Processes an event, and returns its output. Sets `dropped` if it drops the event, or may lack what belongs to it.
+    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
 
     /// Commits the changes of the record in flight.
     fn keep(&mut self);
@@ -95,6 +109,20 @@ pub(super) trait Stage {
 /// Combines two values without collisions.
 pub(super) fn mixed(value: i64, other: i64) -> i64 {
     value.wrapping_mul(1_000_003).wrapping_add(other)
+}
+
+/// The time and the value of an event as a row of a table. Odd values are tombstones, and some rows are much older than their events.
+pub(super) fn row(event: &Event) -> (i64, Option<i64>) {
+    let age = if event.value % 5 < 2 { 3 * LATEST } else { 0 };
+    ((event.time - age).max(0), Some(event.value).filter(|value| value % 2 == 0))
+}
+
+/// Receives the number of a stage with an event that it emits, or with one that it drops and the reason.
+type Observer<'a> = &'a mut dyn FnMut(usize, &Event, Option<DropReason>) -> Result<(), HandlerError>;
+
+/// The key under which the output of a stage, or its drop, is compared.
+fn label(stage: usize, event: &Event, dropped: Option<DropReason>) -> String {
+    format!("{stage} {} {}", dropped.map_or("emitted", DropReason::label), event.key)
 }
 
 impl Flow {
@@ -127,14 +155,18 @@ impl Flow {
         &self,
         stages: &mut [impl Stage],
         (from, event): (usize, &Event),
-        see: &mut dyn FnMut(usize, &Event) -> Result<(), HandlerError>,
+        see: Observer<'_>,
     ) -> Result<(), HandlerError> {
         for number in (1..=self.0.len()).filter(|number| self.0[number - 1].0.contains(&from)) {
-            let mut passed = stages[number - 1].pass(event)?;
+            let mut dropped = None;
+            let mut passed = stages[number - 1].pass(event, &mut dropped)?;
+            if dropped.is_some() {
+                see(number, event, dropped)?;
+            }
             // The order of keys that are emitted at once is unspecified.
             passed.sort();
             for event in passed {
-                see(number, &event)?;
+                see(number, &event, None)?;
                 self.pass(stages, (number, &event), see)?;
             }
         }
@@ -161,7 +193,7 @@ impl Kind {
         let emit = if dice.below(2) == 0 { Emit::Eager } else { Emit::Final };
         let medium = if dice.below(3) == 0 { Medium::Disk } else { Medium::Memory };
         let (size, grace) = (UNIT + units(dice, 90), units(dice, 2) * units(dice, 20) / UNIT);
-        match dice.below(15) {
+        match dice.below(18) {
             0 => Self::Filter(2 + units(dice, 3) / UNIT),
             1 => Self::Spread,
             2 => Self::Sum(medium),
@@ -180,9 +212,12 @@ impl Kind {
                 Self::Pairs(JoinWindow { before: units(dice, 30), after: size, grace }, join)
             }
             10 => Self::Lookup(medium),
-            11 => Self::History(size),
+            11 => Self::History(size, Tombstones::Timed),
             12 => Self::Alarms(size),
             13 => Self::Collections,
+            14 => Self::History(size, Tombstones::Untimed),
+            15 => Self::Groups,
+            16 => Self::WindowedGroups(TimeWindows { size, every: size, grace }),
             _ => Self::Remind(size),
         }
     }
@@ -203,6 +238,8 @@ enum Made {
     Remind(Timers<Utf8, i64>, i64),
     Alarms(Timers<Utf8, i64>, i64),
     Collections(Box<Incremental<Table<Utf8, Collections>>>),
+    Groups(Box<Incremental<Table<Utf8, Group>>>),
+    WindowedGroups(Box<Incremental<Windows<Utf8, Group>>>),
 }
 
 impl Made {
@@ -218,10 +255,15 @@ impl Made {
             Kind::Sliding(reach, emit) => Self::Sliding(Sliding::new(1, reach), emit),
             Kind::Pairs(within, join) => Self::Pairs(Box::new(StreamJoin::new(1, within, join))),
             Kind::Lookup(medium) => Self::Lookup(table(medium)),
-            Kind::History(history) => Self::History(VersionedTable::new(1, history)),
+            Kind::History(history, Tombstones::Timed) => Self::History(VersionedTable::new(1, history)),
+            Kind::History(history, Tombstones::Untimed) => {
+                Self::History(VersionedTable::new(1, history).with_untimed_tombstones())
+            }
             Kind::Remind(wait) => Self::Remind(Timers::new(1), wait),
             Kind::Alarms(wait) => Self::Alarms(Timers::new(1), wait),
             Kind::Collections => Self::Collections(Box::new(Incremental::new(Table::new(1)))),
+            Kind::Groups => Self::Groups(Box::new(Incremental::new(Table::new(1)))),
+            Kind::WindowedGroups(pace) => Self::WindowedGroups(Box::new(Incremental::new(Windows::new(1, pace)))),
         }
     }
 
@@ -238,6 +280,8 @@ impl Made {
             Self::History(store) => store,
             Self::Remind(store, _) | Self::Alarms(store, _) => store,
             Self::Collections(store) => &mut **store,
+            Self::Groups(store) => &mut **store,
+            Self::WindowedGroups(store) => &mut **store,
         })
     }
 }
@@ -269,7 +313,7 @@ fn remind(timers: &mut Timers<Utf8, i64>, (key, time): (&str, i64), value: Optio
     timers.put(key, turn).map(|value| Event { time, key: key.to_owned(), value }).collect()
 }
 
-/// Fires the named timers that are due, and sets the one that the event names.
+/// Fires the named timers that are due, and sets or cancels the one that the event names.
 fn alarms(timers: &mut Timers<Utf8, i64>, event: &Event, wait: i64) -> Result<Vec<Event>, HandlerError> {
     let mut fired = Vec::new();
     timers.pass(event.time);
@@ -280,13 +324,37 @@ fn alarms(timers: &mut Timers<Utf8, i64>, event: &Event, wait: i64) -> Result<Ve
         fired.push(Event { time, key, value });
     }
     let mut turn = timers.turn::<()>(&event.key, event.time);
-    turn.stage.set_named_timer(&event.value.rem_euclid(3).to_string(), event.time + wait);
+    let name = event.value.rem_euclid(3).to_string();
+    if event.value % 5 == 0 {
+        turn.stage.cancel_named_timer(&name);
+    } else {
+        turn.stage.set_named_timer(&name, event.time + wait);
+    }
     timers.put(&event.key, turn);
     Ok(fired)
 }
 
+/// Applies a row to a versioned table and emits the change, or looks one up.
+fn history(rows: &mut VersionedTable<Utf8, i64>, event: &Event, dropped: &mut Option<DropReason>) -> Option<Event> {
+    let value = if event.value % 3 == 0 {
+        let (time, row) = row(event);
+        let change = rows.change(&event.key, time, row);
+        *dropped = (change.is_none() && rows.has_expired(&event.key, time)).then_some(DropReason::ExpiredRow);
+        change.map(|change| mixed(change.old.unwrap_or(-1), change.new.unwrap_or(-1)))?
+    } else {
+        *dropped = rows.has_expired(&event.key, event.time).then_some(DropReason::ExpiredPartner);
+        mixed(event.value, rows.get(&event.key, event.time).copied().unwrap_or(-1))
+    };
+    Some(Event { value, ..event.clone() })
+}
+
+/// The drop of a record that is too late for the stage, or else of one that it processes without all that belongs to it.
+pub(super) fn late_or(is_late: bool, is_incomplete: bool, reason: DropReason) -> Option<DropReason> {
+    is_late.then_some(DropReason::Late).or(is_incomplete.then_some(reason))
+}
+
 impl Stage for Made {
-    fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError> {
+    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
         let Event { time, key, value } = event;
         let (time, value) = (*time, *value);
         let told = |time, value| Event { time, key: key.clone(), value };
@@ -298,7 +366,10 @@ impl Stage for Made {
                 let (sum, time) = sums.update(key, time, add);
                 passed.push(told(time, *sum));
             }
-            Self::Dedupe(seen) => passed.extend(seen.is_first(key, time).then(|| event.clone())),
+            Self::Dedupe(seen) => {
+                passed.extend(seen.is_first(key, time).then(|| event.clone()));
+                *dropped = (!passed.is_empty() && seen.has_expired(time)).then_some(DropReason::ExpiredKey);
+            }
             Self::Suppress(held) => {
                 held.put(key, time, Some(value));
                 let due = std::iter::from_fn(|| held.next_due());
@@ -309,10 +380,13 @@ impl Stage for Made {
                     let (sum, time) = windows.update(key, window, time, add);
                     passed.push(told(time, mixed(*sum, window.start.0)));
                 }
+                *dropped = late_or(passed.is_empty(), windows.has_closed(time), DropReason::PartlyLate);
                 settle(*emit, &mut passed, || windows.next_final());
             }
             Self::Sessions(sessions, emit) => {
+                *dropped = Some(DropReason::Late);
                 for window in sessions.of(key, time, |all, one| *all = mixed(*all, one)) {
+                    *dropped = sessions.has_closed(window, time).then_some(DropReason::PartlyLate);
                     let (sum, time) = sessions.update(key, window, time, add);
                     passed.push(told(time, mixed(*sum, window.start.0)));
                     let merged = std::iter::from_fn(|| sessions.next_merged());
@@ -325,23 +399,23 @@ impl Stage for Made {
                     let (sum, time) = windows.update(key, window, time, |sum| *sum = sum.wrapping_add(value));
                     passed.push(told(time, mixed(*sum, window.start.0)));
                 }
+                *dropped = late_or(passed.is_empty(), windows.has_closed(time), DropReason::PartlyLate);
                 settle(*emit, &mut passed, || windows.next_final());
             }
-            Self::Pairs(pairs) => {
-                let pairs = if value % 2 == 0 { pairs.left(key, time, value) } else { pairs.right(key, time, value) };
+            Self::Pairs(join) => {
+                let pairs = if value % 2 == 0 { join.left(key, time, value) } else { join.right(key, time, value) };
+                *dropped = late_or(join.was_late(), join.has_expired(time), DropReason::ExpiredPartner);
                 passed.extend(pairs.map(|pair| {
                     let value = mixed(pair.left.unwrap_or(-1), pair.right.unwrap_or(-1));
                     Event { time: pair.time, key: pair.key, value }
                 }));
             }
             Self::Lookup(rows) if value % 3 == 0 => {
-                rows.change(key, time, Some(value).filter(|value| value % 2 == 0));
+                let (time, row) = row(event);
+                rows.change(key, time, row);
             }
             Self::Lookup(rows) => passed.push(told(time, mixed(value, rows.get(key).copied().unwrap_or(-1)))),
-            Self::History(rows) if value % 3 == 0 => {
-                rows.change(key, time, Some(value).filter(|value| value % 2 == 0));
-            }
-            Self::History(rows) => passed.push(told(time, mixed(value, rows.get(key, time).copied().unwrap_or(-1)))),
+            Self::History(rows) => passed.extend(history(rows, event, dropped)),
             Self::Remind(timers, wait) => {
                 timers.pass(time);
                 while let Some(due) = timers.next_due()? {
@@ -353,6 +427,25 @@ impl Stage for Made {
             Self::Collections(store) => {
                 let (collections, time) = store.update(key, time, |collections| collections.apply(value));
                 passed.push(told(time, collections.result()));
+            }
+            Self::Groups(store) => {
+                let (group, time) = store.update(key, time, |group| group.apply(value));
+                let result = group.result();
+                if result.is_none() {
+                    store.remove(key, time);
+                }
+                passed.push(told(time, result.unwrap_or(-1)));
+            }
+            Self::WindowedGroups(store) => {
+                for window in store.of(time) {
+                    let (group, time) = store.update(key, window, time, |group| group.apply(value));
+                    let result = group.result();
+                    if result.is_none() {
+                        store.remove(key, window, time);
+                    }
+                    passed.push(told(time, result.unwrap_or(-1)));
+                }
+                *dropped = passed.is_empty().then_some(DropReason::Late);
             }
         }
         Ok(passed)
@@ -378,9 +471,12 @@ fn settle(emit: Emit, passed: &mut Vec<Event>, next_final: impl FnMut() -> Optio
     }
 }
 
+/// The flow of threads that have none of their own, as that of a [`Harness`].
+static SHARED: Mutex<Option<Arc<Flow>>> = Mutex::new(None);
+
 thread_local! {
     /// The flow that is simulated on this thread, because `State::new` takes no arguments.
-    static DRAWN: RefCell<Arc<Flow>> = RefCell::default();
+    static DRAWN: RefCell<Arc<Flow>> = RefCell::new(SHARED.lock().expect("nothing panics with it").clone().unwrap_or_default());
     /// Whether all its stores are on disk.
     static IS_ON_DISK: Cell<bool> = const { Cell::new(false) };
 }
@@ -408,8 +504,11 @@ impl State for Stages {
 
 fn event(key: &str, value: &i64, Stages(flow, stages): &mut Stages, output: &mut Output) -> Result<(), HandlerError> {
     let event = Event { time: output.time(), key: key.to_owned(), value: *value };
-    flow.pass(stages, (0, &event), &mut |stage, event| {
-        output.at(event.time, |output| output.send(&PASSED, &format!("{stage} {}", event.key), &event.value))
+    flow.pass(stages, (0, &event), &mut |stage, event, dropped| {
+        if let Some(reason) = dropped {
+            output.dropped(NAMES[stage - 1], reason);
+        }
+        output.at(event.time, |output| output.send(&PASSED, &label(stage, event, dropped), &event.value))
     })
 }
 
@@ -435,7 +534,7 @@ fn input(dice: &World) -> Vec<OwnedRecord> {
     records
 }
 
-/// The output of each stage, by stage and key.
+/// The output and the drops of each stage, by [`label`].
 type Passed = BTreeMap<String, Vec<(i64, i64)>>;
 
 /// The output of a flow when each record is processed once, in order.
@@ -445,8 +544,8 @@ fn passed<S: Stage>(flow: &Flow, input: &[OwnedRecord], new: fn(Kind) -> S) -> P
         let mut stages: Vec<S> = flow.0.iter().map(|(_, kind)| new(*kind)).collect();
         for record in input.iter().filter(|record| record.partition == partition) {
             let (mut passed, (time, key, value)) = (Vec::new(), read(record));
-            let outcome = flow.pass(&mut stages, (0, &Event { time, key, value }), &mut |stage, event| {
-                passed.push((format!("{stage} {}", event.key), (event.time, event.value)));
+            let outcome = flow.pass(&mut stages, (0, &Event { time, key, value }), &mut |stage, event, dropped| {
+                passed.push((label(stage, event, dropped), (event.time, event.value)));
                 Ok(())
             });
             if outcome.is_ok() {
@@ -477,6 +576,36 @@ fn stages_equal_their_reference() {
 
 fn drawn() -> Processor {
     processor(SubTopology::<Stages>::new().input(SALES, event)).sink(PASSED)
+}
+
+#[test]
+fn drop_counters_equal_the_losses_of_the_reference() {
+    with_seeds(FLOWS, |seed| {
+        let dice = World::new(seed);
+        let (flow, mut input) = (Arc::new(Flow::draw(&dice)), input(&dice));
+        input.retain(|record| record.partition == 0);
+        *SHARED.lock().expect("nothing panics with it") = Some(Arc::clone(&flow));
+        DRAWN.set(Arc::clone(&flow));
+        let mut harness = Harness::from(drawn());
+        for (time, key, value) in input.iter().map(read) {
+            harness.send_at(time, &SALES, &key, &value);
+        }
+        let mut expected = BTreeMap::<String, usize>::new();
+        for (label, events) in passed(&flow, &input, Plain::new) {
+            if let [stage, reason, _] = label.split(' ').collect::<Vec<_>>()[..]
+                && reason != "emitted"
+            {
+                *expected.entry(format!(r#"{{stage="{stage}",reason="{reason}"}}"#)).or_default() += events.len();
+            }
+        }
+        let metrics = harness.metrics();
+        let series =
+            metrics.lines().filter_map(|line| line.strip_prefix("topology_records_dropped_total")?.split_once(' '));
+        let series = series.filter(|(labels, _)| !labels.contains("skipped"));
+        let found: BTreeMap<_, _> =
+            series.map(|(labels, count)| (labels.to_owned(), count.parse().unwrap_or(0))).collect();
+        assert_eq!(found, expected, "{flow:?}");
+    });
 }
 
 /// Asserts that the flow of a seed has the same output in the simulation as in the reference.

@@ -1,9 +1,13 @@
 //! The reference implementation of stages: each stores everything that it has seen, and scans all of it.
+//!
+//! The engine cannot know whether an expired entry would have mattered, so it counts every record for which one can. The reference
+//! retains those entries, and asserts that every real loss is among the counted records.
 
 use std::collections::BTreeMap;
 
-use super::drawn::{Emit, Event, Kind, Stage, free, mixed};
+use super::drawn::{Emit, Event, Kind, Stage, Tombstones, free, late_or, mixed, row};
 use super::*;
+use crate::DropReason;
 
 /// A stage that stores everything.
 pub(super) struct Plain {
@@ -12,8 +16,12 @@ pub(super) struct Plain {
     now: i64,
     /// The stored entries; their meaning depends on the kind of stage.
     seen: Vec<Seen>,
-    /// Both fields before the record in flight.
-    before: (i64, Vec<Seen>),
+    /// The entries that the engine no longer has.
+    expired: Vec<Seen>,
+    /// Why the last event counts as dropped.
+    dropped: Option<DropReason>,
+    /// The time and the entries before the record in flight.
+    before: (i64, Vec<Seen>, Vec<Seen>),
 }
 
 /// An entry of a key, with its time range.
@@ -29,7 +37,14 @@ struct Seen {
 
 impl Plain {
     pub(super) fn new(kind: Kind) -> Self {
-        Self { kind, now: i64::MIN, seen: Vec::new(), before: (i64::MIN, Vec::new()) }
+        Self {
+            kind,
+            now: i64::MIN,
+            seen: Vec::new(),
+            expired: Vec::new(),
+            dropped: None,
+            before: (i64::MIN, Vec::new(), Vec::new()),
+        }
     }
 
     /// Removes the chosen entries, the earliest first.
@@ -37,6 +52,19 @@ impl Plain {
         let mut taken: Vec<Seen> = self.seen.extract_if(.., |seen| is_chosen(seen)).collect();
         taken.sort_by_key(|seen| seen.first);
         taken
+    }
+
+    /// The same, for entries that expire.
+    fn expire(&mut self, is_chosen: impl Fn(&Seen) -> bool) -> Vec<Seen> {
+        let taken = self.take(is_chosen);
+        self.expired.extend(taken.clone());
+        taken
+    }
+
+    /// Asserts that an event counts as dropped if an expired entry of its key belongs to it.
+    fn assert_counted(&self, event: &Event, belongs: impl Fn(&Seen) -> bool) {
+        let lost = self.expired.iter().find(|seen| seen.key == event.key && belongs(seen));
+        assert!(lost.is_none() || self.dropped.is_some(), "{event:?} misses {lost:?} uncounted in {:?}", self.kind);
     }
 
     /// The last entry of a key.
@@ -67,13 +95,13 @@ fn emitted(emit: Emit, changed: Vec<Event>, over: Vec<Seen>) -> Vec<Event> {
 }
 
 impl Stage for Plain {
-    fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError> {
+    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
         let Event { time, key, value } = event;
         let (time, value) = (*time, *value);
         let before = self.now;
         self.now = self.now.max(time);
         let now = self.now;
-        Ok(match self.kind {
+        let passed = match self.kind {
             Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => free(self.kind, event)?,
             Kind::Sum(_) => {
                 let mut sum = self.last(key).cloned().unwrap_or(Seen { value: 0, ..Seen::of(event) });
@@ -82,11 +110,14 @@ impl Stage for Plain {
                 vec![Event { time: sum.last, key: key.clone(), value: sum.value }]
             }
             Kind::Dedupe(within) => {
-                let is_known = self.seen.iter().any(|seen| seen.key == *key && (seen.first - time).abs() <= within);
-                if !is_known {
-                    self.seen.push(Seen::of(event));
+                let is_near = |seen: &Seen| seen.key == *key && (seen.first - time).abs() <= within;
+                if self.seen.iter().any(is_near) {
+                    return Ok(vec![]);
                 }
-                if is_known { vec![] } else { vec![event.clone()] }
+                self.seen.push(Seen::of(event));
+                self.dropped = (time < now - within).then_some(DropReason::ExpiredKey);
+                self.assert_counted(event, is_near);
+                vec![event.clone()]
             }
             Kind::Suppress(hold) => {
                 let first = self.take(|seen| seen.key == *key).first().map_or(time, |seen| seen.first);
@@ -100,7 +131,9 @@ impl Stage for Plain {
             Kind::Alarms(wait) => {
                 let (fired, name) = (self.take(|timer| timer.first <= now), value.rem_euclid(3));
                 self.take(|timer| timer.key == *key && timer.value == name);
-                self.seen.push(Seen::of(&Event { time: time + wait, key: key.clone(), value: name }));
+                self.seen.extend(
+                    (value % 5 != 0).then(|| Seen::of(&Event { time: time + wait, key: key.clone(), value: name })),
+                );
                 fired.into_iter().map(|timer| timer.clone().told(timer.value)).collect()
             }
             Kind::Collections => {
@@ -109,45 +142,120 @@ impl Stage for Plain {
                 let time = own.clone().map(|seen| seen.last).fold(time, i64::max);
                 vec![Event { time, key: key.clone(), value: collections::reference(own.map(|seen| seen.value)) }]
             }
+            Kind::Groups => vec![plain_group(self, event, 0)],
+            Kind::WindowedGroups(TimeWindows { size, grace, .. }) => {
+                let start = time - time % size;
+                self.dropped = (start + size + grace <= now).then_some(DropReason::Late);
+                if self.dropped.is_some() { vec![] } else { vec![plain_group(self, event, start)] }
+            }
             Kind::Windows(pace, emit) => plain_windows(self, event, pace, emit),
             Kind::Sessions(gap, emit) => plain_sessions(self, event, gap, emit),
             Kind::Sliding(reach, emit) => plain_sliding(self, (event, before), reach, emit),
             Kind::Pairs(within, join) => plain_pairs(self, event, within, join),
-            Kind::Lookup(_) | Kind::History(_) if value % 3 == 0 => {
-                let horizon =
-                    if let Kind::History(history) = self.kind { before.saturating_sub(history) } else { i64::MIN };
-                if time >= horizon {
-                    self.seen.push(Seen { is_done: value % 2 != 0, ..Seen::of(event) });
-                }
+            Kind::Lookup(_) if value % 3 == 0 => {
+                self.seen.push(Seen { is_done: row(event).1.is_none(), ..Seen::of(event) });
                 vec![]
             }
             Kind::Lookup(_) => {
                 let row = self.last(key).filter(|row| !row.is_done).map_or(-1, |row| row.value);
                 vec![Event { value: mixed(value, row), ..event.clone() }]
             }
-            Kind::History(history) => {
+            Kind::History(history, tombstones) => {
                 // Its time is that of the rows.
                 self.now = before;
-                let rows = || self.seen.iter().filter(|row| row.key == *key);
-                let is_forgotten = time < before.saturating_sub(history) && rows().any(|row| row.first > time);
-                let row = rows().filter(|row| row.first <= time && !is_forgotten).max_by_key(|row| row.first);
-                let row = row.filter(|row| !row.is_done).map_or(-1, |row| row.value);
-                vec![Event { value: mixed(value, row), ..event.clone() }]
+                let horizon = before.saturating_sub(history);
+                if value % 3 == 0 {
+                    plain_version(self, event, horizon, tombstones)
+                } else {
+                    plain_lookup(self, event, horizon)
+                }
             }
             Kind::Remind(wait) => plain_reminders(self, event, wait),
-        })
+        };
+        *dropped = self.dropped.take();
+        Ok(passed)
     }
 
     fn keep(&mut self) {
-        if let Kind::Dedupe(within) = self.kind {
-            self.seen.retain(|seen| seen.first >= self.now - 2 * within);
+        let now = self.now;
+        match self.kind {
+            Kind::Dedupe(within) => drop(self.expire(|seen| seen.first < now - 2 * within)),
+            Kind::History(history, _) => {
+                // A version is needed until a later one is valid, and a tombstone until it is valid itself.
+                let (horizon, all) = (now.saturating_sub(history), self.seen.clone());
+                let later = |old: &Seen| {
+                    all.iter().filter(|new| new.key == old.key && new.first > old.first).map(|new| new.first).min()
+                };
+                self.expire(|old| later(old).or(old.is_done.then_some(old.first)).is_some_and(|end| end <= horizon));
+            }
+            _ => {}
         }
-        self.before = (self.now, self.seen.clone());
+        self.before = (self.now, self.seen.clone(), self.expired.clone());
     }
 
     fn undo(&mut self) {
-        (self.now, self.seen) = self.before.clone();
+        (self.now, self.seen, self.expired) = self.before.clone();
     }
+}
+
+/// The entries of a group are its records since it was last empty. `start` is that of its window.
+fn plain_group(plain: &mut Plain, event: &Event, start: i64) -> Event {
+    plain.seen.push(Seen { first: start, ..Seen::of(event) });
+    let is_own = |seen: &Seen| seen.key == event.key && seen.first == start;
+    let own = plain.seen.iter().filter(|seen| is_own(seen));
+    let time = own.clone().map(|seen| seen.last).fold(event.time, i64::max);
+    let result = groups::reference(own.map(|seen| seen.value));
+    if result.is_none() {
+        plain.take(is_own);
+    }
+    Event { time, key: event.key.clone(), value: result.unwrap_or(-1) }
+}
+
+/// The version of a key that is valid at a time.
+fn version<'s>(versions: impl IntoIterator<Item = &'s Seen>, key: &str, time: i64) -> Option<&'s Seen> {
+    versions
+        .into_iter()
+        .filter(|version| version.key == key && version.first <= time)
+        .max_by_key(|version| version.first)
+}
+
+/// Applies a row or a tombstone to a versioned table. Emits the change if it is the latest of its key.
+fn plain_version(plain: &mut Plain, event: &Event, horizon: i64, tombstones: Tombstones) -> Vec<Event> {
+    let ((mut time, new), key) = (row(event), &event.key);
+    let latest = version(&plain.seen, key, i64::MAX).cloned();
+    if let Some(latest) = latest.as_ref().filter(|_| tombstones == Tombstones::Untimed) {
+        if new.is_none() {
+            time = time.max(latest.first);
+        } else if latest.is_done {
+            plain.take(|version| version.key == *key && version.first > time);
+        }
+    }
+    let own = Seen { first: time, is_done: new.is_none(), ..Seen::of(event) };
+    if version(&plain.seen, key, time).is_none() && version(&plain.seen, key, horizon).is_some() {
+        plain.dropped = Some(DropReason::ExpiredRow);
+        plain.expired.push(own);
+        return vec![];
+    }
+    plain.now = plain.now.max(time);
+    plain.take(|version| version.key == *key && version.first == time);
+    plain.seen.push(own);
+    if plain.seen.iter().any(|version| version.key == *key && version.first > time) {
+        return vec![];
+    }
+    plain.expired.retain(|version| version.key != *key || version.first < time);
+    let old = latest.filter(|old| !old.is_done).map_or(-1, |old| old.value);
+    vec![Event { value: mixed(old, new.unwrap_or(-1)), ..event.clone() }]
+}
+
+fn plain_lookup(plain: &mut Plain, event: &Event, horizon: i64) -> Vec<Event> {
+    let found = version(&plain.seen, &event.key, event.time);
+    if found.is_none() {
+        plain.dropped = (event.time < horizon).then_some(DropReason::ExpiredPartner);
+        let valid = version(&plain.expired, &event.key, event.time).filter(|row| !row.is_done);
+        plain.assert_counted(event, |_| valid.is_some());
+    }
+    let row = found.filter(|row| !row.is_done).map_or(-1, |row| row.value);
+    vec![Event { value: mixed(event.value, row), ..event.clone() }]
 }
 
 fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit) -> Vec<Event> {
@@ -155,7 +263,9 @@ fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit
     let is_over = |start: i64| start + pace.size + pace.grace <= now;
     let over = plain.take(|window| is_over(window.first));
     let mut changed = Vec::new();
-    for start in (0..=time).step_by(pace.every as usize).filter(|start| start + pace.size > time && !is_over(*start)) {
+    let starts = (0..=time).step_by(pace.every as usize).filter(|start| start + pace.size > time);
+    plain.dropped = late_or(starts.clone().all(is_over), starts.clone().any(is_over), DropReason::PartlyLate);
+    for start in starts.filter(|start| !is_over(*start)) {
         let mut window = plain.take(|window| window.first == start && window.key == event.key).pop().unwrap_or(Seen {
             first: start,
             value: 0,
@@ -179,6 +289,8 @@ fn plain_sessions(
     let near = plain.take(is_near);
     let first = near.first().map_or(time, |near| near.first.min(time));
     let last = near.last().map_or(time, |near| near.last.max(time));
+    plain.dropped = late_or(last < open, first == time && time < plain.now - grace, DropReason::PartlyLate);
+    plain.assert_counted(event, |closed| first == time && closed.first - gap <= time && time <= closed.last + gap);
     let mut changed = Vec::new();
     if last >= open {
         let is_same = near.len() == 1 && (near[0].first, near[0].last) == (first, last);
@@ -191,7 +303,7 @@ fn plain_sessions(
             gone.told(value)
         }));
     }
-    let over = plain.take(|session| session.last < open);
+    let over = plain.expire(|session| session.last < open);
     emitted(emit, changed, over)
 }
 
@@ -216,6 +328,8 @@ fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: Slidi
     let open = |now: i64| now.saturating_sub(grace).saturating_sub(reach);
     let over = sliding(&plain.seen, reach, open(before)..open(plain.now));
     let old = sliding(&plain.seen, reach, open(plain.now)..i64::MAX);
+    plain.dropped =
+        late_or(event.time < open(plain.now), (event.time - reach).max(0) < open(plain.now), DropReason::PartlyLate);
     if event.time >= open(plain.now) {
         plain.seen.push(Seen::of(event));
     }
@@ -237,9 +351,11 @@ fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join)
         let value = if is_left_one(&seen) { mixed(seen.value, -1) } else { mixed(-1, seen.value) };
         seen.told(value)
     };
-    let mut passed: Vec<Event> = plain.take(is_over).into_iter().filter(is_told).map(alone).collect();
+    let mut passed: Vec<Event> = plain.expire(is_over).into_iter().filter(is_told).map(alone).collect();
     let mut own = Seen::of(event);
     let (from, to) = if is_left { (time - before, time + after) } else { (time - after, time + before) };
+    plain.dropped = late_or(is_over(&own), time < now - grace, DropReason::ExpiredPartner);
+    plain.assert_counted(event, |other| is_left_one(other) != is_left && (from..=to).contains(&other.first));
     for other in &mut plain.seen {
         if other.key == event.key && is_left_one(other) != is_left && (from..=to).contains(&other.first) {
             (other.is_done, own.is_done) = (true, true);
