@@ -159,10 +159,12 @@ impl Flow<'_> {
         meaning.extend(results.iter().filter_map(|result| result.form(self.names)));
         let form = Literal::u32_unsuffixed(number(&meaning.join("\n")));
         let merges = results.iter().filter_map(|result| result.merge(&TokenStream::new()));
+        let merges = merges.chain(self.row_count(index).map(|rows| quote!(self.#rows.merge(other.#rows);)));
         let reordered = (meaning.len() > 2 && self.shows_order(results)).then(|| {
             let (stage, forms) = (&meaning[0], &meaning[1..]);
             let fields = results.iter().filter(|result| result.outcome.input().is_some()).map(Result::name);
             let positions = (0..forms.len()).map(Literal::usize_unsuffixed);
+            let rows = self.row_count(index).map(|rows| quote!(total.#rows = Decode::decode(cursor).ok()?;));
             quote! {
                 fn decode_reordered(form: u32, cursor: &mut Cursor<'_>) -> ::core::option::Option<Self> {
                     let mut total = Self::default();
@@ -172,6 +174,7 @@ impl Flow<'_> {
                             _ => return ::core::option::Option::None,
                         }
                     }
+                    #rows
                     ::core::option::Option::Some(total)
                 }
             }
