@@ -17,7 +17,6 @@ use crate::admin::{self, Servers};
 use crate::executables::build;
 use crate::process::Service;
 
-const DAY: i64 = 24 * HOUR;
 /// An empty variable leaves the delay of the manifest in effect.
 const DECLARED_DELAY: [(&str, &str); 1] = [("TOPOLOGY_MAX_PRODUCER_DELAY", "")];
 

@@ -45,6 +45,15 @@ impl stream::State for BalancesState {
         }
     }
 
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "bank-ledger-balances-changelog",
+                r#"{"stage":"balances","properties":{"its key type":"String","its operation":"aggregate","its window":""},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"1b10ddf0142df455"}],"dependencies":{"sink balances":{"kind":"deletions","stage":"out","digests":["40f19f715410c58d"],"steps":[["balances","40f19f715410c58d"]]}}}"#,
+            ),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("bank-ledger-balances-changelog", &mut self.stage_balances);
     }

@@ -16,9 +16,9 @@ use crate::events::*;
 use crate::functions::*;
 
 /// The flat map of stage `sent`.
-pub(crate) fn stage_sent(
-    key: &str,
-    event: &AccountEvents,
+pub(crate) fn stage_sent<'record>(
+    key: &'record str,
+    event: &'record AccountEvents,
 ) -> impl IntoIterator<Item = Credit> {
     sent(key, event)
 }

@@ -38,7 +38,10 @@ fn stage_by_to(
     output.count(2);
     let Some(key) = expressions::stage_by_to(key, event)
         .into_option()
-        .map(|key| key.to_string()) else { return Ok(()) };
+        .map(|key| key.to_string()) else {
+        output.dropped("by-to", topology_runtime::DropReason::NullKey);
+        return Ok(());
+    };
     stage_credits(&key, event, output)
 }
 
@@ -79,7 +82,10 @@ fn stage_by_from(
     output.count(5);
     let Some(key) = expressions::stage_by_from(key, event)
         .into_option()
-        .map(|key| key.to_string()) else { return Ok(()) };
+        .map(|key| key.to_string()) else {
+        output.dropped("by-from", topology_runtime::DropReason::NullKey);
+        return Ok(());
+    };
     stage_refunds(&key, event, output)
 }
 

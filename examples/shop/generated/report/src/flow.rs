@@ -30,7 +30,10 @@ fn stage_by_region(
     output.count(1);
     let Some(key) = expressions::stage_by_region(key, event)
         .into_option()
-        .map(|key| key.to_string()) else { return Ok(()) };
+        .map(|key| key.to_string()) else {
+        output.dropped("by-region", topology_runtime::DropReason::NullKey);
+        return Ok(());
+    };
     output.send(&state::STAGE_BY_REGION, &key, event)
 }
 
@@ -137,7 +140,10 @@ fn stage_by_word(
     output.count(6);
     let Some(key) = expressions::stage_by_word(key, event)
         .into_option()
-        .map(|key| key.to_string()) else { return Ok(()) };
+        .map(|key| key.to_string()) else {
+        output.dropped("by-word", topology_runtime::DropReason::NullKey);
+        return Ok(());
+    };
     output.send(&state::STAGE_BY_WORD, &key, event)
 }
 

@@ -87,6 +87,15 @@ impl stream::State for CountsState {
         }
     }
 
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "shop-report-counts-changelog",
+                r#"{"stage":"counts","properties":{"its key type":"String","its operation":"aggregate","its window":""},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"sink note-words":{"kind":"deletions","stage":"count","digests":["799a1addb1e04dae"],"steps":[["counts","799a1addb1e04dae"]]}}}"#,
+            ),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("shop-report-counts-changelog", &mut self.stage_counts);
     }
@@ -134,13 +143,24 @@ impl stream::State for MinutesState {
                         stream::StoredFunction::fixed::<
                             aggregate::Sum<f64>,
                         >("sum", "8e7535c032ab957e")
-                            .of("sum", "\"double\""),
+                            .of("sum", "\"double\"")
+                            .with_accumulator::<aggregate::Sum<f64>>(false),
                         stream::StoredFunction::fixed::<
                             aggregate::Count,
                         >("count", "d054e14493f41db7")
-                            .of("count", "\"long\""),
+                            .of("count", "\"long\"")
+                            .with_accumulator::<aggregate::Count>(false),
                     ],
                 ),
+        ])
+    }
+
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "shop-report-minutes-changelog",
+                r#"{"stage":"minutes","properties":{"its key type":"String","its operation":"aggregate","its window":"60000 every 60000 + 0 "},"grace":5000,"fields":[{"name":"total","format":"b447c9b12f1e74cf","arguments":"d3ed26da49324b8f"},{"name":"payments","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"}]}"#,
+            ),
         ])
     }
 

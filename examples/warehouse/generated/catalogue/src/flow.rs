@@ -80,6 +80,9 @@ fn stage_offers(
     if awaits_answer {
         return Ok(());
     }
+    if change.new.is_some() {
+        output.dropped("offers", topology_runtime::DropReason::NullJoinKey);
+    }
     let row = change
         .new
         .as_ref()

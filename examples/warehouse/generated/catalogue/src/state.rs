@@ -55,6 +55,15 @@ impl stream::State for SuppliersState {
         ])
     }
 
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "warehouse-catalogue-suppliers-changelog",
+                r#"{"stage":"suppliers","properties":{"its key type":"Long","its operation":"table schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"topic":{"kind":"topic","stage":"suppliers","digests":["suppliers"]}}}"#,
+            ),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-catalogue-suppliers-changelog", &mut self.stage_suppliers);
         see(
@@ -102,6 +111,19 @@ impl stream::State for ArticlesState {
                     stream::Layout::Table,
                 )
                 .avro::<events::Offer>(),
+        ])
+    }
+
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "warehouse-catalogue-articles-changelog",
+                r#"{"stage":"articles","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"topic":{"kind":"topic","stage":"articles","digests":["articles"]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-catalogue-offers-changelog",
+                r#"{"stage":"offers","properties":{"its key type":"String","its operation":"join schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"sink offers":{"kind":"deletions","stage":"out","digests":["852277ba7b2c11f4"],"steps":[["offers","852277ba7b2c11f4"]]}}}"#,
+            ),
         ])
     }
 

@@ -249,7 +249,10 @@ fn stage_repricings(
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(9);
-    let Some(event) = event else { return Ok(()) };
+    let Some(event) = event else {
+        output.dropped("repricings", topology_runtime::DropReason::Tombstone);
+        return Ok(());
+    };
     let time = output.time();
     let (kept, time) = state
         .stage_repricings

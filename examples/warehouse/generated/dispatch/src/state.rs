@@ -91,12 +91,16 @@ impl stream::State for PricesState {
                         stream::StoredFunction::fixed::<
                             aggregate::Sum<i64>,
                         >("sum", "d054e14493f41db7")
-                            .of("sum", "\"long\""),
+                            .of("sum", "\"long\"")
+                            .with_accumulator::<aggregate::Sum<i64>>(false),
                         stream::StoredFunction::fixed::<
                             aggregate::Sum<i64>,
                         >("sum", "d054e14493f41db7")
-                            .of("sum", "\"long\""),
-                        stream::StoredFunction::timed("last").of("last", "\"string\""),
+                            .of("sum", "\"long\"")
+                            .with_accumulator::<aggregate::Sum<i64>>(false),
+                        stream::StoredFunction::timed("last")
+                            .of("last", "\"string\"")
+                            .with_accumulator::<aggregate::Last<String>>(false),
                     ],
                 ),
             stream::StoreSchema::new(
@@ -107,6 +111,27 @@ impl stream::State for PricesState {
                 )
                 .avro::<events::Moves>()
                 .retracted(),
+        ])
+    }
+
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "warehouse-dispatch-prices-changelog",
+                r#"{"stage":"prices","properties":{"its key type":"String","its operation":"table long"},"dependencies":{"sink owed":{"kind":"deletions","stage":"owed-out","digests":["7a2f36afa13e7564"],"steps":[["latest","3108d7d968f6376a"],["prices","ac4b99a37850ac67"],["owed","7a2f36afa13e7564"]]},"topic":{"kind":"topic","stage":"prices","digests":["prices"]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-dispatch-repricings-changelog",
+                r#"{"stage":"repricings","properties":{"its key type":"String","its operation":"aggregate","its window":""},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"sink repricings":{"kind":"deletions","stage":"counted","digests":["943ba9f3e53293eb"],"steps":[["repricings","943ba9f3e53293eb"]]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-dispatch-moves-changelog",
+                r#"{"stage":"moves","properties":{"its key type":"String","its operation":"aggregate","its window":""},"fields":[{"name":"sold","format":"787871d9b318620b","arguments":"29caa221f5ad890d"},{"name":"left","format":"787871d9b318620b","arguments":"c770fc8e84d94e76"},{"name":"town","format":"1637dd517881d4b2","arguments":"284f7b67f697fc3c"}],"dependencies":{"rows of latest":{"kind":"deletions","stage":"latest","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]},"sink moves":{"kind":"deletions","stage":"moves-out","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-dispatch-latest-changelog",
+                r#"{"stage":"latest","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"rows of latest":{"kind":"deletions","stage":"latest","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]},"sink owed":{"kind":"deletions","stage":"owed-out","digests":["7a2f36afa13e7564"],"steps":[["latest","3108d7d968f6376a"],["prices","ac4b99a37850ac67"],["owed","7a2f36afa13e7564"]]}}}"#,
+            ),
         ])
     }
 

@@ -39,8 +39,13 @@ fn stage_by_article(
                 .into_option()
                 .map(|key| key.to_string())
         })
-        .filter_map(|(group, change)| Some((group?, change)))
         .try_for_each(|(group, change)| {
+            let Some(group) = group else {
+                if change.new.is_some() {
+                    output.dropped("by-article", topology_runtime::DropReason::NullKey);
+                }
+                return Ok(());
+            };
             output.send(&state::STAGE_BY_ARTICLE, &group, &change)?;
             let event = change.new.as_ref();
             event.map_or(Ok(()), |event| stage_places(&group, event, state, output))
@@ -91,24 +96,73 @@ fn stage_stock(
             },
         );
     let Some((kept, time)) = updated else { return Err(stream::unknown_row("stock")) };
-    let event = (kept
-        .pieces
-        .check("the sum in field `pieces` of stage `stock`")
-        .inspect_err(stream::aggregate::OutOfRange::log)
-        .is_ok())
-        .then(|| stage_stock_made(key, kept));
-    event
-        .map_or(
-            Ok(()),
-            |event| {
-                output
-                    .at(
-                        time,
-                        |output| {
-                            stage_missing(key, &event, state, output)?;
-                            stage_stock_out(key, &event, state, output)
-                        },
-                    )
+    if kept.shelves.is_empty() {
+        let change = stream::Change {
+            old: state
+                .stage_stock
+                .previous()
+                .filter(|kept| {
+                    kept
+                        .pieces
+                        .check("the sum in field `pieces` of stage `stock`")
+                        .is_ok()
+                })
+                .map(|kept| stage_stock_made(key, kept)),
+            new: None,
+            time,
+        };
+        state.stage_stock.remove(key, time);
+        if change.old.is_some() {
+            output
+                .at(
+                    time,
+                    |output| {
+                        let event = change.new.as_ref();
+                        stage_missing(key, event, state, output)?;
+                        stage_stock_out(key, event, state, output)
+                    },
+                )?;
+        }
+        return Ok(());
+    }
+    let (new, previous) = (
+        if kept
+            .pieces
+            .check("the sum in field `pieces` of stage `stock`")
+            .inspect_err(|error| {
+                error.log();
+                output.dropped("stock", topology_runtime::DropReason::OutOfRange);
+            })
+            .is_ok()
+        {
+            Some(stage_stock_made(key, kept))
+        } else {
+            None
+        },
+        state.stage_stock.previous(),
+    );
+    let change = stream::Change {
+        new,
+        old: previous
+            .filter(|kept| {
+                kept.pieces.check("the sum in field `pieces` of stage `stock`").is_ok()
+            })
+            .map(|kept| stage_stock_made(key, kept)),
+        time,
+    };
+    if change.old.is_none() && change.new.is_none() {
+        return Ok(());
+    }
+    if change.new.is_none() {
+        return output.at(time, |output| { Ok(()) });
+    }
+    output
+        .at(
+            time,
+            |output| {
+                let event = change.new.as_ref();
+                stage_missing(key, event, state, output)?;
+                stage_stock_out(key, event, state, output)
             },
         )
 }
@@ -124,7 +178,7 @@ pub(crate) fn stage_stock_made(key: &str, kept: &state::StockKept) -> events::St
 /// Stage `stock-out`: writes to the topic `stock`.
 fn stage_stock_out(
     key: &str,
-    event: &events::Stock,
+    event: Option<&events::Stock>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -132,34 +186,40 @@ fn stage_stock_out(
     const VALUES: Topic<format::Utf8, format::Avro<events::Stock>> = Topic::new(
         topics::STOCK.name(),
     );
-    output.update(&VALUES, key, event)
+    const TOMBSTONES: Topic<format::Utf8, format::Nothing> = Topic::new(
+        topics::STOCK.name(),
+    );
+    match event {
+        Some(event) => output.update(&VALUES, key, event),
+        None => output.update(&TOMBSTONES, key, &()),
+    }
 }
 
 /// Stage `missing`: maps each value.
 fn stage_missing(
     key: &str,
-    event: &events::Stock,
+    event: Option<&events::Stock>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(5);
-    let event = expressions::stage_missing(key, event);
-    stage_settled(key, &event, state, output)?;
-    stage_overdue(key, &event, state, output)
+    let event = event.map(|event| expressions::stage_missing(key, event));
+    stage_settled(key, event.as_ref(), state, output)?;
+    stage_overdue(key, event.as_ref(), state, output)
 }
 
 /// Stage `settled`: buffers updates for 60s and emits the latest value per key.
 fn stage_settled(
     key: &str,
-    event: &i64,
+    event: Option<&i64>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    state.stage_settled.put(key, output.time(), Some(*event));
+    state.stage_settled.put(key, output.time(), event.copied());
     while let Some(due) = state.stage_settled.next_due() {
         let key = due.key.as_str();
-        let Some(event) = due.value.as_ref() else { continue };
+        let event = due.value.as_ref();
         output.at(due.time, |output| { stage_orders(key, event, state, output) })?;
     }
     Ok(())
@@ -168,19 +228,25 @@ fn stage_settled(
 /// Stage `orders`: writes to the topic `orders`.
 fn stage_orders(
     key: &str,
-    event: &i64,
+    event: Option<&i64>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(7);
     const VALUES: Topic<format::Utf8, format::Long> = Topic::new(topics::ORDERS.name());
-    output.update(&VALUES, key, event)
+    const TOMBSTONES: Topic<format::Utf8, format::Nothing> = Topic::new(
+        topics::ORDERS.name(),
+    );
+    match event {
+        Some(event) => output.update(&VALUES, key, event),
+        None => output.update(&TOMBSTONES, key, &()),
+    }
 }
 
 /// Stage `overdue`: evaluates `overdue(event, state, stage)` for each record and whenever a timer fires.
 fn stage_overdue(
     key: &str,
-    event: &i64,
+    event: Option<&i64>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -193,7 +259,11 @@ fn stage_overdue(
                 |output| stage_overdue_call(due.key.as_str(), None, state, output),
             )?;
     }
-    stage_overdue_call(key, Some(event), state, output)
+    if event.is_none() {
+        state.stage_overdue.forget(key);
+        return Ok(());
+    }
+    stage_overdue_call(key, event, state, output)
 }
 
 /// Stage `overdue`: evaluates the expression once and forwards its output.
@@ -245,7 +315,7 @@ pub(crate) fn stage_settled_tick(
     while let Some(due) = state.stage_settled.next_due() {
         passes = true;
         let key = due.key.as_str();
-        let Some(event) = due.value.as_ref() else { continue };
+        let event = due.value.as_ref();
         output.at(due.time, |output| { stage_orders(key, event, state, output) })?;
     }
     Ok(passes)

@@ -71,6 +71,15 @@ impl stream::State for ShelvesState {
         ])
     }
 
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "warehouse-inventory-shelves-changelog",
+                r#"{"stage":"shelves","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"retractions of stock":{"kind":"retractions","stage":"stock","digests":["d47b49deb7cf83a3"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"],["stock","d47b49deb7cf83a3"]],"properties":{"the type of `com.example.warehouse.Shelf.pieces`":"integer"}},"topic":{"kind":"topic","stage":"shelves","digests":["shelves"]}}}"#,
+            ),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-inventory-shelves-changelog", &mut self.stage_shelves);
     }
@@ -123,13 +132,32 @@ impl stream::State for StockState {
                         stream::StoredFunction::fixed::<
                             aggregate::Count,
                         >("count", "d054e14493f41db7")
-                            .of("count", "\"long\""),
+                            .of("count", "\"long\"")
+                            .with_accumulator::<aggregate::Count>(false),
                         stream::StoredFunction::fixed::<
                             aggregate::Sum<i64>,
                         >("sum", "d054e14493f41db7")
-                            .of("sum", "\"long\""),
+                            .of("sum", "\"long\"")
+                            .with_accumulator::<aggregate::Sum<i64>>(false),
                     ],
                 ),
+        ])
+    }
+
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "warehouse-inventory-stock-changelog",
+                r#"{"stage":"stock","properties":{"its key type":"String","its operation":"aggregate","its window":""},"fields":[{"name":"shelves","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"},{"name":"pieces","format":"787871d9b318620b","arguments":"c770fc8e84d94e76"}],"dependencies":{"retractions of stock":{"kind":"retractions","stage":"stock","digests":["d47b49deb7cf83a3"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"],["stock","d47b49deb7cf83a3"]],"properties":{"the type of `com.example.warehouse.Shelf.pieces`":"integer"}},"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]},"sink stock":{"kind":"deletions","stage":"stock-out","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-inventory-settled-changelog",
+                r#"{"stage":"settled","properties":{"its key type":"String","its operation":"suppress long"},"dependencies":{"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-inventory-overdue-changelog",
+                r#"{"stage":"overdue","properties":{"its key type":"String","its operation":"process long"}}"#,
+            ),
         ])
     }
 

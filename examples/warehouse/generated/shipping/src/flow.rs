@@ -78,7 +78,10 @@ fn stage_by_town(
     output.count(4);
     let Some(key) = expressions::stage_by_town(key, event)
         .into_option()
-        .map(|key| key.to_string()) else { return Ok(()) };
+        .map(|key| key.to_string()) else {
+        output.dropped("by-town", topology_runtime::DropReason::NullKey);
+        return Ok(());
+    };
     output.send(&state::STAGE_BY_TOWN, &key, event)
 }
 

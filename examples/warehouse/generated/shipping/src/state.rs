@@ -95,6 +95,23 @@ impl stream::State for LoadsState {
         }
     }
 
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "warehouse-shipping-loads-changelog",
+                r#"{"stage":"loads","properties":{"its key type":"String","its operation":"aggregate","its window":"10000 every 10000 + 0 "},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"c770fc8e84d94e76"}]}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-shipping-days-changelog",
+                r#"{"stage":"days","properties":{"its key type":"String","its operation":"aggregate","its window":"86400000 every 86400000 + 0 "},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"29caa221f5ad890d"}]}"#,
+            ),
+            stream::StoreIdentity::new(
+                "warehouse-shipping-seldom-changelog",
+                r#"{"stage":"seldom","properties":{"its key type":"String","its operation":"suppress long"}}"#,
+            ),
+        ])
+    }
+
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-shipping-loads-changelog", &mut self.stage_loads);
         see("warehouse-shipping-days-changelog", &mut self.stage_days);

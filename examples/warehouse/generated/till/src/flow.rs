@@ -21,7 +21,12 @@ pub(crate) fn stage_prices(
     let event = event.as_ref();
     output.count(0);
     let Some(change) = state.stage_prices.change(key, output.time(), event.copied())
-    else { return Ok(()) };
+    else {
+        if state.stage_prices.has_expired(key, output.time()) {
+            output.dropped("prices", topology_runtime::DropReason::ExpiredRow);
+        }
+        return Ok(());
+    };
     Ok(())
 }
 
@@ -46,6 +51,9 @@ fn stage_paid(
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
+    if state.stage_prices.has_expired(key, output.time()) {
+        output.dropped("paid", topology_runtime::DropReason::ExpiredPartner);
+    }
     let Some(other) = state.stage_prices.get(key, output.time()).copied() else {
         return Ok(())
     };
@@ -182,6 +190,11 @@ fn stage_rush(
         .peekable();
     if windows.peek().is_none() {
         output.late("rush");
+    } else if windows
+        .peek()
+        .is_some_and(|window| state.stage_rush.has_closed(*window, time))
+    {
+        output.dropped("rush", topology_runtime::DropReason::PartlyLate);
     }
     for window in windows {
         let (kept, time) = state
