@@ -1,6 +1,6 @@
 //! Decides which aggregations can lose all rows of a group. Such a group is deleted, as in SQL.
 
-use super::{ChangelogMode, Deletion, Operation, Processor, RowKey, Stage, StageId};
+use super::{ChangelogMode, Deletion, Operation, Processor, Stage, StageId};
 
 impl Processor {
     /// Whether a stage is an aggregation that can retract the last row of a group. `modes` needs those of its upstream stages.
@@ -17,15 +17,6 @@ impl Processor {
             || !keeps_keys
             || self.merges_sessions(updates)
             || self.applies_retractions(updates.origin, modes)
-    }
-
-    /// Whether the output of a stage has deletions, and each is that of a group with the same key.
-    pub(super) fn deletes_only_groups(&self, stage: StageId, modes: &[ChangelogMode]) -> bool {
-        modes[stage.0].updates().is_some_and(|updates| {
-            matches!(self.stage(updates.origin).operation, Operation::Aggregate(_))
-                && (updates.row_key, updates.deletion) == (RowKey::Key, Deletion::Tombstone)
-                && self.path_to_origin(stage, updates).all(is_one_to_one)
-        })
     }
 }
 

@@ -29,7 +29,7 @@ impl Retractions {
         self.consumes[stage.0]
     }
 
-    /// Whether a tombstone that reaches a stage ends in a compacted topic or a table, or is that of a group and ends in a `process`.
+    /// Whether a tombstone that reaches a stage ends in a compacted topic or a table.
     pub fn stores_deletions(&self, stage: StageId) -> bool {
         self.stores_deletions[stage.0]
     }
@@ -38,8 +38,7 @@ impl Retractions {
 impl Topology {
     /// Where the flow of a processor needs retractions.
     pub fn retractions(&self, processor: &Processor) -> Retractions {
-        let modes = processor.changelog_modes();
-        let stores_deletions = self.stores_deletions(processor, &modes);
+        let (modes, stores_deletions) = (processor.changelog_modes(), self.stores_deletions(processor));
         let (mut emits, mut consumes) = (vec![false; modes.len()], vec![false; modes.len()]);
         for (index, stage) in processor.flow.iter().enumerate().rev() {
             let updates = modes[index].retractable();
@@ -80,17 +79,15 @@ impl Topology {
         Retractions { modes, emits, consumes, stores_deletions }
     }
 
-    fn stores_deletions(&self, processor: &Processor, modes: &[ChangelogMode]) -> Vec<bool> {
+    fn stores_deletions(&self, processor: &Processor) -> Vec<bool> {
         let mut stores = vec![false; processor.flow.len()];
         for (index, stage) in processor.flow.iter().enumerate().rev() {
             stores[index] = match &stage.operation {
                 Operation::Sink(sink) => sink.topics.iter().any(|topic| self[topic.value].tombstones),
                 Operation::Table { .. } => true,
-                Operation::Process { .. } => {
-                    stage.inputs.iter().any(|input| processor.deletes_only_groups(input.value, modes))
-                }
                 Operation::Aggregate(_)
                 | Operation::FlatMap { .. }
+                | Operation::Process { .. }
                 | Operation::Late
                 | Operation::Join(Join { within: Some(_), .. }) => false,
                 _ => stores[index],

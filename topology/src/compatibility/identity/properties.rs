@@ -20,7 +20,9 @@ use crate::rust::record;
 pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) -> Properties {
     let (stage, mut values) = (processor.stage(id), stored_values(processor, processor.stage(id)));
     let kind = match &stage.operation {
+        Operation::Table { topic: None, history: Some(_) } => "versioned to_table",
         Operation::Table { history: Some(_), .. } => "versioned table",
+        Operation::Table { topic: None, .. } => "to_table",
         Operation::Table { .. } => "table",
         operation => operation.word(),
     };
@@ -40,6 +42,9 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
             format!("{shape} + {} {zone}", window.offset.as_millis())
         });
         properties.insert("its window".to_owned(), window.unwrap_or_default());
+        // Such an accumulator can end with a row count.
+        let can_become_empty = processor.groups_can_become_empty(id, &processor.changelog_modes());
+        properties.insert("whether its groups can become empty".to_owned(), can_become_empty.to_string());
         values.extend(matches!(aggregate.results, Results::Value(_)).then_some(stage.value));
     }
     // The bytes of a JSON key follow the order of its properties.
