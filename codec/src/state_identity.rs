@@ -43,6 +43,9 @@ pub struct StateIdentity {
     /// The computations that it takes part in, by names that outlast the renaming of a stage.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dependencies: BTreeMap<String, Dependency>,
+    /// For each topic that it leads to, the stages on the way that only delay records.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub buffers: BTreeMap<String, BTreeSet<String>>,
     /// The settings of the service, until it is [resolved](Self::resolve).
     #[serde(default, skip_serializing_if = "is_default")]
     pub settings: Vec<SettingValue>,
@@ -217,6 +220,13 @@ impl StateIdentity {
         }
         if self.order_of(recorded).is_none() {
             return Err(self.refuse("its state has other aggregate functions, or has them in other fields or types"));
+        }
+        for (topic, own) in &self.buffers {
+            if let Some(stage) = recorded.buffers.get(topic).and_then(|buffers| buffers.difference(own).next()) {
+                return Err(
+                    self.refuse(&format!("the records that `{stage}` has buffered would never reach topic `{topic}`"))
+                );
+            }
         }
         self.dependencies.iter().try_for_each(|(name, own)| {
             let reason = own.difference(recorded.dependencies.get(name));

@@ -19,7 +19,7 @@ use codec::state_identity::{
 use schema::avro::NamedKind;
 
 use crate::ir::{
-    Aggregate, Environment, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind, Setting,
+    Aggregate, Environment, Join, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind, Setting,
     SettingKind, Stage, StageId, Topology,
 };
 use crate::rust::ident::snake_case;
@@ -151,6 +151,7 @@ impl<'t> Analysis<'t> {
         let stores = self.stages().filter(|(_, stage)| stage.operation.has_state());
         let mut all: StateIdentities = stores.map(|(id, stage)| (id, self.store(id, stage))).collect();
         for (id, stage) in self.stages() {
+            self.add_buffers(id, stage, &mut all);
             for (name, dependency, stores) in self.dependencies(id, stage) {
                 for (_, identity) in all.iter_mut().filter(|(store, _)| **store == id || stores.contains(*store)) {
                     match identity.dependencies.get_mut(&name) {
@@ -167,6 +168,20 @@ impl<'t> Analysis<'t> {
             }
         }
         all
+    }
+
+    /// Records the buffers ahead of a sink in all stores that lead to it, because nothing reads the store of a buffer that was removed.
+    fn add_buffers(&self, id: StageId, stage: &Stage, all: &mut StateIdentities) {
+        for topic in stage.operation.sinks() {
+            let upstream = self.processor.leading_to(id);
+            let buffers = upstream.iter().map(|id| self.processor.stage(*id)).filter(|stage| {
+                matches!(stage.operation, Operation::Suppress { .. } | Operation::Join(Join { grace: Some(_), .. }))
+            });
+            for (_, identity) in all.iter_mut().filter(|(store, _)| upstream.contains(*store)) {
+                let known = identity.buffers.entry(self.topology[topic.value].name.to_string()).or_default();
+                known.extend(buffers.clone().map(|stage| stage.origin().to_string()));
+            }
+        }
     }
 
     /// The identity of a store, without its dependencies.
@@ -211,16 +226,7 @@ impl<'t> Analysis<'t> {
             found.extend(self.trace(stage, kind, root).map(|(dependency, stores)| (name, dependency, stores)));
         };
         match &stage.operation {
-            Operation::Table { topic: Some(topic), .. } => {
-                let topic = &self.topology[topic.value];
-                let names = [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value));
-                let (kind, stage, digests) =
-                    (DependencyKind::Topic, stage.name.to_string(), names.map(ToString::to_string).collect());
-                let (steps, properties) = (Vec::new(), Properties::new());
-                let dependency = Dependency { kind, stage, digests, steps, properties, names: None };
-                return vec![("topic".to_owned(), dependency, BTreeSet::new())];
-            }
-            Operation::Table { .. } => {
+            Operation::Table { topic: None, .. } => {
                 add(format!("rows of {origin}"), DependencyKind::Deletions, &|lineage| lineage.inputs(id, Need::Keys));
             }
             operation if operation.refers() => {
@@ -245,7 +251,20 @@ impl<'t> Analysis<'t> {
             }
             _ => {}
         }
+        if let Operation::Table { .. } = stage.operation {
+            found.push(("topic".to_owned(), self.source_topics(id, stage), BTreeSet::new()));
+        }
         found
+    }
+
+    /// The dependency of a table on the topics that its rows come from, of which one has to stay.
+    fn source_topics(&self, id: StageId, stage: &Stage) -> Dependency {
+        let upstream = self.processor.leading_to(id).into_iter().map(|id| self.processor.stage(id));
+        let topics = upstream.filter_map(|stage| Some(&self.topology[stage.operation.source()?.value]));
+        let names = topics.flat_map(|topic| [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value)));
+        let digests = names.map(ToString::to_string).collect::<BTreeSet<_>>().into_iter().collect();
+        let (kind, stage) = (DependencyKind::Topic, stage.name.to_string());
+        Dependency { kind, stage, digests, steps: Vec::new(), properties: Properties::new(), names: None }
     }
 
     /// The dependency of a stage on the computation whose digest `root` returns.

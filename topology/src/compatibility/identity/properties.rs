@@ -13,16 +13,16 @@ use schema::protobuf::Kind;
 use super::super::state::{described, key_properties, stored_values};
 use super::{Analysis, identifier};
 use crate::expression::Expression;
-use crate::ir::{Operation, Payload, Processor, Results, SchemaKind, StageId, Topology, WindowShape};
+use crate::ir::{
+    Emit, Join, Operation, Payload, Processor, Results, SchemaKind, Stage, StageId, Topology, WindowShape,
+};
 use crate::rust::record;
 
 /// How the store of a stage encodes its keys and values.
 pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) -> Properties {
     let (stage, mut values) = (processor.stage(id), stored_values(processor, processor.stage(id)));
     let kind = match &stage.operation {
-        Operation::Table { topic: None, history: Some(_) } => "versioned to_table",
         Operation::Table { history: Some(_), .. } => "versioned table",
-        Operation::Table { topic: None, .. } => "to_table",
         Operation::Table { .. } => "table",
         operation => operation.word(),
     };
@@ -42,10 +42,16 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
             format!("{shape} + {} {zone}", window.offset.as_millis())
         });
         properties.insert("its window".to_owned(), window.unwrap_or_default());
+        properties.extend(
+            aggregate.window.as_ref().map(|window| ("its `emit`".to_owned(), (window.emit == Emit::Final).to_string())),
+        );
         // Such an accumulator can end with a row count.
         let can_become_empty = processor.groups_can_become_empty(id, &processor.changelog_modes());
         properties.insert("whether its groups can become empty".to_owned(), can_become_empty.to_string());
         values.extend(matches!(aggregate.results, Results::Value(_)).then_some(stage.value));
+    }
+    if let Operation::Join(Join { within: Some(_), .. }) = &stage.operation {
+        add_sides(topology, processor, stage, &mut properties);
     }
     // The bytes of a JSON key follow the order of its properties.
     let paths = key_properties(topology, stage.key);
@@ -59,6 +65,20 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
         add_wire_formats(topology, value, &mut properties);
     }
     properties
+}
+
+/// A stream-stream join stores each record as a left or a right one. An input that feeds both sides has no side.
+fn add_sides(topology: &Topology, processor: &Processor, join: &Stage, properties: &mut Properties) {
+    let inputs = |side: usize| -> BTreeSet<String> {
+        let input = join.inputs[side].value;
+        let topics = processor.leading_to(input).into_iter().filter_map(|id| processor.stage(id).operation.source());
+        let topics = topics.map(|topic| format!("topic `{}`", topology[topic.value].name));
+        topics.chain([format!("stage `{}`", processor.stage(input).origin())]).collect()
+    };
+    let (left, right) = (inputs(0), inputs(1));
+    for input in left.symmetric_difference(&right) {
+        properties.insert(format!("the side of {input}"), left.contains(input).to_string());
+    }
 }
 
 /// A Protobuf field whose new type has the same wire type is decoded without an error, as another value.

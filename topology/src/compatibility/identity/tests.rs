@@ -107,6 +107,12 @@ fn an_edit_that_would_corrupt_state_is_an_error_that_names_the_stage_and_the_cau
         (r#""int""#, r#""double""#, "labels", "the type of `Order.bonus`"),
         ("on: customer", "on: customer.to_uppercase()", "owners", "its definition or its input"),
         ("table: orders", "table: spare", "orders", "the rows of another topic"),
+        (
+            "orders:  { table: orders }",
+            "all: { source: spare }\n      orders: { to_table: all }",
+            "orders",
+            "another topic",
+        ),
         ("-> i32", "-> i64", "buckets", "`bucket` in `functions` has changed"),
         ("bucket(event)", "event", "buckets", "cannot be compared"),
         ("grace: 5s", "grace: 6s", "minutes", "closed windows would reopen"),
@@ -167,4 +173,45 @@ fn the_table_and_the_aggregation_both_refuse_an_edit_between_them() {
     assert_eq!(refusing("amount > settings", "amount < settings"), ["names", "orders", "sums"]);
     assert_eq!(refusing("int32", "sint32"), ["carts"]);
     assert_eq!(refusing("int32", "int64"), [""; 0]);
+}
+
+#[test]
+fn an_edit_that_would_strand_pending_results_is_refused() {
+    const PENDING: &str = "\
+topology: shop
+version: 1
+topics: { a: &t { key: string, value: long }, b: *t, rows: *t, pairs: *t, sums: *t, priced: *t }
+processors:
+  report:
+    flow:
+      left:    { source: a }
+      right:   { source: b }
+      pairs:   { from: left, join: right, within: 1m, map: event + other, into: long }
+      paired:  { from: pairs, sink: pairs }
+      minutes: { from: left, window: { tumbling: 1m, emit: final }, aggregate: sum(event), into: long }
+      totals:  { from: right, aggregate: sum(event), into: long }
+      seldom:  { from: totals, suppress: 1m }
+      summed:  { from: seldom, sink: sums }
+      rows:    { table: rows, history: 1h }
+      priced:  { from: left, join: rows, grace: 2s, map: event * other, into: long }
+      out:     { from: priced, sink: priced }
+";
+    let original = load(PENDING, &str::to_owned);
+    for (old, new, cause, is_refused_in_reverse) in [
+        ("from: left, join: right", "from: right, join: left", "the side of", true),
+        (
+            "source: a }\n      right:   { source: b",
+            "source: b }\n      right:   { source: a",
+            "the side of topic",
+            true,
+        ),
+        (", emit: final", "", "its `emit` has changed", true),
+        ("suppress: 1m", "filter: event > 0", "`seldom` has buffered would never reach topic `sums`", false),
+        ("grace: 2s, ", "", "`priced` has buffered would never reach topic `priced`", false),
+    ] {
+        let edited = load(PENDING, &|text| text.replace(old, new));
+        let found = findings(&edited, &original, &[Severity::Error]);
+        assert!(matches!(&found[..], [finding] if finding.contains(cause)), "{old}: {found:?}");
+        assert_eq!(!findings(&original, &edited, &[Severity::Error]).is_empty(), is_refused_in_reverse, "{old}");
+    }
 }
