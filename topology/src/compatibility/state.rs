@@ -1,7 +1,7 @@
 //! Finds stages whose existing state is incompatible with the new flow, or is lost through a new name or partition
 //! count.
 //!
-//! A processor refuses to start with state that it cannot read, or whose [identity](super::identity) differs. This module reports
+//! A processor refuses to start with state that it cannot read, or whose [identity] differs. This module reports
 //! those cases before deployment, and warns of the edits that apply only to later records.
 
 use std::collections::BTreeMap;
