@@ -27,7 +27,8 @@ fn now() -> i64 {
 fn producer_with(cluster: &dyn Servers, (name, value): (&str, &str)) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2").set("enable.idempotence", "true");
-    config.set(name, value).create().expect("a client can be made")
+    // One test leaves its transactions open while a service starts.
+    config.set("transaction.timeout.ms", "600000").set(name, value).create().expect("a client can be made")
 }
 
 /// The fixture `producers`, and a cluster with its topics.
