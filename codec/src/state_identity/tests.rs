@@ -138,7 +138,7 @@ fn comments_formatting_and_other_items_make_no_difference() {
         ("_ => (number % SIZE.get()) as _ }", "_ => { (number % SIZE.get()) as _ } }"),
         ("inner::zero('\"'),", "{ inner::zero('\"') }"),
         ("{PI, TAU}, fmt};", "PI, fmt, str::FromStr};\nuse crate::events::Order;"),
-        ("fn unused(&self) {}", "fn unused(&self) { todo!() }"),
+        ("fn unused(&self) {}", "fn unused(&self) { panic!() }"),
         ("one + 1", "one + 2"),
         ("fn zero() {}", "fn zero() { assert!(true) }"),
     ] {

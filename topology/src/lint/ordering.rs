@@ -188,7 +188,7 @@ fn finding(stage: &Stage, topic: &Topic, writer: Writer<'_>, disorder: &Disorder
         ),
         Disorder::Writers => (
             "tasks with other inputs write the same partitions".to_owned(),
-            format!("write each input to a topic of its own, and `merge` those ahead of stage `{}`", stage.name),
+            format!("write each input to a separate topic, and `merge` those ahead of stage `{}`", stage.name),
         ),
         Disorder::Delayed(delay) => (
             format!("records are out of order by up to {delay:?} here"),

@@ -27,7 +27,7 @@ fn a_topic_is_ordered_if_one_task_writes_each_partition() {
         (6, filter, "4 partitions or a multiple"),
         (4, "last: { from: a, key_by: event.to_string() }", "move stage `sums` into processor `first`"),
         (4, "k: { from: a, key_by: event.to_string() }, last: { from: k, aggregate: count(), into: long }", "move"),
-        (4, "b: { source: b }, last: { merge: [a, b] }", "a topic of its own"),
+        (4, "b: { source: b }, last: { merge: [a, b] }", "a separate topic"),
     ] {
         assert!(help(partitions, first, minute).is_some_and(|help| help.contains(expected)), "{first}");
     }
