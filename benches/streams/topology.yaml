@@ -24,6 +24,10 @@ topics:
   exact:    { value: string }
   ticks:    { value: string }
   told:     { value: string }
+  told-by-key: { key: string, value: string }
+  rekeyed-ticks: { value: string }
+  joined-ticks:  { value: string }
+  labels:   { key: string, value: string, cleanup: compact }
   members:  { key: string, value: long, cleanup: compact }
   commands: { key: string, value: long }
   decided:  { key: string, value: long, retention: forever }
@@ -37,7 +41,7 @@ topics:
   left:     { key: string, value: long }
 
 producers:
-  filler: { topics: [lines, readings, orders, users, events, ticks, members, few, many, commands, openings, history, by-hand-events, by-hand-balances] }
+  filler: { topics: [lines, readings, orders, users, events, ticks, rekeyed-ticks, joined-ticks, labels, members, few, many, commands, openings, history, by-hand-events, by-hand-balances] }
 
 aggregates:
   account: { commands: commands, events: decided, state: long, functions: account.rs }
@@ -88,6 +92,21 @@ processors:
       even:  { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
       upper: { from: even, into: string, map: event.to_uppercase() }
       out:   { from: upper, sink: told }
+  relay-rekeyed:
+    flow:
+      ticks:     { source: rekeyed-ticks }
+      even:      { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
+      by-number: { from: even, key_by: "event[..10].to_owned()" }
+      firsts:    { from: by-number, dedupe: 1ms }
+      out:       { from: firsts, sink: told-by-key }
+  relay-joined:
+    flow:
+      ticks:     { source: joined-ticks }
+      even:      { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
+      by-number: { from: even, key_by: "event[..10].to_owned()" }
+      labels:    { table: labels }
+      labelled:  { from: by-number, join: labels, kind: left, into: string, map: "format!(\"{event}{}\", other.unwrap_or_default())" }
+      out:       { from: labelled, sink: told-by-key }
   members:
     flow:
       members: { table: members }
@@ -137,4 +156,4 @@ processors:
       others:  { from: last, sink: left }
 
 consumers:
-  reader: { topics: [words, sums, regrouped, sold, chosen, exact, told, left, decided, opened, by-hand-events, by-hand-balances] }
+  reader: { topics: [words, sums, regrouped, sold, chosen, exact, told, told-by-key, left, decided, opened, by-hand-events, by-hand-balances] }

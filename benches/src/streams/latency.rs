@@ -17,6 +17,9 @@ const RATE: u32 = 1000;
 const WARM: u32 = 10 * RATE;
 const ALL: u32 = 40 * RATE;
 
+/// The output is complete after a pause this long, which exceeds the default `max_producer_delay`.
+const LONGEST_PAUSE: Duration = Duration::from_secs(12);
+
 /// Percentiles in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Latency {
@@ -57,7 +60,7 @@ pub(crate) fn measure(node: &Node, input: &'static str, output: &str) -> Latency
     });
     let mut waits = Vec::new();
     let mut last = Instant::now();
-    while !sender.is_finished() || last.elapsed() < Duration::from_secs(2) {
+    while !sender.is_finished() || last.elapsed() < LONGEST_PAUSE {
         if let Some(Ok(record)) = consumer.poll(Duration::from_millis(100)) {
             last = Instant::now();
             let text = record.payload_view::<str>().and_then(Result::ok).unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Generated stream processors beside Kafka Streams: the same jobs with the same records on one broker of Apache Kafka.
 //!
-//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `restore`, `disk` and `aggregates`. Without any, all run.
+//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `merge-latency`, `restore`, `disk` and `aggregates`. Without any, all run.
 //! Only the services of these jobs are built. A service is measured from when it has joined its group, Kafka Streams from its first
 //! record, each until everything is committed. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
@@ -20,6 +20,7 @@ use job::{Job, REKEYED};
 use side::{Application, Peer, Service};
 
 const LATENCY: &str = "latency";
+const MERGE_LATENCY: &str = "merge-latency";
 const RESTORE: &str = "restore";
 const DISK: &str = "disk";
 const AGGREGATES: &str = "aggregates";
@@ -28,6 +29,12 @@ const ALONE: &str = "--alone";
 
 /// The service whose latency is measured.
 const RELAY: &str = "relay";
+
+/// Services that merge their inputs by event time, each with its input topic: one whose partitions are all busy, and one that looks
+/// up a table without traffic.
+const MERGING: [(&str, &str); 2] = [("relay-rekeyed", "rekeyed-ticks"), ("relay-joined", "joined-ticks")];
+
+const LATENCY_HEADING: &str = "\nexactly once, 1,000 records/s                 p50       p99";
 
 /// How often each side of a job runs.
 const ROUNDS: u32 = 3;
@@ -61,6 +68,9 @@ fn main() {
     if is_wanted(LATENCY) {
         latency(&node);
     }
+    if is_wanted(MERGE_LATENCY) {
+        merge_latency(&node);
+    }
     if is_wanted(RESTORE) || is_wanted(DISK) {
         records::fill(&node, "members");
     }
@@ -77,9 +87,10 @@ fn main() {
 
 /// The services that the wanted jobs run.
 fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
-    let others: [(&str, &[&'static str]); 5] = [
+    let others: [(&str, &[&'static str]); 6] = [
         (STAGES, &[STAGES]),
         (LATENCY, &[RELAY]),
+        (MERGE_LATENCY, &MERGING.map(|(service, _)| service)),
         (RESTORE, &[restore::NAME]),
         (DISK, &disk::SERVICES),
         (AGGREGATES, &accounts::SERVICES),
@@ -151,16 +162,28 @@ fn row(job: &Job, rounds: &[Cost]) -> String {
 
 /// Prints how soon results are seen, exactly once.
 fn latency(node: &Node) {
-    println!("\nexactly once, 1,000 records/s              p50     p99");
-    let print =
-        |name: &str, found: latency::Latency| println!("{name:<40} {:>3.0} ms {:>4.0} ms", found.median, found.high);
+    println!("{LATENCY_HEADING}");
     let service = Service::start(node, RELAY);
     side::ready(&service);
-    print(RELAY, latency::measure(node, "ticks", "told"));
+    print_latency(RELAY, latency::measure(node, "ticks", "told"));
     drop(service);
     // It would read the ticks of the service as well.
     let input = "peer-ticks";
     node.create(input);
     let peer = Peer::start(node, Application { job: "filter", guarantee: "exactly_once_v2", round: 0 }, &[input], 0);
-    print("  Kafka Streams", latency::measure(node, input, &peer.output));
+    print_latency("  Kafka Streams", latency::measure(node, input, &peer.output));
+}
+
+/// Prints the latency of stages that wait for watermarks, with the default `max_producer_delay`.
+fn merge_latency(node: &Node) {
+    println!("{LATENCY_HEADING}");
+    for (name, input) in MERGING {
+        let service = Service::start_with_defaults(node, name);
+        side::ready(&service);
+        print_latency(name, latency::measure(node, input, "told-by-key"));
+    }
+}
+
+fn print_latency(name: &str, found: latency::Latency) {
+    println!("{name:<40} {:>5.0} ms {:>6.0} ms", found.median, found.high);
 }

@@ -16,7 +16,7 @@ use topology_tests::{jars, poll, ports};
 use crate::job::REKEYED;
 
 /// How long one run may take.
-const PATIENCE: Duration = Duration::from_mins(10);
+const RUN_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// Generates the code of `streams/topology.yaml`, and builds the services with these names.
 pub(crate) fn build(names: &[&str]) {
@@ -87,11 +87,20 @@ impl Service {
     }
 
     pub(crate) fn start_with(node: &Node, name: &str, environment: &[(&str, &Path)]) -> Self {
-        let address = ports::free_address().to_string();
         let mut command = Command::new(generated::executable(name));
-        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_HTTP_LISTEN", &address);
         // The input is complete, and the wait for producers would be a constant in every duration.
         command.env("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms").envs(environment.iter().copied());
+        Self::spawn(node, name, command)
+    }
+
+    /// Starts the service with the default `max_producer_delay`.
+    pub(crate) fn start_with_defaults(node: &Node, name: &str) -> Self {
+        Self::spawn(node, name, Command::new(generated::executable(name)))
+    }
+
+    fn spawn(node: &Node, name: &str, mut command: Command) -> Self {
+        let address = ports::free_address().to_string();
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_HTTP_LISTEN", &address);
         let log = fs::File::create(node.folder().join(name)).expect("a temporary folder is writable");
         let process = command.stdin(Stdio::null()).stderr(log).spawn().expect("the service is built");
         let meter = Meter::begin(process.id());
@@ -133,7 +142,7 @@ impl Service {
     pub(crate) fn cost(&self, given: u32) -> Cost {
         ready(self);
         let meter = Meter::begin(self.process.id());
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RUN_TIMEOUT;
         while self.consumed() < given {
             assert!(Instant::now() < deadline, "{} of {given} records are done with", self.consumed());
             std::thread::sleep(Duration::from_millis(5));

@@ -26,6 +26,7 @@ const STREAMS: &[&str] = &[
     "wordcount",
     "stages",
     "latency",
+    "merge-latency",
     "restore",
     "disk",
     "aggregates",
