@@ -32,6 +32,8 @@ jobs:
     env: { CI: "true" }
     steps:
       - uses: actions/checkout@v4
+        # A test of `soak` builds the runtime of an earlier commit.
+        with: { fetch-depth: 0 }
       - name: install the toolchain
         run: |
           rustup toolchain install

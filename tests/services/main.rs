@@ -480,6 +480,10 @@ const CLAIMS: &[Claim] = &[
         "evolution::state_without_a_recorded_partition_count_cannot_grow",
         evolution::partitions::state_without_a_recorded_partition_count_cannot_grow,
     ),
+    (
+        "watermarks::rolling::no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka",
+        watermarks::rolling::no_record_is_late_through_an_upgrade_and_an_election,
+    ),
     ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
     ("topics_change_under_services_on_apache_kafka", topics::topics_change_under_services_on_apache_kafka),
     ("group_protocol::operations_work_on_the_newest_kafka", group_protocol::operations_work_on_the_newest_kafka),

@@ -6,6 +6,7 @@
 //! * [`inputs`]: bad and missing input.
 //! * [`manifest`]: `topology test`.
 //! * [`producers`]: batching, pauses, transactions and wrong clocks.
+//! * [`rolling`]: Java and librdkafka producers that batch, through a rolling upgrade and a leader election.
 //! * [`standalone`]: admin commands of the binaries, without the CLI.
 //! * [`upgrade`]: state and repartition topics that a release without watermarks has written.
 
@@ -15,6 +16,7 @@ pub(crate) mod disk;
 pub(crate) mod inputs;
 pub(crate) mod manifest;
 pub(crate) mod producers;
+pub(crate) mod rolling;
 pub(crate) mod standalone;
 pub(crate) mod upgrade;
 

@@ -18,13 +18,13 @@ use crate::executables::build;
 use crate::process::Service;
 
 /// An empty variable leaves the delay of the manifest in effect.
-const DECLARED_DELAY: [(&str, &str); 1] = [("TOPOLOGY_MAX_PRODUCER_DELAY", "")];
+pub(super) const DECLARED_DELAY: [(&str, &str); 1] = [("TOPOLOGY_MAX_PRODUCER_DELAY", "")];
 
 fn now() -> i64 {
     i64::try_from(SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis()).expect("it is a time")
 }
 
-fn producer_with(cluster: &dyn Servers, (name, value): (&str, &str)) -> BaseProducer {
+pub(super) fn producer_with(cluster: &dyn Servers, (name, value): (&str, &str)) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2").set("enable.idempotence", "true");
     // One test leaves its transactions open while a service starts.

@@ -1,0 +1,58 @@
+//! Builds the processor `tally` with the runtime and the generated code of an earlier release.
+//!
+//! The runtime comes from the Git history. Building the CLI of that release would take too long, so its generated code is in
+//! `tests/fixtures/released/81ac2068/tally.tar.gz`. After a change to the flow of `tally`, run that CLI in a copy of the fixture in `target`:
+//!
+//! ```text
+//! topology generate
+//! tar czf tally.tar.gz Cargo.toml visit.rs generated/events generated/tally services/tally
+//! ```
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use flate2::read::GzDecoder;
+use topology_tests::binary::{self, repository};
+use topology_tests::project::{self, FEATURES_PACKAGE, RuntimeFeatures};
+
+const COMMIT: &str = "81ac2068";
+
+/// Returns the path of the executable.
+pub(super) fn build() -> PathBuf {
+    let _lock = project::build_lock();
+    let checkout = repository().join(format!("target/services-{COMMIT}"));
+    if checkout.exists() {
+        fs::remove_dir_all(&checkout).expect("an old copy can be removed");
+    }
+    extract_runtime(&checkout);
+
+    // At this depth, the generated code finds that runtime.
+    let folder = checkout.join("target/watermarks");
+    let file = File::open(repository().join(format!("tests/fixtures/released/{COMMIT}/tally.tar.gz")));
+    let mut generated = tar::Archive::new(GzDecoder::new(file.expect("it is committed")));
+    // With the archived timestamps, Cargo would not notice a new archive.
+    generated.set_preserve_mtime(false);
+    generated.unpack(&folder).expect("the target directory is writable");
+    project::share_dependencies(&folder, RuntimeFeatures::Own);
+
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["build", "--quiet", "--package", "tally", "--package", FEATURES_PACKAGE]).current_dir(&folder);
+    cargo.env("CARGO_TARGET_DIR", folder.join("target")).env("CARGO_BUILD_BUILD_DIR", binary::target());
+    let output = cargo.env("CARGO_INCREMENTAL", "0").output().expect("cargo starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    folder.join("target/debug/tally")
+}
+
+/// The files have the time of the commit, so Cargo compiles them only once.
+fn extract_runtime(checkout: &Path) {
+    let git = Command::new("git").args(["archive", COMMIT, "runtime", "codec"]).current_dir(repository()).output();
+    let output = git.expect("git starts");
+    assert!(
+        output.status.success(),
+        "this test builds the runtime of commit {COMMIT}, which is not in the Git history of this checkout; in a shallow \
+         clone, run `git fetch --unshallow`\n{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    tar::Archive::new(output.stdout.as_slice()).unpack(checkout).expect("the target directory is writable");
+}
