@@ -35,7 +35,7 @@ use crate::engine::offline::SpillConfig;
 use crate::engine::{Failure, RawRecord};
 use crate::processor::Processor;
 use crate::processor::stateful::offline::OfflineConfig;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::EventTimeLimit;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{Recovery, Rewrite};
@@ -106,7 +106,7 @@ impl<'d> Replay<'d> {
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
         let identities = Identities::new(&processor, driver)?;
-        let offline_config = OfflineConfig { horizon: MaxClockSkew::ONE_DAY, ..OfflineConfig::TEST };
+        let offline_config = OfflineConfig { horizon: EventTimeLimit::ONE_DAY, ..OfflineConfig::TEST };
         let offline = processor.into_offline(Producer::in_memory, offline_config);
         let application = &offline.application;
         service.look_up(&application.written).await?;

@@ -20,7 +20,7 @@ use crate::librdkafka::Compaction;
 use crate::record::error::{HandlerError, SendError};
 use crate::record::headers::{STAMP, VERSION};
 use crate::record::message::Message;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::EventTimeLimit;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::service::stage_counts::StageCounts;
@@ -35,7 +35,7 @@ pub struct Output {
     time: Option<i64>,
     /// The event time that a source has extracted from the current record.
     extracted_time: Option<i64>,
-    pub(crate) horizon: MaxClockSkew,
+    pub(crate) horizon: EventTimeLimit,
     pub(crate) enrichment: Enrichment,
     bytes: Vec<u8>,
     records: Vec<Staged>,
@@ -105,7 +105,7 @@ impl Output {
             producer,
             time: None,
             extracted_time: None,
-            horizon: MaxClockSkew::UNLIMITED,
+            horizon: EventTimeLimit::UNLIMITED,
             enrichment: Enrichment::default(),
             bytes: Vec::new(),
             records: Vec::new(),

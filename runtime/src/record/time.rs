@@ -6,9 +6,9 @@ use topology_codec::{TimestampMicros, TimestampMillis, TimestampNanos};
 
 use super::error::HandlerError;
 
-/// How far a record's event time may be ahead of the wall clock. A later time would close windows that other records
-/// still belong to. Clock skew and time zone differences are smaller.
-const MAX_CLOCK_SKEW: Duration = Duration::from_hours(24);
+/// How far a record's event time may be ahead of the wall clock before the record fails. Clock skew and time zone differences are
+/// smaller.
+const MAX_LEAD: Duration = Duration::from_hours(24);
 
 /// A type that the `time` expression of a source can return.
 #[diagnostic::on_unimplemented(
@@ -61,14 +61,18 @@ pub fn event_time(moment: impl Moment, timestamp: i64) -> i64 {
     moment.milliseconds().unwrap_or(timestamp)
 }
 
-/// Rejects records whose event time is too far in the future.
+/// Rejects records whose event time is too far in the future. One that only exceeds `max_clock_skew` is accepted.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct MaxClockSkew {
+pub(crate) struct EventTimeLimit {
     /// Event times up to this limit are accepted without reading the wall clock again.
     known: i64,
 }
 
-impl MaxClockSkew {
+/// The name that the simulation uses.
+#[cfg(test)]
+pub(crate) type MaxClockSkew = EventTimeLimit;
+
+impl EventTimeLimit {
     /// No limit: for flows that do not use event time, and for tests, which use arbitrary times.
     pub(crate) const UNLIMITED: Self = Self { known: i64::MAX };
 
@@ -82,7 +86,7 @@ impl MaxClockSkew {
     #[inline]
     pub(crate) fn allows(&mut self, time: i64) -> bool {
         if time > self.known {
-            self.known = now().saturating_add(milliseconds(MAX_CLOCK_SKEW));
+            self.known = now().saturating_add(milliseconds(MAX_LEAD));
         }
         time <= self.known
     }

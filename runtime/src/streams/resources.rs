@@ -7,7 +7,7 @@ use super::state::changelog::Changelogs;
 use super::watermark::ends::Ends;
 use crate::engine::application::TaskResources;
 use crate::engine::reply::PendingReplies;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::EventTimeLimit;
 
 /// What a stream task is built with.
 #[derive(Clone)]
@@ -18,7 +18,7 @@ pub(crate) struct StreamResources {
     /// The end offsets that decide whether an input is idle.
     pub(crate) ends: Arc<Ends>,
     /// Limits event time on a cluster. A test may use any time.
-    pub(crate) horizon: MaxClockSkew,
+    pub(crate) horizon: EventTimeLimit,
     pub(crate) queries: Arc<Queries>,
     /// The senders that wait for commands, if the processor is an aggregate.
     pub(crate) calls: Option<Arc<PendingReplies>>,

@@ -210,7 +210,7 @@ async fn a_task_answers_between_records_and_while_none_comes() {
         engine: TaskResources { metrics: Arc::clone(&metrics), stages: &["totals"], ..TaskResources::default() },
         changelogs: Changelogs::Memory(MemoryChangelogs::default()),
         ends: Arc::new(super::watermark::ends::Ends::new(Default::default(), 0)),
-        horizon: crate::record::time::MaxClockSkew::UNLIMITED,
+        horizon: crate::record::time::EventTimeLimit::UNLIMITED,
         queries: Arc::clone(&queries),
         calls: None,
     };

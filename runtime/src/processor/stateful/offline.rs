@@ -7,7 +7,7 @@ use crate::engine::application::{OfflineApplication, TaskResources};
 use crate::engine::reply::PendingReplies;
 use crate::eventsourcing::event_log::EventLog;
 use crate::processor::Processor;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::EventTimeLimit;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::metrics::Metrics;
 use crate::streams::operator::global_table::Globals;
@@ -19,14 +19,14 @@ use crate::streams::watermark::ends::Ends;
 pub(crate) struct OfflineConfig {
     /// `None` for in-memory changelogs.
     pub(crate) changelogs: Option<Changelogs>,
-    pub(crate) horizon: MaxClockSkew,
+    pub(crate) horizon: EventTimeLimit,
     /// How many bytes a task buffers for each partition of a shuffle.
     pub(crate) buffer: usize,
 }
 
 impl OfflineConfig {
     /// Changelogs in memory, and no limits.
-    pub(crate) const TEST: Self = Self { changelogs: None, horizon: MaxClockSkew::UNLIMITED, buffer: usize::MAX };
+    pub(crate) const TEST: Self = Self { changelogs: None, horizon: EventTimeLimit::UNLIMITED, buffer: usize::MAX };
 }
 
 /// A stream processor whose caller runs its tasks.

@@ -14,7 +14,7 @@ use crate::eventsourcing::gateway::{CommandGateway, CommandTopic};
 use crate::eventsourcing::routes as command_routes;
 use crate::eventsourcing::routes::CommandServer;
 use crate::processor::Processor;
-use crate::record::time::MaxClockSkew;
+use crate::record::time::EventTimeLimit;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline, embed, memory_limit};
 use crate::streams::checkpoint::{CheckpointGuard, Recovery};
@@ -97,7 +97,7 @@ impl Processor {
             engine: TaskResources { global_tables: Some(globals), ..engine },
             changelogs: Changelogs::Cluster(Arc::new(changelogs.with(guard))),
             ends: Arc::new(Ends::new(streams.event_time, Ends::BUFFER)),
-            horizon: MaxClockSkew::ONE_DAY,
+            horizon: EventTimeLimit::ONE_DAY,
             queries: endpoints.queries,
             calls,
         };

@@ -13,7 +13,7 @@ use super::skew::SkewGuard;
 use crate::engine::Failure;
 use crate::engine::queue::merged::{Item, Kind, Payload};
 use crate::engine::queue::{RecordQueue, Records};
-use crate::record::time::MaxClockSkew;
+use crate::record::time::EventTimeLimit;
 
 /// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
@@ -47,7 +47,7 @@ pub(super) struct Direct {
     pub(super) catch_up: CatchUp,
     /// The latest snapshot.
     settled: Option<Arc<Settled>>,
-    horizon: MaxClockSkew,
+    horizon: EventTimeLimit,
     skew: SkewGuard,
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Head {
 }
 
 impl Direct {
-    pub(super) fn new(record_queue: RecordQueue, input: usize, horizon: MaxClockSkew, skew: SkewGuard) -> Self {
+    pub(super) fn new(record_queue: RecordQueue, input: usize, horizon: EventTimeLimit, skew: SkewGuard) -> Self {
         Self {
             record_queue,
             input,

@@ -25,7 +25,7 @@ use crate::engine::queue::merged::{Bound, Kind};
 use crate::engine::watermark::{Stamp, TaskId};
 use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
-use crate::record::time::{self, MaxClockSkew};
+use crate::record::time::{self, EventTimeLimit};
 use crate::service::metrics::Metrics;
 use crate::service::panics;
 use crate::streams::erased::{AnyState, AnyTick};
@@ -50,7 +50,7 @@ pub(crate) struct Tracker {
     current: Option<(usize, i64)>,
     /// The sequence number of the last checkpoint.
     sequence: i64,
-    pub(super) horizon: MaxClockSkew,
+    pub(super) horizon: EventTimeLimit,
     metrics: Arc<Metrics>,
     /// For the input of a task without a sequencer.
     skew: Option<SkewGuard>,
