@@ -9,17 +9,20 @@ use tokio::task::JoinHandle;
 use topology_codec::Contract;
 
 use super::*;
-use crate::client::producer::{AckBatch, AckRegistry};
-use crate::engine::Task;
-use crate::engine::policy::Then;
+use crate::client::producer::{AckBatch, AckRegistry, AckTracker};
+use crate::engine::policy::{OnError, Then};
 use crate::engine::task::SimpleTask;
-use crate::record::error::HandlerError;
+use crate::engine::{Failure, RawRecord, Task};
+use crate::record::error::{HandlerError, SendError};
 use crate::record::owned::OwnedRecord;
 use crate::schema::format::{Bytes, Nothing};
+use crate::schema::registry::Registry;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas};
+use crate::service::Shutdown;
 use crate::service::context::ServiceInfo;
 use crate::service::metrics::Metrics;
+use crate::service::readiness::Readiness;
 use crate::service::settings::RegistrySettings;
 
 /// The scripted result of one attempt.

@@ -1,0 +1,78 @@
+//! What the workers of one topic share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::error::RDKafkaErrorCode;
+use tokio::sync::Semaphore;
+
+use crate::engine::failure_router::FailureRouter;
+use crate::engine::policy::OnError;
+use crate::engine::transactions::Transactions;
+use crate::schema::registry::Registry;
+use crate::service::Shutdown;
+use crate::service::context::Context;
+use crate::service::metrics::ConsumedTopic;
+use crate::service::readiness::Readiness;
+
+/// The configuration and services that all tasks of one topic share.
+#[derive(Clone, Debug)]
+pub(crate) struct TaskContext {
+    pub(crate) on_error: OnError,
+    pub(crate) failure_router: Option<FailureRouter>,
+    /// The delay between a record's timestamp and its processing.
+    pub(crate) delay: Duration,
+    /// The number of records per partition that are processed concurrently.
+    pub(crate) width: usize,
+    /// Limits concurrency across partitions, with one permit per record in flight.
+    pub(crate) permits: Option<Arc<Semaphore>>,
+    /// Commits the offsets, if the service uses transactions instead of the consumer's auto-commit.
+    pub(crate) transactions: Option<Arc<Transactions>>,
+    /// How long the input has been idle when a task starts. Only tests set it.
+    pub(crate) quiet: Option<Duration>,
+    /// Receives the reason for each skipped record. Only tests set it.
+    pub(crate) skip_reasons: Option<std::sync::mpsc::Sender<String>>,
+    /// Whether the task yields after each fetch, so that a backlog does not starve the tasks of an application.
+    pub(crate) yields: bool,
+    pub(crate) context: Context,
+    pub(crate) ending: Shutdown,
+    pub(crate) registry: Registry,
+    pub(crate) readiness: Arc<Readiness>,
+    pub(crate) metrics: Arc<ConsumedTopic>,
+    /// The tracer and the consumer group, if records are traced.
+    #[cfg(feature = "opentelemetry")]
+    pub(crate) tracer: Option<(crate::service::telemetry::tracer::Tracer, &'static str)>,
+}
+
+impl TaskContext {
+    /// A context for sequential processing with default settings, which tests start from.
+    pub(crate) fn plain(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
+        Self {
+            on_error: OnError::default(),
+            failure_router: None,
+            delay: Duration::ZERO,
+            width: 1,
+            permits: None,
+            transactions: None,
+            quiet: None,
+            skip_reasons: None,
+            yields: false,
+            context,
+            ending: Shutdown::new(),
+            registry: Registry::new(None),
+            readiness: Arc::new(Readiness::new()),
+            metrics,
+            #[cfg(feature = "opentelemetry")]
+            tracer: None,
+        }
+    }
+
+    /// Reports a consumer error for a partition.
+    pub(in crate::engine) fn report(&self, topic: &str, code: RDKafkaErrorCode) {
+        if code == RDKafkaErrorCode::PartitionEOF {
+            return;
+        }
+        self.readiness.note_error(format!("{topic}: {code}"));
+        tracing::warn!(topic, "{code}");
+    }
+}

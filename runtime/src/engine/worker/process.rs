@@ -1,0 +1,170 @@
+//! Passes records to the task one by one, and decides where a batch ends.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::batch::PendingBatch;
+use super::{Halted, IdleTimer, Worker};
+use crate::client::producer::AckTracker;
+use crate::engine::EngineTask;
+use crate::engine::failure::Failure;
+use crate::engine::queue::Records;
+use crate::engine::raw::RawRecord;
+use crate::service::telemetry::traced;
+
+/// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
+const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
+
+impl<H: EngineTask> Worker<H> {
+    /// Processes records sequentially.
+    pub(super) async fn process_records(&mut self, records: Arc<Records>) -> Result<(), Halted> {
+        self.latency.restart();
+        if let Some(Ok(raw)) = records.get(0)
+            && let Some(time) = raw.timestamp
+        {
+            self.partition_states[raw.input].reach(time);
+        }
+        let batch_size = self.task.batch_size();
+        if batch_size > 1 {
+            return self.process_batches(&records, batch_size).await;
+        }
+        self.task.look_ahead(&records, &mut self.task_state);
+        let mut batch = self.open.take().unwrap_or_else(|| self.new_batch(&records));
+        let mut outcome = Ok(());
+        for index in 0..records.len() {
+            let raw = match records.get(index) {
+                Some(Ok(raw)) => raw,
+                Some(Err(code)) => {
+                    self.task_context.report(self.task.topic(records.input(index)), code);
+                    continue;
+                }
+                None => break,
+            };
+            if self.partition_state().is_halted() {
+                outcome = Err(Halted);
+                break;
+            }
+            if raw.is_in_order() {
+                self.partition_states[raw.input].take(raw.offset);
+            } else {
+                self.partition_states[raw.input].read_up_to(raw.resume());
+            }
+            if !self.task_context.delay.is_zero() {
+                // Earlier records must not wait for this record's delay.
+                outcome = self.rotate_batch(&records, &mut batch).await;
+                if outcome.is_ok() {
+                    outcome = self.wait_until_due(&raw).await;
+                }
+                if outcome.is_err() {
+                    break;
+                }
+            }
+            batch.acks.at(index);
+            outcome = traced!(self.process_span(&raw), self.handle(&raw, records.arrived, &mut batch.acks));
+            if outcome.is_ok() && self.task.take_interruption(&mut self.task_state) {
+                outcome = Box::pin(self.resume(&raw, &records, &mut batch)).await;
+            }
+            if outcome.is_err() {
+                break;
+            }
+            self.count(&raw, &mut batch);
+            if self.should_close(&batch) {
+                outcome = self.rotate_batch(&records, &mut batch).await;
+                if outcome.is_ok() {
+                    outcome = self.wait_for_memory().await;
+                }
+                if outcome.is_err() {
+                    break;
+                }
+            }
+        }
+        self.latency.finish(&self.task_context.metrics);
+        self.quiet.iter_mut().filter(|_| records.has_news()).for_each(IdleTimer::reset);
+        self.task.publish(&mut self.task_state);
+        // A pending reply must not wait for more records.
+        if outcome.is_ok() && self.may_stay_open(&batch) && !batch.acks.is_awaited() {
+            self.open = Some(batch);
+            return Ok(());
+        }
+        self.close(batch).await.and(outcome)
+    }
+
+    /// Whether a batch may stay open for later records. A larger batch writes fewer state changes and partial
+    /// aggregates per key.
+    fn may_stay_open(&self, batch: &PendingBatch) -> bool {
+        self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.joins())
+    }
+
+    /// Completes a successful record, or adds it to the batch if it must wait for acknowledgements.
+    fn count(&mut self, raw: &RawRecord<'_>, batch: &mut PendingBatch) {
+        self.task.consume(raw, &mut self.task_state);
+        let is_done = !batch.acks.is_open() && self.in_flight.is_empty();
+        if is_done && self.task_context.transactions.is_none() && !self.task.is_stateful() && !self.task.needs_ends() {
+            self.partition_states[raw.input].advance_to(raw.offset + 1);
+            self.latency.done();
+        } else {
+            batch.add(raw);
+        }
+    }
+
+    /// Whether the batch should be closed before the next record.
+    fn should_close(&mut self, batch: &PendingBatch) -> bool {
+        let now = self.latency.tried(&self.task_context.metrics);
+        // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
+        (self.task_context.transactions.is_some() && self.task.may_wait())
+            || self.is_full(batch)
+            // The record that a rollback has found is committed at once, so that the next refusal does not undo it.
+            || (self.rollbacks > 0 && self.has_skipped_record)
+            || now.is_some_and(|now| now - batch.started > MAX_BATCH_TIME)
+    }
+
+    /// Processes a record until it succeeds or `on_error` applies.
+    pub(super) async fn handle(
+        &mut self,
+        raw: &RawRecord<'_>,
+        arrived: Instant,
+        acks: &mut AckTracker,
+    ) -> Result<(), Halted> {
+        match self.try_once(raw, 1, acks).await {
+            Ok(()) => {
+                self.succeeded();
+                Ok(())
+            }
+            Err(failure) => Box::pin(self.retry_record(raw, failure, arrived, acks)).await,
+        }
+    }
+
+    /// Waits for a permit to call the handler, if concurrency is limited.
+    pub(super) async fn permit(&self) -> Option<OwnedSemaphorePermit> {
+        // The semaphore is never closed.
+        Arc::clone(self.task_context.permits.as_ref()?).acquire_owned().await.ok()
+    }
+
+    pub(super) async fn try_once(
+        &mut self,
+        raw: &RawRecord<'_>,
+        attempt: u32,
+        acks: &mut AckTracker,
+    ) -> Result<(), Failure> {
+        let _permit = self.permit().await;
+        self.context.set_attempt(attempt);
+        self.partition_states[0].turn();
+        let outcome = {
+            let mut handling = pin!(self.task.process(raw, &self.context, &mut self.task_state, acks));
+            match poll_fn(|context| Poll::Ready(handling.as_mut().poll(context))).await {
+                Poll::Ready(outcome) => outcome,
+                Poll::Pending => {
+                    self.latency.time_individually(&self.task_context.metrics);
+                    handling.await
+                }
+            }
+        };
+        self.partition_states[0].turn();
+        outcome
+    }
+}
