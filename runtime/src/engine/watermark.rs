@@ -1,11 +1,13 @@
 //! Stamps and markers as record headers in an internal topic.
 //!
 //! A data record has the header `topology-origin`. A marker has a null key, a null value and the header
-//! `topology-watermark`. Both values are a version byte followed by Avro `long`s.
+//! `topology-watermark`. If its position is a sum of offsets, it can also have `topology-complete`, which earlier releases ignore.
+//! Each value is a version byte followed by Avro `long`s.
 
 use topology_codec::{Cursor, Decode as _, Encode as _};
 
 use super::RawRecord;
+use crate::record::headers::COMPLETE;
 
 pub(crate) use crate::record::headers::{MARKER, STAMP};
 
@@ -99,13 +101,28 @@ impl Marker {
         [self.hold, self.position, self.is_repeat.into()].iter().for_each(|number: &i64| number.encode(out));
     }
 
+    /// The headers of its record, with a complete position unless that is unknown.
+    pub(crate) fn headers(&self, complete: i64) -> Vec<(&'static str, Vec<u8>)> {
+        let mut headers = vec![(MARKER, Vec::new())];
+        self.write(&mut headers[0].1);
+        if complete != UNKNOWN {
+            write([complete], &mut headers.push_mut((COMPLETE, Vec::new())).1);
+        }
+        headers
+    }
+
     pub(crate) fn read(bytes: &[u8]) -> Option<Self> {
         let [writer, partition, time, lag, hold, position, is_repeat] = read(bytes)?;
         Some(Self { stamp: Stamp::of([writer, partition, time, lag])?, hold, position, is_repeat: is_repeat != 0 })
     }
 }
 
-fn write(numbers: [i64; 4], out: &mut Vec<u8>) {
+/// The complete position of a marker, or unknown: its task has processed all that its sources held when their end offsets had this sum.
+pub(crate) fn complete_position(raw: &RawRecord<'_>) -> i64 {
+    raw.header(COMPLETE).and_then(read).map_or(UNKNOWN, |[position]| position)
+}
+
+fn write<const N: usize>(numbers: [i64; N], out: &mut Vec<u8>) {
     out.push(VERSION);
     numbers.iter().for_each(|number| number.encode(out));
 }
@@ -149,6 +166,20 @@ mod tests {
         assert_eq!(framing(STAMP, &[1, 6, 4, 200, 1, 2]), Framing::Stamped(stamp));
         let marker = Marker { stamp, hold: 5, position: 7, is_repeat: true };
         assert_eq!(framing(MARKER, &[1, 6, 4, 200, 1, 2, 10, 14, 2]), Framing::Marker(marker));
+    }
+
+    #[test]
+    fn a_complete_position_is_optional_and_leaves_the_marker_in_format_1() {
+        let bytes = vec![1, 6, 4, 200, 1, 2, 10, 14, 2];
+        let marker = Marker::read(&bytes).expect("it is of format 1");
+        assert_eq!(marker.headers(UNKNOWN), [(MARKER, bytes.clone())]);
+        assert_eq!(marker.headers(6), [(MARKER, bytes), ("topology-complete", vec![1, 12])]);
+        for complete in [UNKNOWN, 6] {
+            let headers = marker.headers(complete).into_iter().map(|(name, value)| (name.into(), Some(value)));
+            let record = OwnedRecord { headers: headers.collect(), ..OwnedRecord::default() };
+            let raw = RawRecord::given(&record);
+            assert_eq!((Framing::of(&raw), complete_position(&raw)), (Framing::Marker(marker), complete));
+        }
     }
 
     #[test]

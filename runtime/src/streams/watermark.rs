@@ -42,3 +42,6 @@ pub(crate) mod tracker;
 pub use plan::{EventTime, Shuffle, Watermark, Writer};
 
 pub(crate) use crate::engine::watermark::{UNBOUNDED, UNKNOWN};
+
+#[cfg(test)]
+mod tests;

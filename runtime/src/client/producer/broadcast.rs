@@ -16,10 +16,10 @@ pub(crate) struct Broadcast {
     pub(crate) content: BroadcastContent,
 }
 
-/// What a control record carries: a header without a key or a value, or a key and a value.
+/// What a control record carries: headers without a key or a value, or a key and a value.
 #[derive(Debug)]
 pub(crate) enum BroadcastContent {
-    Header { name: &'static str, value: Vec<u8> },
+    Headers(Vec<(&'static str, Vec<u8>)>),
     Keyed { key: Vec<u8>, value: Vec<u8> },
 }
 
@@ -27,7 +27,7 @@ impl Broadcast {
     /// The record for each partition. `topic` is the producer's index for the topic.
     pub(crate) fn records<'a>(&'a self, topic: usize, headers: &'a [Header<'a>]) -> impl Iterator<Item = Outgoing<'a>> {
         let (key, value) = match &self.content {
-            BroadcastContent::Header { .. } => (None, None),
+            BroadcastContent::Headers(_) => (None, None),
             BroadcastContent::Keyed { key, value } => (Some(key.as_slice()), Some(value.as_slice())),
         };
         let record =
@@ -37,7 +37,9 @@ impl Broadcast {
 
     pub(crate) fn headers(&self) -> Vec<Header<'_>> {
         match &self.content {
-            BroadcastContent::Header { name, value } => vec![(name.as_bytes(), Some(value.as_slice()))],
+            BroadcastContent::Headers(headers) => {
+                headers.iter().map(|(name, value)| (name.as_bytes(), Some(value.as_slice()))).collect()
+            }
             BroadcastContent::Keyed { .. } => Vec::new(),
         }
     }

@@ -3,11 +3,15 @@
 //! A busy input may never be at its latest end offset, and one with overlapping transactions never is. It does reach the end of an
 //! earlier snapshot, and that proves as much for the records that were settled in it.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::UNKNOWN;
-use super::ends::{Snapshot, end_of};
+use super::ends::{Offsets, Snapshot, end_of};
 use super::plan::Plan;
+
+/// How many snapshots an input that is behind remembers. It skips later ones until it has reached some.
+const MAX_PENDING: usize = 128;
 
 /// What a snapshot says about the inputs of one task. A record is settled if it was written at least `max_producer_delay` before the
 /// snapshot was taken.
@@ -19,18 +23,21 @@ pub(super) struct Settled {
     pub(super) ends: Vec<Option<i64>>,
     /// For each input, the latest event time of a settled record in any partition of its topic, as far as it is known.
     pub(super) peers: Vec<i64>,
+    /// End offsets that were all received before the snapshot was requested. Its own can be from slightly different moments.
+    pub(super) earlier: Option<Arc<Offsets>>,
     /// The wall-clock time by which the settled records were written.
     written_by: Option<i64>,
     is_fixed: bool,
 }
 
 impl Settled {
-    pub(super) fn of(snapshot: &Snapshot, plan: &Plan, partition: i32) -> Self {
+    pub(super) fn of(snapshot: &Snapshot, previous: Option<&Snapshot>, plan: &Plan, partition: i32) -> Self {
         let topics = || plan.inputs.iter().map(|input| input.schemas.topic);
         Self {
             at: snapshot.at,
             ends: topics().map(|topic| end_of(&snapshot.settled, topic, partition)).collect(),
             peers: topics().map(|topic| snapshot.peers.get(topic).copied().unwrap_or(UNKNOWN)).collect(),
+            earlier: previous.filter(|_| !snapshot.is_fixed).map(|previous| Arc::clone(&previous.latest)),
             written_by: snapshot.written_by,
             is_fixed: snapshot.is_fixed,
         }
@@ -49,20 +56,16 @@ impl Settled {
     }
 }
 
-/// How positions compare with the end of a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Positions {
-    /// They are offsets of one partition.
-    Offsets,
-    /// They are sums of offsets. One term can exceed its end while another falls short, so only the latest end can be reached.
-    Sums,
+/// The oldest of the snapshots that several inputs have reached, if each has reached one.
+pub(super) fn oldest<'s>(reached: impl Iterator<Item = Option<&'s Settled>>) -> Option<&'s Settled> {
+    reached.min_by_key(|settled| settled.map(|settled| settled.at))?
 }
 
 #[derive(Debug, Default)]
 pub(super) struct CatchUp {
     latest: Option<Goal>,
-    /// An earlier snapshot, which stays the goal until it is reached.
-    pending: Option<Goal>,
+    /// The snapshots that are not reached yet, with increasing ends.
+    pending: VecDeque<Goal>,
     reached: Option<Arc<Settled>>,
 }
 
@@ -80,21 +83,22 @@ impl CatchUp {
             *self = Self::default();
         }
         self.latest = end.map(|end| Goal { end, settled: Arc::clone(settled) });
+        let Some(latest) = &self.latest else { return };
+        while self.pending.pop_back_if(|pending| pending.end >= latest.end).is_some() {}
+        if self.pending.len() < MAX_PENDING {
+            self.pending.push_back(latest.clone());
+        }
     }
 
     /// Notes that the input is processed up to `position`.
-    pub(super) fn advance(&mut self, position: i64, positions: Positions) {
-        let Some(latest) = self.latest.as_ref().filter(|_| !self.is_current()) else { return };
-        if position == latest.end {
-            (self.reached, self.pending) = (Some(Arc::clone(&latest.settled)), None);
-        } else if positions == Positions::Offsets {
-            // A position beyond the latest end can be from before the topic was recreated.
-            if let Some(pending) = self.pending.take_if(|pending| (pending.end..=latest.end).contains(&position)) {
-                self.reached = Some(pending.settled);
-            }
-            if self.pending.as_ref().is_none_or(|pending| pending.end > latest.end) {
-                self.pending = Some(latest.clone());
-            }
+    pub(super) fn advance(&mut self, position: i64) {
+        // A position beyond the latest end can be from before the topic was recreated.
+        let Some(latest) = self.latest.as_ref().filter(|latest| position <= latest.end) else { return };
+        while let Some(goal) = self.pending.pop_front_if(|goal| goal.end <= position) {
+            self.reached = Some(goal.settled);
+        }
+        if position == latest.end && !self.is_current() {
+            self.reached = Some(Arc::clone(&latest.settled));
         }
     }
 
@@ -124,12 +128,13 @@ mod tests {
     use super::*;
 
     /// The snapshot that is reached after each pair of an end offset and a position.
-    fn reached(steps: &[(i64, i64)], positions: Positions) -> Vec<Option<i64>> {
+    fn reached(steps: &[(i64, i64)]) -> Vec<Option<i64>> {
         let mut catch_up = CatchUp::default();
         let step = |(at, (end, position)): (i64, &(i64, i64))| {
-            let settled = Settled { at, ends: Vec::new(), peers: Vec::new(), written_by: None, is_fixed: false };
+            let settled =
+                Settled { at, ends: Vec::new(), peers: Vec::new(), earlier: None, written_by: None, is_fixed: false };
             catch_up.observe(&Arc::new(settled), Some(*end));
-            catch_up.advance(*position, positions);
+            catch_up.advance(*position);
             catch_up.reached().map(|settled| settled.at)
         };
         (0..).zip(steps).map(step).collect()
@@ -138,13 +143,12 @@ mod tests {
     #[test]
     fn an_input_that_is_never_at_its_end_reaches_earlier_snapshots() {
         let steps = [(10, 5), (20, 8), (30, 15), (40, 25), (50, 35), (50, 50)];
-        assert_eq!(reached(&steps, Positions::Offsets), [None, None, Some(0), Some(0), Some(2), Some(5)]);
-        assert_eq!(reached(&steps, Positions::Sums), [None, None, None, None, None, Some(5)]);
+        assert_eq!(reached(&steps), [None, None, Some(0), Some(1), Some(2), Some(5)]);
     }
 
     #[test]
     fn a_position_in_a_deleted_topic_reaches_nothing_in_its_successor() {
         let steps = [(900, 900), (5, 900), (8, 900), (9, 6)];
-        assert_eq!(reached(&steps, Positions::Offsets), [Some(0), Some(0), Some(0), Some(1)]);
+        assert_eq!(reached(&steps), [Some(0), Some(0), Some(0), Some(1)]);
     }
 }

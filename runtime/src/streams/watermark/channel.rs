@@ -1,8 +1,9 @@
 //! The records of one upstream task in one partition of a shuffle.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use super::catch_up::{CatchUp, Positions, Settled};
+use super::catch_up::{CatchUp, Settled};
 use super::recency::Recency;
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::queue::merged::Kind;
@@ -55,6 +56,8 @@ pub(super) struct Queued {
     pub(super) time: i64,
     pub(super) watermark: i64,
     pub(super) kind: Kind,
+    /// The complete position of a marker that has one, or unknown.
+    pub(super) complete: i64,
     pub(super) record: Option<Box<OwnedRecord>>,
 }
 
@@ -84,6 +87,10 @@ pub(super) struct Channel {
     pub(super) gap: Option<i64>,
     /// None for a task that the flow does not have, which nothing waits for.
     pub(super) upstream: Option<UpstreamTask>,
+    /// If positions are sums: one up to which its task has processed every source partition, or unknown.
+    complete: i64,
+    /// The position when the last snapshot was observed.
+    observed: Option<i64>,
     pub(super) catch_up: CatchUp,
     pub(super) recency: Recency,
 }
@@ -93,7 +100,8 @@ pub(super) struct Channel {
 pub(super) struct UpstreamTask {
     /// The topic that it reads.
     pub(super) topic: &'static str,
-    pub(super) positions: Positions,
+    /// Whether its position is a sum of offsets of partitions that can still grow.
+    pub(super) is_summing: bool,
 }
 
 impl Channel {
@@ -106,14 +114,26 @@ impl Channel {
             bytes: 0,
             gap: None,
             upstream: None,
+            complete: UNKNOWN,
+            observed: None,
             catch_up: CatchUp::default(),
             recency: Recency::after(progress.next),
         }
     }
 
+    /// Takes a new snapshot, in which the input of its task ends at `end`.
+    pub(super) fn observe(&mut self, upstream: UpstreamTask, settled: &Arc<Settled>, end: Option<i64>) {
+        self.upstream = Some(upstream);
+        // No term of a sum that was known before the snapshot exceeds its end, so if the sums are equal, none falls short either.
+        let before = self.observed.replace(self.released.position);
+        self.complete = end.filter(|_| before == end).unwrap_or(self.complete);
+        self.catch_up.observe(settled, end);
+        self.note_progress();
+    }
+
     /// Moves past the item that has left the queue.
     #[inline]
-    pub(super) fn release(&mut self, offset: i64, kind: &Kind) {
+    pub(super) fn release(&mut self, offset: i64, kind: &Kind, complete: i64) {
         let before = self.released.time;
         self.released.pass(offset, kind);
         let has_advanced = self.released.time > before;
@@ -121,14 +141,15 @@ impl Channel {
             self.recency.pass(offset, has_advanced);
         }
         if let Kind::Marker(_) = kind {
+            self.complete = complete;
             self.note_progress();
         }
     }
 
     /// Compares the position of its task with the snapshots.
-    pub(super) fn note_progress(&mut self) {
+    fn note_progress(&mut self) {
         if let Some(upstream) = self.upstream {
-            self.catch_up.advance(self.released.position, upstream.positions);
+            self.catch_up.advance(if upstream.is_summing { self.complete } else { self.released.position });
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::UNKNOWN;
-use super::catch_up::{CatchUp, Positions, Settled};
+use super::catch_up::{CatchUp, Settled};
 use super::plan::InputPlan;
 use super::recency::Recency;
 use super::skew::SkewGuard;
@@ -44,7 +44,9 @@ pub(super) struct Direct {
     latest: i64,
     latest_row: i64,
     pub(super) recency: Recency,
+    /// The snapshots up to which it is read, and those up to which its items are released.
     pub(super) catch_up: CatchUp,
+    pub(super) processed: CatchUp,
     /// The latest snapshot.
     settled: Option<Arc<Settled>>,
     horizon: EventTimeLimit,
@@ -78,6 +80,7 @@ impl Direct {
             latest_row: UNKNOWN,
             recency: Recency::after(0),
             catch_up: CatchUp::default(),
+            processed: CatchUp::default(),
             settled: None,
             horizon,
             skew,
@@ -87,6 +90,10 @@ impl Direct {
     /// Takes a new snapshot, in which the partition ends at `end`.
     pub(super) fn observe(&mut self, settled: &Arc<Settled>, end: Option<i64>) {
         self.catch_up.observe(settled, end);
+        self.processed.observe(settled, end);
+        if let Some((position, end)) = self.position.zip(end) {
+            self.processed.advance(position.min(end));
+        }
         self.settled = Some(Arc::clone(settled));
     }
 
@@ -211,7 +218,7 @@ impl Direct {
         // The queue of a test has no offset for its end.
         let read = if self.is_at_end { self.end.or(Some(i64::MAX)) } else { self.end };
         if let Some((read, end)) = read.max(self.position).max(buffered).zip(self.catch_up.end()) {
-            self.catch_up.advance(read.min(end), Positions::Offsets);
+            self.catch_up.advance(read.min(end));
         }
     }
 

@@ -140,6 +140,18 @@ impl Declared {
     pub(super) fn shuffle(&self, topic: &str) -> Option<&Shuffle> {
         self.shuffles.iter().find(|shuffle| shuffle.topic == topic)
     }
+
+    /// Whether the position of a writer is a sum of offsets, and not the offset of one source partition.
+    pub(super) fn is_summing(&self, writer: &Writer) -> bool {
+        !matches!(writer.inputs, [topic] if self.shuffle(topic).is_none())
+    }
+
+    /// Whether the records of a topic reach a table that is looked up, directly or through shuffles.
+    fn feeds_table(&self, topic: &str) -> bool {
+        let is_fed = |shuffle: &&Shuffle| shuffle.writers.iter().any(|writer| writer.inputs.contains(&topic));
+        self.tables.contains(&topic)
+            || self.shuffles.iter().filter(is_fed).any(|shuffle| self.feeds_table(shuffle.topic))
+    }
 }
 
 impl fmt::Debug for Declared {
@@ -165,6 +177,8 @@ pub(super) struct InputPlan {
     pub(super) extractor: Option<Extractor>,
     /// Whether records look up a table that it updates.
     pub(super) is_table: bool,
+    /// The same, in this task or downstream.
+    pub(super) feeds_table: bool,
     /// Among records of the same event time, those of the lowest rank come first.
     pub(super) rank: usize,
     /// The inputs that must have reached the event time of a record before it is processed, this one included.
@@ -202,6 +216,8 @@ pub(super) struct StagePlan {
 pub(super) struct OutputPlan {
     pub(super) topic: &'static str,
     pub(super) writer: u32,
+    /// Its writer, if the position of that is a sum.
+    pub(super) summing: Option<Writer>,
     pub(super) upstream: Upstream,
     pub(super) is_timed: bool,
 }
@@ -237,7 +253,14 @@ impl Plan {
         let output = |shuffle: &Shuffle| {
             let writer = shuffle.writers.iter().find(|writer| topics.contains(&writer.topic()))?;
             let upstream = upstream(writer.inputs, writer.after);
-            Some(OutputPlan { topic: shuffle.topic, writer: writer.id(), upstream, is_timed: shuffle.is_timed })
+            let summing = declared.is_summing(writer).then_some(*writer);
+            Some(OutputPlan {
+                topic: shuffle.topic,
+                writer: writer.id(),
+                summing,
+                upstream,
+                is_timed: shuffle.is_timed,
+            })
         };
         let outputs: Vec<OutputPlan> = declared.shuffles.iter().filter_map(output).collect();
         let stages: Vec<StagePlan> = watermarks.iter().map(stage).collect();
@@ -251,6 +274,7 @@ impl Plan {
                 writers: declared.shuffle(topic).map(|shuffle| shuffle.writers),
                 extractor: declared.extractors.iter().find(|(of, _)| *of == topic).map(|(_, time)| Arc::clone(time)),
                 is_table,
+                feeds_table: declared.feeds_table(topic),
                 rank: declared.tables.iter().position(|table| *table == topic).unwrap_or(usize::MAX),
                 waits: positions(waits, &topics),
                 is_reported: fed().next().is_some(),

@@ -20,6 +20,8 @@ pub(crate) struct Report {
     waits: Mutex<Vec<Wait>>,
     /// The event time at which a stage next has something to emit.
     pub(super) due: AtomicI64,
+    /// By output, the complete position for its next marker, or unknown.
+    pub(super) complete: Vec<AtomicI64>,
 }
 
 impl Report {
@@ -28,7 +30,8 @@ impl Report {
             plan.inputs.iter().map(|input| Some(Holder { watermark: UNKNOWN, topic: input.schemas.topic, partition }));
         let watermarks = plan.stages.iter().map(|_| AtomicI64::new(UNKNOWN)).collect();
         let (holders, due) = (Mutex::new(holders.collect()), AtomicI64::new(UNBOUNDED));
-        Self { plan: Arc::clone(plan), partition, watermarks, holders, waits: Mutex::default(), due }
+        let complete = plan.outputs.iter().map(|_| AtomicI64::new(UNKNOWN)).collect();
+        Self { plan: Arc::clone(plan), partition, watermarks, holders, waits: Mutex::default(), due, complete }
     }
 
     pub(super) fn set_waits(&self, waits: Vec<Wait>) {

@@ -3,9 +3,11 @@
 //! An item is released once every input that it waits for has reached its event time, or can no longer receive anything earlier
 //! within `max_producer_delay`.
 //!
+//! * `completion`: up to where the task has processed all its sources, for its markers.
 //! * `idle`: whether the task is idle, and how it then follows the other partitions.
 //! * `waits`: reports what the task waits for.
 
+mod completion;
 mod idle;
 mod waits;
 
@@ -102,7 +104,7 @@ impl Sequencer {
         let latest = self.snapshots.borrow_and_update().clone().filter(|_| self.plan.needs_snapshots());
         let is_known = |latest: &Arc<Snapshot>| self.snapshot.as_ref().is_some_and(|known| Arc::ptr_eq(known, latest));
         let Some(snapshot) = latest.filter(|latest| !is_known(latest)) else { return false };
-        let settled = Arc::new(Settled::of(&snapshot, &self.plan, self.partition));
+        let settled = Arc::new(Settled::of(&snapshot, self.snapshot.as_deref(), &self.plan, self.partition));
         for (input, plan) in self.inputs.iter_mut().zip(&self.plan.inputs) {
             match &mut input.reader {
                 Reader::Direct(direct) => {
@@ -114,6 +116,7 @@ impl Sequencer {
             }
         }
         self.snapshot = Some(snapshot);
+        self.report_completion();
         true
     }
 
@@ -207,8 +210,9 @@ impl Sequencer {
         }
         // A stream that still receives earlier records holds back the others. A table can do that forever, because its rows can have
         // any time.
-        let is_table = self.plan.inputs[input].is_table;
-        self.is_settled(candidate, input, if is_table { direct.catch_up.reached() } else { direct.idle_in() })
+        let plan = &self.plan.inputs[input];
+        let yields = plan.is_table || (plan.feeds_table && !plan.has_clock);
+        self.is_settled(candidate, input, if yields { direct.catch_up.reached() } else { direct.idle_in() })
     }
 
     #[inline]

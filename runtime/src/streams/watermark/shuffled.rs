@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::catch_up::{Positions, Settled};
+use super::catch_up::{Settled, oldest};
 use super::channel::{self, Channel, Progress, Queued, UpstreamTask};
 use super::checkpoint::InputProgress;
 use super::ends::{self, Ends, Snapshot};
@@ -37,8 +37,8 @@ pub(super) struct Shuffled {
     topic: &'static str,
     /// Its index among the inputs of the task.
     input: usize,
-    /// Whether it updates a table that is looked up, and advances no clock. A channel then yields to settled records even while it is active.
-    is_table: bool,
+    /// Whether it feeds a table that is looked up, and advances no clock. A channel then yields to settled records even while it is active.
+    yields: bool,
     /// The first one has the records without a stamp.
     channels: Vec<Channel>,
     /// The buffered bytes of all channels, and their limit.
@@ -116,7 +116,7 @@ impl Shuffled {
             record_queue,
             topic: plan.schemas.topic,
             input,
-            is_table: plan.is_table && !plan.has_clock,
+            yields: plan.feeds_table && !plan.has_clock,
             channels: vec![Channel::new(Progress::new(TaskId::UNSTAMPED))],
             bytes: 0,
             limit,
@@ -150,14 +150,11 @@ impl Shuffled {
         }
         self.has_snapshot = true;
         for writer in writers {
-            let is_one_partition = matches!(writer.inputs, [topic] if ends.declared.shuffle(topic).is_none());
-            let positions = if is_one_partition { Positions::Offsets } else { Positions::Sums };
+            let is_summing = !snapshot.is_fixed && ends.declared.is_summing(writer);
+            let upstream = UpstreamTask { topic: writer.topic(), is_summing };
             for (task, partition) in (0..ends::tasks(&snapshot.latest, writer)).zip(0..) {
                 let index = self.channel(TaskId { writer: writer.id(), partition });
-                let channel = &mut self.channels[index];
-                channel.upstream = Some(UpstreamTask { topic: writer.topic(), positions });
-                channel.catch_up.observe(settled, ends.final_position(&snapshot.latest, writer, task));
-                channel.note_progress();
+                self.channels[index].observe(upstream, settled, ends.final_position(&snapshot.latest, writer, task));
             }
         }
     }
@@ -265,7 +262,8 @@ impl Shuffled {
             watermark::warn_unknown(self.topic, raw);
         }
         let record = kind.is_record().then(|| Box::new(raw.to_given(crate::record::headers::STAMP)));
-        let queued = Queued { offset: raw.offset, time, watermark, kind, record };
+        let complete = if record.is_none() { watermark::complete_position(raw) } else { UNKNOWN };
+        let queued = Queued { offset: raw.offset, time, watermark, kind, complete, record };
         let size = queued.size();
         (channel.bytes, self.bytes) = (channel.bytes + size, self.bytes + size);
         channel.queue.push_back(queued);
@@ -303,7 +301,7 @@ impl Shuffled {
 
     fn summarize(&mut self) {
         let unknown = if self.has_snapshot { UNBOUNDED } else { UNKNOWN };
-        let (awaited, bound, mut oldest) = ([unknown; 2], [Bound::at(unknown); 2], i64::MAX);
+        let (awaited, bound, mut earliest) = ([unknown; 2], [Bound::at(unknown); 2], i64::MAX);
         let mut summary = Summary { head: None, awaited, bound, oldest_idle: None };
         for (index, channel) in self.channels.iter().enumerate() {
             let (watermark, counts) = match channel.queue.front() {
@@ -325,8 +323,8 @@ impl Shuffled {
                     }
                     if let Some(settled) = idle {
                         summary.bound[1].hold = summary.bound[1].hold.min(channel.released.hold);
-                        if settled.at < oldest {
-                            (summary.oldest_idle, oldest) = (Some(index), settled.at);
+                        if settled.at < earliest {
+                            (summary.oldest_idle, earliest) = (Some(index), settled.at);
                         }
                     }
                     (channel.released.watermark, counts)
@@ -346,7 +344,7 @@ impl Shuffled {
     /// The snapshot whose settled records may go ahead of an empty channel.
     #[inline]
     fn yields_in<'c>(&self, channel: &'c Channel) -> Option<&'c Settled> {
-        if self.is_table {
+        if self.yields {
             channel.catch_up.reached().filter(|_| channel.is_empty())
         } else {
             channel.idle_in(self.input)
@@ -366,8 +364,8 @@ impl Shuffled {
         let queued = channel.queue.pop_front()?;
         let size = queued.size();
         (channel.bytes, self.bytes) = (channel.bytes - size, self.bytes - size);
-        let (Queued { offset, time, kind, record, .. }, is_empty) = (queued, channel.queue.is_empty());
-        channel.release(offset, &kind);
+        let (Queued { offset, time, kind, complete, record, .. }, is_empty) = (queued, channel.queue.is_empty());
+        channel.release(offset, &kind, complete);
         let resume = self.position().unwrap_or(offset + 1);
         self.cursor.committed = resume;
         if is_empty {
@@ -380,10 +378,10 @@ impl Shuffled {
 
     /// The offset of the oldest record that has not been released.
     pub(super) fn position(&self) -> Option<i64> {
-        let oldest = |channel: &Channel| channel.queue.front().map(|first| first.offset).or(channel.gap);
+        let first = |channel: &Channel| channel.queue.front().map(|first| first.offset).or(channel.gap);
         // A later seek can return to the last record, so that must not be deleted.
         let cursor = if self.cursor.has_gaps { self.cursor.last } else { self.read_up_to() };
-        self.channels.iter().filter_map(oldest).chain(cursor).min()
+        self.channels.iter().filter_map(first).chain(cursor).min()
     }
 
     /// The offset after everything that was read.
@@ -402,10 +400,10 @@ impl Shuffled {
         self.channels.iter().map(|channel| channel.recency.active_until).max().unwrap_or_default()
     }
 
-    /// Whether every upstream task has caught up with a snapshot that satisfies `is_recent`.
-    pub(super) fn has_reached(&self, is_recent: impl Fn(&Settled) -> bool) -> bool {
-        let mut channels = self.channels.iter().filter(|channel| channel.upstream.is_some());
-        self.has_snapshot && channels.all(|channel| channel.catch_up.reached().is_some_and(&is_recent))
+    /// The newest snapshot that every upstream task has caught up with.
+    pub(super) fn reached(&self) -> Option<&Settled> {
+        let channels = self.channels.iter().filter(|channel| channel.upstream.is_some());
+        oldest(channels.map(|channel| channel.catch_up.reached()))
     }
 
     /// The upstream task that an item of this event time waits for. One with unread input comes first, because that wait has no limit.

@@ -38,7 +38,7 @@ struct Run {
 
 impl SkewGuard {
     pub(super) fn new(plan: &InputPlan, partition: i32, limit: i64, metrics: &Arc<Metrics>) -> Self {
-        let (topic, keeps_time) = (plan.schemas.topic, !plan.has_clock && !plan.is_table);
+        let (topic, keeps_time) = (plan.schemas.topic, !plan.has_clock && !plan.feeds_table);
         metrics.expect_ahead(topic);
         Self { topic, partition, limit, now: 0, keeps_time, run: None, metrics: Arc::clone(metrics) }
     }

@@ -34,7 +34,7 @@ impl Sequencer {
             // A table only has to be ahead of the streams.
             _ if !plan.advances_time && self.candidate(index).is_some() => true,
             Reader::Direct(direct) if !plan.advances_time => direct.catch_up.reached().is_some_and(has_streams),
-            Reader::Shuffled(shuffled) if !plan.advances_time => shuffled.has_reached(has_streams),
+            Reader::Shuffled(shuffled) if !plan.advances_time => shuffled.reached().is_some_and(has_streams),
             Reader::Direct(direct) => {
                 direct.is_at_end && direct.next_time().is_none() && (is_alone || direct.idle_in().is_some())
             }

@@ -1,8 +1,10 @@
 //! The markers that a task broadcasts to its downstream tasks.
 
+use std::sync::atomic::Ordering;
+
 use super::{Tracker, hold};
 use crate::client::producer::{Broadcast, BroadcastContent};
-use crate::engine::watermark::{MARKER, Marker};
+use crate::engine::watermark::Marker;
 use crate::streams::erased::AnyState;
 use crate::streams::watermark::UNBOUNDED;
 
@@ -57,16 +59,16 @@ impl Tracker {
         }
         self.has_news.fill(false);
         let mut broadcasts = Vec::new();
-        let outputs = self.outputs.iter_mut().zip(&self.plan.outputs);
-        for ((output, plan), (marker, is_repeat)) in outputs.zip(markers) {
-            let (partitions, mut value) = (snapshot.writable.get(plan.topic).copied().unwrap_or_default(), Vec::new());
-            Marker { is_repeat, ..marker }.write(&mut value);
+        let outputs = self.outputs.iter_mut().zip(&self.plan.outputs).zip(&self.report.complete);
+        for (((output, plan), complete), (marker, is_repeat)) in outputs.zip(markers) {
+            let partitions = snapshot.writable.get(plan.topic).copied().unwrap_or_default();
+            let headers = Marker { is_repeat, ..marker }.headers(complete.load(Ordering::Relaxed));
             output.sent = Some(Sent { marker, partitions, at: Some(snapshot.at) });
             broadcasts.push(Broadcast {
                 topic: plan.topic,
                 partitions: 0..i32::try_from(partitions).unwrap_or(i32::MAX),
                 sender: (plan.writer, self.partition),
-                content: BroadcastContent::Header { name: MARKER, value },
+                content: BroadcastContent::Headers(headers),
             });
         }
         broadcasts
