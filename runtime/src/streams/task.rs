@@ -58,6 +58,8 @@ pub(super) struct StreamTask {
 pub(crate) struct StreamTaskState {
     stores: Checkpointed,
     tracker: Tracker,
+    /// Whether a store has a clock that follows no watermark.
+    has_own_clock: bool,
     checkpoint: TaskCheckpoint,
     /// The partition count of its state, if it is a processor's on a cluster.
     placement: Option<Placement>,
@@ -141,8 +143,11 @@ impl Task for StreamTask {
         let waiting = RestoreInProgress::begin(&self.resources.changelogs);
         let (mut output, marks) = (self.resources.engine.output(), RestorePositions::new());
         let mut stores = Checkpointed::new(self.state_type);
-        let mut has_clock = false;
-        stores.state.each(&mut |_, store| has_clock |= store.has_clock());
+        let (mut has_clock, mut has_own_clock) = (false, false);
+        stores.state.each(&mut |_, store| {
+            has_clock |= store.has_clock();
+            has_own_clock |= store.has_own_clock();
+        });
         if has_clock {
             output.horizon = self.resources.horizon;
         }
@@ -150,6 +155,7 @@ impl Task for StreamTask {
         StreamTaskState {
             stores,
             tracker,
+            has_own_clock,
             checkpoint: TaskCheckpoint::default(),
             placement: None,
             checked_inputs: Vec::new(),
@@ -234,7 +240,7 @@ impl Task for StreamTask {
             failed => failed,
         };
         let is_interrupted = task_state.tracker.is_interrupted();
-        self.settle(task_state, outcome)?;
+        self.settle(Some(raw), task_state, outcome)?;
         if is_interrupted && task_state.stores.check_disks().is_ok() {
             task_state.output.enrichment.is_retained = true;
         }
@@ -318,7 +324,7 @@ impl StreamTask {
             }
             Err(failure) => Err(failure),
         };
-        self.settle(task_state, outcome).map(|()| true)
+        self.settle(None, task_state, outcome).map(|()| true)
     }
 
     /// Runs expressions with their settings, and turns a panic into the failure of its record.
@@ -331,7 +337,12 @@ impl StreamTask {
 
     /// Commits the changes of a step that succeeded, or rolls them back.
     #[inline]
-    fn settle(&self, task_state: &mut StreamTaskState, outcome: Result<(), Failure>) -> Result<(), Failure> {
+    fn settle(
+        &self,
+        raw: Option<&RawRecord<'_>>,
+        task_state: &mut StreamTaskState,
+        outcome: Result<(), Failure>,
+    ) -> Result<(), Failure> {
         if let Err(failure) = outcome {
             let failure = of_timer(&mut task_state.stores.state, failure);
             task_state.tracker.roll_back(&mut task_state.stores.state);
@@ -339,6 +350,10 @@ impl StreamTask {
             return if task_state.stores.check_disks().is_ok() { Err(failure) } else { Ok(()) };
         }
         task_state.output.count_drops(&self.resources.engine.metrics);
+        if task_state.has_own_clock {
+            let record = raw.map(|raw| (raw, task_state.output.time_of_record()));
+            task_state.tracker.hold_clocks(record, &mut task_state.stores.state);
+        }
         task_state.tracker.commit(&mut task_state.stores.state);
         Ok(())
     }

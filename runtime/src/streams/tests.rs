@@ -2,6 +2,7 @@
 //!
 //! The harness starts a new task after every record, so each test also covers the restore of state.
 
+mod fast_clocks;
 mod rules;
 mod simulation;
 mod watermarks;

@@ -76,6 +76,13 @@ impl TestState for StreamState {
 
 #[cfg(test)]
 impl Harness {
+    /// A harness that compares event times with the wall clock, as a service does.
+    pub(crate) fn with_wall_clock(processor: Processor) -> Self {
+        let config = OfflineConfig { horizon: crate::record::time::EventTimeLimit::ONE_DAY, ..OfflineConfig::TEST };
+        let OfflineProcessor { application, state } = processor.into_offline(Producer::in_memory, config);
+        Self::new(application, Some(Box::new(StreamState { shared: state, global_rows: Vec::new() })), &BTreeMap::new())
+    }
+
     fn shared(&self) -> &OfflineState {
         let state: &dyn std::any::Any = self.state.as_deref().expect("it is a processor");
         &state.downcast_ref::<StreamState>().expect("there is no other state").shared

@@ -1,8 +1,9 @@
 //! A versioned table: one value for each key and time.
 //!
 //! A lookup returns the row that was valid at the record's event time, even if the record is late. Old versions are
-//! retained for the table's history, measured in its own stream time. The latest row of a key is stored however old it
-//! is, and never expires. The versions of a key expire in order, so a lookup finds the right version or none.
+//! retained for the table's history, measured in its own stream time, which rows that are ahead of the wall clock do not advance.
+//! The latest row of a key is stored however old it is, and never expires. The versions of a key expire in order, so a lookup finds the
+//! right version or none.
 //!
 //! Stages that retain the prices of one day, and use the price at the time of each order:
 //!
@@ -195,6 +196,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.store.attach(disk, 1)
+    }
+
+    fn has_own_clock(&self) -> bool {
+        true
+    }
+
+    fn hold_clock(&mut self, limit: i64, time: i64) {
+        self.store.hold_clock(limit, time);
     }
 
     fn has_dated_values(&self) -> bool {

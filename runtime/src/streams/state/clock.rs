@@ -25,6 +25,19 @@ impl Clock {
         self.now
     }
 
+    /// See [`Store::hold_clock`](super::store::Store::hold_clock).
+    pub(crate) fn hold(&mut self, limit: i64, time: i64) {
+        if self.now > limit {
+            self.now = self.before.max(time);
+        }
+    }
+
+    /// The timestamp of the changelog record for a value of this time. A restore takes the clock from it, unless a checkpoint has the
+    /// watermark, so a value that is ahead must not raise it. The client replaces a timestamp that is not positive.
+    pub(crate) fn timestamp(self, time: i64) -> i64 {
+        self.now.max(if self.follows_watermark { time } else { time.min(1) })
+    }
+
     /// Advances to a watermark. From now on records do not move the clock.
     pub(crate) fn advance(&mut self, watermark: i64) {
         (self.now, self.follows_watermark) = (self.now.max(watermark), true);

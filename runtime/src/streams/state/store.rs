@@ -87,6 +87,16 @@ pub trait Store: Send + Sync + fmt::Debug {
         true
     }
 
+    /// Whether its own records advance its stream time, even in a flow with watermarks.
+    #[doc(hidden)]
+    fn has_own_clock(&self) -> bool {
+        false
+    }
+
+    /// If the record in flight has advanced such a clock beyond `limit`, lets it advance only to `time` instead.
+    #[doc(hidden)]
+    fn hold_clock(&mut self, _limit: i64, _time: i64) {}
+
     /// Its stream time, if it has entries that can become due.
     #[doc(hidden)]
     fn now(&self) -> Option<i64> {

@@ -148,7 +148,7 @@ fn entry<'e, P: SortKey, V>(
     (place, entry)
 }
 
-/// A changelog value, prefixed with its age. The timestamp of the changelog record itself is the stream time.
+/// A changelog value, prefixed with its age, which can be negative. The timestamp of the changelog record itself is the stream time.
 struct Dated<'a, V>(i64, &'a V);
 
 impl<V: Encode> Encode for Dated<'_, V> {
@@ -217,6 +217,10 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     /// Observes the event time of a record. Returns the stream time.
     pub(crate) fn pass(&mut self, time: i64) -> i64 {
         self.clock.pass(time)
+    }
+
+    pub(crate) fn hold_clock(&mut self, limit: i64, time: i64) {
+        self.clock.hold(limit, time);
     }
 
     pub(crate) fn advance(&mut self, watermark: i64) {
@@ -333,7 +337,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
                 self.key.clear();
                 self.key.extend_from_slice(self.interner.key(place.0));
                 place.1.write(&mut self.key);
-                let now = self.clock.now().max(entry.time);
+                let now = self.clock.timestamp(entry.time);
                 let value = entry.value.as_ref().map(|value| {
                     self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
                     self.value.as_slice()
@@ -378,7 +382,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             self.key.clear();
             self.key.extend_from_slice(self.interner.key(number));
             place.write(&mut self.key);
-            let now = self.clock.now().max(entry.time);
+            let now = self.clock.timestamp(entry.time);
             self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
             sink(&self.key, Some(&self.value), now);
         }

@@ -3,6 +3,7 @@
 //! A watermark advances from one due time to the next, never past the due time of an upstream stage. So delayed records are emitted
 //! in the same order, however far a single step of the input jumps.
 
+mod history;
 mod markers;
 mod pacer;
 mod restore;
@@ -54,6 +55,8 @@ pub(crate) struct Tracker {
     metrics: Arc<Metrics>,
     /// For the input of a task without a sequencer.
     skew: Option<SkewGuard>,
+    /// A recent reading of the wall clock, plus `max_clock_skew`.
+    skew_limit: i64,
     /// For each input, whether it has shown a new source record since the last markers.
     has_news: Vec<bool>,
     /// The stage that fired last.
@@ -106,16 +109,21 @@ impl Tracker {
             horizon: *horizon,
             metrics: Arc::clone(&engine.metrics),
             skew: None,
+            skew_limit: UNKNOWN,
             has_news: vec![false; plan.inputs.len()],
             fired: "",
             pacer: Pacer::UNLIMITED,
         }
     }
 
-    /// A new guard for an input. A test may use any time.
+    /// In milliseconds. A test may use any time.
+    fn max_clock_skew(&self) -> i64 {
+        if self.horizon.is_unlimited() { i64::MAX } else { self.ends.declared.limits.clock_skew }
+    }
+
+    /// A new guard for an input.
     pub(super) fn skew_guard(&self, input: usize) -> SkewGuard {
-        let limit = if self.horizon.is_unlimited() { i64::MAX } else { self.ends.declared.limits.clock_skew };
-        SkewGuard::new(&self.plan.inputs[input], self.partition, limit, &self.metrics)
+        SkewGuard::new(&self.plan.inputs[input], self.partition, self.max_clock_skew(), &self.metrics)
     }
 
     /// The time by which a record advances the watermarks of a task without a sequencer.

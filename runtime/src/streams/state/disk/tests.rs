@@ -193,6 +193,33 @@ fn a_versioned_table_on_disk_equals_one_in_memory() {
     compare("versions", || VersionedTable::new(1, 60), apply, rows);
 }
 
+#[test]
+fn a_row_that_is_ahead_keeps_its_time_and_advances_no_restored_clock() {
+    let (folder, new) = (Folder::new("ahead", 1), || VersionedTable::<Utf8, i64>::new(1, 10));
+    let (mut table, mut log) = (new(), Vec::new());
+    let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");
+    for (key, time) in [("salt", 9000), ("tea", 20), ("tea", 25), ("rice", 9000)] {
+        table.change(key, time, Some(time));
+        table.hold_clock(100, i64::MIN);
+        table.keep();
+        commit(&mut table, &mut log);
+    }
+    local.seal(&mut table, Some(at(log.len()))).flush();
+    drop((local, table));
+    let (mut on_disk, mut in_memory) = (new(), new());
+    let (_local, from) = folder.open(&mut on_disk, log.len()).expect("nothing is damaged");
+    assert_eq!(from, Some(log.len()));
+    restore(&mut in_memory, &log);
+    for mut table in [on_disk, in_memory] {
+        table.keep();
+        let found = [("tea", 22), ("rice", 8999), ("rice", 9000), ("salt", 9000)];
+        assert_eq!(
+            found.map(|(key, time)| table.row_at(key, time).map(|(_, since)| since)),
+            [Some(20), None, Some(9000), Some(9000)]
+        );
+    }
+}
+
 /// The replica was active while the row was the latest, and receives its deletion from the changelog.
 #[test]
 fn a_row_does_not_outlive_a_restored_deletion() {

@@ -14,7 +14,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             self.key.clear();
             self.key.extend_from_slice(self.interner.key(number));
             place.write(&mut self.key);
-            let now = self.clock.now().max(entry.time);
+            let now = self.clock.timestamp(entry.time);
             self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
             sink(&self.key, Some(&self.value), now);
         }

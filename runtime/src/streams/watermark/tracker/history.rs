@@ -1,0 +1,29 @@
+//! Keeps times that are ahead of the wall clock from expiring the history of a versioned table.
+//!
+//! Such a table follows no watermark: its stream time is that of its latest row. A row can take a time that is ahead from its own
+//! record, or from an earlier one through an aggregation. The table then advances only as far as the task has.
+
+use super::Tracker;
+use crate::engine::RawRecord;
+use crate::record::time;
+use crate::streams::erased::AnyState;
+use crate::streams::watermark::UNKNOWN;
+
+impl Tracker {
+    /// Corrects the clocks that the step in flight has advanced, before it is committed. `record` is its record with the event time.
+    pub(crate) fn hold_clocks(&mut self, record: Option<(&RawRecord<'_>, i64)>, state: &mut AnyState) {
+        let admitted = record.map_or(UNKNOWN, |(raw, time)| match raw.sequence {
+            Some(sequence) => sequence.item().time,
+            None if self.plan.is_tracked() => self.current.map_or(UNKNOWN, |(_, time)| time),
+            None => self.admit(time),
+        });
+        let reached = self.stages.iter().fold(admitted, |reached, stage| reached.max(stage.next));
+        if reached > self.skew_limit {
+            self.skew_limit = time::now().saturating_add(self.max_clock_skew());
+        }
+        let reached = reached.min(self.skew_limit);
+        // The time of a record that was ahead when it entered the flow may have passed since.
+        let limit = if record.is_some_and(|(_, time)| time > admitted) { reached } else { self.skew_limit };
+        state.each(&mut |_, store| store.hold_clock(limit, reached));
+    }
+}
