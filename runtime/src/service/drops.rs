@@ -23,6 +23,8 @@ pub enum DropReason {
     ExpiredKey,
     /// A version of a row had been replaced before the history of its table begins.
     ExpiredRow,
+    /// A versioned table has stored a row that a tombstone, which has expired, may have deleted.
+    ExpiredTombstone,
     /// A global table has a later row of the key in another partition.
     OutdatedRow,
     /// A global table cannot decode the record.
@@ -70,6 +72,11 @@ impl DropReason {
             Self::ExpiredRow => (
                 "expired_row",
                 "discarded a version of a row that was replaced before the history of its table begins; raise `history`",
+            ),
+            Self::ExpiredTombstone => (
+                "expired_tombstone",
+                "stored a row that is older than the history of its table, which no longer knows whether a later tombstone has deleted \
+                 its key; raise `history`",
             ),
             Self::OutdatedRow => (
                 "outdated_row",

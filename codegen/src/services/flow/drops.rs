@@ -37,6 +37,13 @@ impl Flow<'_> {
         Some(quote!(if #has_expired { #dropped }))
     }
 
+    /// A statement that reports a row of a versioned table whose key may have had a later tombstone.
+    pub(super) fn report_expired_tombstone(&self, index: usize) -> Option<TokenStream> {
+        let (store, dropped) = (self.stages.stage(index), self.dropped(index, "ExpiredTombstone"));
+        let report = quote!(if event.is_some() && state.#store.may_undo_deletion(key, output.time()) { #dropped });
+        self.facts[index].tombstones.then_some(report)
+    }
+
     /// The `else` branch for a record that some `windows` accept, which reports it if others have closed.
     pub(super) fn report_closed_windows(&self, index: usize, shape: WindowShape) -> Option<TokenStream> {
         let (store, dropped) = (self.stages.stage(index), self.dropped(index, "PartlyLate"));

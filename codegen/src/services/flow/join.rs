@@ -80,7 +80,9 @@ impl Flow<'_> {
         let body = if has_history {
             // An out-of-order row updates only the history, and is not forwarded.
             let (onward, dropped) = (self.onward_change(index, &quote!(key)), self.dropped(index, "ExpiredRow"));
+            let report = self.report_expired_tombstone(index);
             quote! {
+                #report
                 let Some(change) = state.#store.change(key, output.time(), #kept) else {
                     if state.#store.has_expired(key, output.time()) {
                         #dropped

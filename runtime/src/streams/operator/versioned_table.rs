@@ -105,6 +105,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         time < self.horizon() && self.first_version(key).is_none_or(|first| time < first)
     }
 
+    /// Whether [`change`](Self::change) would store a row of this time, although a later tombstone of its key can have expired. The row
+    /// may just as well be the latest of its key, so it cannot be discarded.
+    #[inline]
+    pub fn may_undo_deletion(&mut self, key: &K::Borrowed, time: i64) -> bool {
+        let horizon = self.horizon();
+        time < horizon && !self.has_untimed_tombstones && self.first_version(key).is_none_or(|first| first > horizon)
+    }
+
     /// Sets or deletes the row that is valid from `time` on. Returns a change only if this is the latest version by
     /// event time. A version is discarded if all stored ones are later, and the first of them precedes the history. Its time
     /// then [has expired](Self::has_expired).
@@ -300,6 +308,37 @@ mod tests {
         assert_eq!([29, 30].map(|time| rows.has_expired("a", time)), [true, false]);
         assert_eq!(put(&mut rows, 40, None), Some((Some(3), None)));
         assert_eq!((rows.len(), rows.row("a")), (1, None));
+    }
+
+    #[test]
+    fn a_row_before_a_tombstone_stays_deleted_or_is_reported() {
+        // The time of another key, and whether the deleted key has a new row then.
+        for (now, is_recreated) in (20..45).flat_map(|now| [(now, false), (now, true)]) {
+            let mut rows = VersionedTable::new(1, 10);
+            put(&mut rows, 20, None);
+            rows.change("b", now, Some(0));
+            rows.keep();
+            if is_recreated {
+                put(&mut rows, now + 1, Some(2));
+            }
+            let is_reported = rows.may_undo_deletion("a", 19);
+            put(&mut rows, 19, Some(1));
+            assert_eq!(is_reported, rows.get("a", now).is_some(), "{now} {is_recreated}");
+            assert_eq!(is_reported, now >= 30, "{now} {is_recreated}");
+        }
+    }
+
+    #[test]
+    fn an_old_row_is_not_reported_if_no_tombstone_can_have_overridden_it() {
+        let (mut timed, mut untimed) =
+            (VersionedTable::new(1, 10), VersionedTable::new(1, 10).with_untimed_tombstones());
+        for rows in [&mut timed, &mut untimed] {
+            put(rows, 20, Some(1));
+            rows.change("b", 100, Some(0));
+        }
+        let reported =
+            [("a", 10), ("a", 30), ("c", 90), ("c", 89)].map(|(key, time)| timed.may_undo_deletion(key, time));
+        assert_eq!((reported, untimed.may_undo_deletion("c", 89)), ([false, false, false, true], false));
     }
 
     #[test]
