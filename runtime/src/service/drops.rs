@@ -27,6 +27,8 @@ pub enum DropReason {
     ExpiredTombstone,
     /// A global table has a later row of the key in another partition.
     OutdatedRow,
+    /// A global table has a row in another partition than the tombstone that deletes it.
+    UndeletedRow,
     /// A global table cannot decode the record.
     UnreadableRow,
     /// A partial aggregate belongs to a stage that the flow no longer has.
@@ -82,6 +84,12 @@ impl DropReason {
                 "outdated_row",
                 "ignored a row of a global table, because another partition has a row of its key with a later timestamp; write the row \
                  again with a current timestamp",
+            ),
+            Self::UndeletedRow => (
+                "undeleted_row",
+                "a deleted key of a global table still has a row in another partition, which returns at a restart once compaction has \
+                 removed the tombstone; write a tombstone to that partition too, with `topology topic produce TOPIC --key KEY \
+                 --partition NUMBER --tombstone`",
             ),
             Self::UnreadableRow => (
                 "unreadable_row",

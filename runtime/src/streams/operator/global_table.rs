@@ -19,6 +19,8 @@ use crate::librdkafka::partitions::partition_of;
 use crate::schema::format::{Format, Nothing};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::drops::DropReason;
+use crate::service::metrics::Metrics;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::key::Key;
@@ -26,6 +28,8 @@ use candidates::{Candidate, Candidates};
 
 /// How long the tombstone of a loaded table is retained, in case a partition that lags has an earlier row of its key.
 const TOMBSTONE_RETENTION: Duration = Duration::from_mins(10);
+/// How many undeleted rows are logged at a time.
+const MAX_LOGGED: usize = 100;
 
 /// A value of the topic's value type.
 type Row = Arc<dyn Any + Send + Sync>;
@@ -54,6 +58,8 @@ struct Writer {
     is_loaded: bool,
     /// The keys that were deleted since, each with when.
     deleted: VecDeque<(Instant, Vec<u8>)>,
+    /// The deleted keys with a row in another partition that are not reported yet, each with the partition and timestamp of that row.
+    undeleted: HashMap<Vec<u8>, (i32, i64)>,
 }
 
 enum Rows {
@@ -129,18 +135,37 @@ impl GlobalTable {
         }
         let (partition, timestamp) = (raw.partition, raw.timestamp.unwrap_or(i64::MIN));
         let own_partition = || Some(partition_of(raw.key?, writer.partitions?));
-        Ok(match &self.rows {
+        let (is_latest, undeleted) = match &self.rows {
             Rows::Memory(rows) => {
                 let mut rows = rows.write().unwrap_or_else(PoisonError::into_inner);
-                rows.entry(key).or_default().put(Candidate { partition, timestamp, row }, own_partition)
+                let all = rows.entry(key.clone()).or_default();
+                (all.put(Candidate { partition, timestamp, row }, own_partition), all.undeleted())
             }
             Rows::Disk(store) => {
                 let (mut all, row) = (stored(store, &key), raw.value.map(<[u8]>::to_vec));
                 let is_latest = all.put(Candidate { partition, timestamp, row }, own_partition);
                 store.put(&key, Some(&all.to_bytes()));
-                is_latest
+                (is_latest, all.undeleted())
             }
-        })
+        };
+        match undeleted {
+            Some(row) => writer.undeleted.insert(key, row),
+            None => writer.undeleted.remove(&key),
+        };
+        Ok(is_latest)
+    }
+
+    /// Counts and logs the rows that would return if compaction removed their tombstones, because those are in other partitions. Nothing
+    /// tells such a row from a valid one afterwards, and the service may not write the topic.
+    fn report_undeleted(&self, metrics: &Metrics) {
+        let (topic, undeleted) = (self.schemas.topic, std::mem::take(&mut self.writer().undeleted));
+        for (number, (key, (partition, timestamp))) in undeleted.into_iter().enumerate() {
+            metrics.dropped(topic, DropReason::UndeletedRow, timestamp);
+            if number < MAX_LOGGED {
+                let key = key.escape_ascii();
+                tracing::warn!(topic, partition, timestamp, %key, "this partition needs a tombstone for a deleted key");
+            }
+        }
     }
 
     /// Removes the keys that have been deleted for long enough, unless their tombstones hide rows of other partitions.
@@ -178,6 +203,7 @@ impl fmt::Debug for GlobalTable {
 #[cfg(test)]
 mod tests {
     use std::fs;
+    use std::sync::atomic::Ordering;
 
     use super::*;
     use crate::record::owned::OwnedRecord;
@@ -287,6 +313,29 @@ mod tests {
             table.expire_tombstones(&mut table.writer(), Instant::now() + TOMBSTONE_RETENTION);
             let rows = ["moved", "deleted", "again"].map(|key| apply(&globals, key, [(0, 1, Some("old"))]));
             assert_eq!(rows, [None, Some("old".to_owned()), Some("new".to_owned())]);
+        }
+    }
+
+    #[test]
+    fn a_row_that_only_the_tombstone_of_another_partition_hides_is_counted_once() {
+        let (old, deletion) = ((0, 1, Some("old")), (2, 5, None));
+        let cases: [(&[Record], u64); 6] = [
+            (&[old, deletion], 1),
+            (&[deletion, old], 1),
+            (&[old, deletion, (0, 6, None)], 0),
+            (&[old, deletion, (2, 6, Some("new"))], 0),
+            (&[old, (0, 5, None)], 0),
+            (&[old, (2, 5, Some("new"))], 0),
+        ];
+        let folder = Folder::new("global-undeleted", 256 << 10);
+        for globals in both(&folder) {
+            for (number, (records, expected)) in cases.into_iter().enumerate() {
+                let metrics = Metrics::new();
+                apply(&globals, &key(number), records.iter().copied());
+                (0..2).for_each(|_| globals.0[0].report_undeleted(&metrics));
+                let counted = metrics.drops("names", DropReason::UndeletedRow).load(Ordering::Relaxed);
+                assert_eq!(counted, expected, "{records:?}");
+            }
         }
     }
 

@@ -30,6 +30,13 @@ impl<R> Candidates<R> {
         self.0.iter().all(|candidate| candidate.row.is_none())
     }
 
+    /// If the key is deleted, a partition with a row that only the tombstone of another partition hides, and the timestamp of that row.
+    pub(super) fn undeleted(&self) -> Option<(i32, i64)> {
+        let (latest, others) = self.0.split_first()?;
+        let hidden = others.iter().find(|other| latest.row.is_none() && other.row.is_some())?;
+        Some((hidden.partition, hidden.timestamp))
+    }
+
     /// Replaces the candidate of a partition. Returns whether the new one is the latest. Of equal timestamps, that in the partition to
     /// which the key belongs now wins, and then that in the partition that was added last.
     pub(super) fn put(&mut self, new: Candidate<R>, own_partition: impl Fn() -> Option<i32>) -> bool {

@@ -84,7 +84,10 @@ impl Globals {
             _ = read.recv() => {}
             () = service.ending().wait() => {}
         }
-        self.0.iter().for_each(|table| table.writer().is_loaded = true);
+        for table in self.0.iter().filter(|_| !service.ending().is_set()) {
+            table.writer().is_loaded = true;
+            table.report_undeleted(service.metrics());
+        }
         service.readiness().met(Need::State);
     }
 }
@@ -117,10 +120,14 @@ impl GlobalTableFollower {
         Ok((client, count))
     }
 
-    /// Watches for new partitions until the service shuts down.
+    /// Watches for new partitions and for undeleted rows until the service shuts down.
     async fn watch_partitions(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
         let topic = self.table().schemas.topic;
         while timeout(METADATA_INTERVAL, self.ending.wait()).await.is_err() {
+            // Until then, the partition of such a row can still have a tombstone to read.
+            if self.table().writer().is_loaded {
+                self.table().report_undeleted(&self.metrics);
+            }
             let asked = Arc::clone(&client);
             let now = ended(tokio::task::spawn_blocking(move || count(&asked, topic))).await;
             if now.is_ok_and(|now| now > partitions)
