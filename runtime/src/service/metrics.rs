@@ -136,14 +136,9 @@ impl Metrics {
         self.drops(stage, DropReason::Late);
     }
 
-    /// Counts a record that is ahead of the wall clock. Returns whether it was the first of its topic.
-    pub(crate) fn ahead(&self, topic: &'static str) -> bool {
-        self.ahead.get(topic).fetch_add(1, Relaxed) == 0
-    }
-
-    /// Exposes that counter before its first record, so that an alert sees it rise.
-    pub(crate) fn expect_ahead(&self, topic: &'static str) {
-        self.ahead.get(topic);
+    /// The counter of the records that are ahead of the wall clock. It is exposed from now on, so that an alert sees it rise.
+    pub(crate) fn ahead(&self, topic: &'static str) -> Arc<AtomicU64> {
+        self.ahead.get(topic)
     }
 
     /// Sets the number of keys in a store partition. `None` removes the series.

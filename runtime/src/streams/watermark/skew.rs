@@ -4,6 +4,7 @@
 //! would then never emit a result. So once the wall clock has passed the first of them, they count with their clock corrected.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::UNKNOWN;
@@ -25,7 +26,8 @@ pub(super) struct SkewGuard {
     keeps_time: bool,
     /// The records that were ahead since the last one that was not.
     run: Option<Run>,
-    metrics: Arc<Metrics>,
+    /// How many records of its topic were ahead.
+    count: Arc<AtomicU64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -37,10 +39,9 @@ struct Run {
 }
 
 impl SkewGuard {
-    pub(super) fn new(plan: &InputPlan, partition: i32, limit: i64, metrics: &Arc<Metrics>) -> Self {
+    pub(super) fn new(plan: &InputPlan, partition: i32, limit: i64, metrics: &Metrics) -> Self {
         let (topic, keeps_time) = (plan.schemas.topic, !plan.has_clock && !plan.feeds_table);
-        metrics.expect_ahead(topic);
-        Self { topic, partition, limit, now: 0, keeps_time, run: None, metrics: Arc::clone(metrics) }
+        Self { topic, partition, limit, now: 0, keeps_time, run: None, count: metrics.ahead(topic) }
     }
 
     /// The time by which a record advances event time; unknown if it does not. `written_by` is a wall-clock time at which the record
@@ -61,7 +62,7 @@ impl SkewGuard {
     #[cold]
     fn ahead(&mut self, time: i64, now: i64) -> i64 {
         let lead = time.saturating_sub(now);
-        if self.metrics.ahead(self.topic) {
+        if self.count.fetch_add(1, Ordering::Relaxed) == 0 {
             let [lead, limit] = [lead, self.limit].map(|length| Duration::from_millis(length.unsigned_abs()));
             tracing::warn!(
                 topic = self.topic,
@@ -89,8 +90,8 @@ mod tests {
 
     /// What a guard with a limit of 10 makes of records, each with its event time and the time when it is written.
     fn admitted<const N: usize>(records: [(i64, i64); N], keeps_time: bool) -> [i64; N] {
-        let metrics = Metrics::new();
-        let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, keeps_time, run: None, metrics };
+        let count = Arc::default();
+        let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, keeps_time, run: None, count };
         records.map(|(time, now)| guard.admit(time, Some(now)))
     }
 
