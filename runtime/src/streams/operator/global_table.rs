@@ -159,11 +159,16 @@ impl GlobalTable {
     /// tells such a row from a valid one afterwards, and the service may not write the topic.
     fn report_undeleted(&self, metrics: &Metrics) {
         let (topic, undeleted) = (self.schemas.topic, std::mem::take(&mut self.writer().undeleted));
-        for (number, (key, (partition, timestamp))) in undeleted.into_iter().enumerate() {
+        for (number, (partition, timestamp)) in undeleted.into_values().enumerate() {
             metrics.dropped(topic, DropReason::UndeletedRow, timestamp);
             if number < MAX_LOGGED {
-                let key = key.escape_ascii();
-                tracing::warn!(topic, partition, timestamp, %key, "this partition needs a tombstone for a deleted key");
+                // A key can be personal data, so it is not logged.
+                tracing::warn!(
+                    topic,
+                    partition,
+                    timestamp,
+                    "this row of a deleted key needs a tombstone in its partition"
+                );
             }
         }
     }
