@@ -26,13 +26,9 @@ use super::{Project, difference, late_records, metric, producer, rows};
 use crate::admin;
 use crate::process::Service;
 
-/// By default, a killed broker is missed only after 9 s. Together with `linger.ms`, that can exceed `max_producer_delay`.
-const SHORT_BROKER_SESSIONS: [(&str, &str); 2] =
-    [("broker.heartbeat.interval.ms", "500"), ("broker.session.timeout.ms", "3000")];
-
 pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election() {
     let (old, new) = (&release::build(), &Project::shared().program);
-    let mut kafka = Kafka::start_with(&SHORT_BROKER_SESSIONS);
+    let mut kafka = Kafka::start();
     create_replicated_topics(&kafka);
     let feed = Feed::start(&kafka);
     let mut group = Group::new();

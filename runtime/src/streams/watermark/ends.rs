@@ -171,6 +171,12 @@ impl History {
         Self { delay: ends.declared.limits.producer_delay, offsets: VecDeque::new(), counts: VecDeque::new() }
     }
 
+    /// Lets `max_producer_delay` start over, because a broker has not responded. Producers cannot write during such an outage either,
+    /// and the election after a crash can take all of that time.
+    pub(super) fn restart(&mut self) {
+        self.offsets.clear();
+    }
+
     /// Adds offsets that were requested and received at these times.
     pub(crate) fn push(&mut self, offsets: Offsets, [requested, received]: [i64; 2]) -> Snapshot {
         let (now, latest) = (counts(&offsets), Arc::new(offsets));
@@ -180,13 +186,17 @@ impl History {
         while self.counts.get(1).is_some_and(|(at, _)| at + Self::METADATA_AGE <= requested) {
             self.counts.pop_front();
         }
+        let is_complete = latest.values().flatten().all(Option::is_some);
+        if !is_complete {
+            self.restart();
+        }
         let is_settled = |earlier: &Received| earlier.at.saturating_add(self.delay) <= requested;
         while self.offsets.get(1).is_some_and(is_settled) {
             self.offsets.pop_front();
         }
         let first = self.offsets.front().filter(|first| is_settled(first));
         let (settled, written_by) = first.map(|first| (Arc::clone(&first.offsets), first.time)).unzip();
-        if self.offsets.back().is_none_or(|last| last.at + self.delay / Self::RESOLUTION <= received) {
+        if is_complete && self.offsets.back().is_none_or(|last| last.at + self.delay / Self::RESOLUTION <= received) {
             self.offsets.push_back(Received { at: received, time: time::now(), offsets: Arc::clone(&latest) });
         }
         Snapshot {

@@ -16,7 +16,7 @@ use super::ends::{Ends, History, Offsets, Snapshot};
 use super::peers::{FetchSchema, PeerReader};
 use crate::record::time::milliseconds;
 use crate::service::{Service, ServiceError, Shutdown};
-use crate::streams::operator::global_table::follow::{count, learn};
+use crate::streams::operator::global_table::follow::{count_within, learn};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// The shortest time between two requests.
@@ -72,7 +72,10 @@ impl Poller {
             if is_due {
                 match self.count() {
                     Ok(()) => counted = Some(Instant::now()),
-                    Err(error) => tracing::debug!("cannot fetch partition counts now: {error}"),
+                    Err(error) => {
+                        tracing::debug!("cannot fetch partition counts now: {error}");
+                        history.restart();
+                    }
                 }
             }
             if counted.is_some() && (ends.take_wanted() || is_due) {
@@ -94,7 +97,7 @@ impl Poller {
 
     fn count(&mut self) -> Result<(), KafkaError> {
         for topic in &self.topics {
-            let now = count(&self.client, topic)?;
+            let now = count_within(&self.client, topic, REQUEST_TIMEOUT)?;
             if let Some(before) = self.counts.insert(topic, now).filter(|before| *before < now) {
                 tracing::info!(topic, "the topic has grown from {before} to {now} partitions; watermarks wait for all");
             }

@@ -109,6 +109,12 @@ impl Flow {
         self.ends.publish(self.history.push(offsets, [self.now; 2]));
     }
 
+    fn take_snapshot_without_leaders(&mut self) {
+        self.now += ROUND;
+        let offsets = self.topics.iter().map(|(topic, partitions)| (*topic, vec![None; partitions.len()])).collect();
+        self.ends.publish(self.history.push(offsets, [self.now; 2]));
+    }
+
     /// Lets each of these tasks process what it may, and commit.
     fn run(&mut self, tasks: impl Iterator<Item = usize>) {
         for task in tasks {
@@ -194,5 +200,27 @@ fn a_first_row_that_is_ahead_does_not_advance_the_time_of_a_repartitioned_table(
         flow.take_snapshot();
         flow.run(0..1);
         assert_eq!(flow.processed, [("rows", UNKNOWN), ("rows", 5)]);
+    }
+}
+
+#[test]
+fn producers_get_their_whole_delay_after_an_outage() {
+    for outage in 1..3 * DELAY {
+        let mut flow = Flow::new(ONE_HOP);
+        let tasks = 0..flow.tasks.len();
+        let rounds = |flow: &mut Flow, count: i64| {
+            for _ in 0..count {
+                flow.take_snapshot();
+                flow.run(tasks.clone());
+            }
+        };
+        rounds(&mut flow, 2 * DELAY);
+        flow.write("orders", 0, 1000);
+        rounds(&mut flow, 1);
+        (0..outage).for_each(|_| flow.take_snapshot_without_leaders());
+        rounds(&mut flow, DELAY);
+        assert!(!flow.has_looked_up(), "after an outage of {outage} rounds");
+        rounds(&mut flow, 2);
+        assert!(flow.has_looked_up(), "after an outage of {outage} rounds");
     }
 }

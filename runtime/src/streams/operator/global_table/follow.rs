@@ -202,7 +202,12 @@ pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &Side
 
 /// The partition count of a topic.
 pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, KafkaError> {
-    let metadata = client.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
+    count_within(client, topic, REQUEST_TIMEOUT)
+}
+
+/// The same with another timeout.
+pub(crate) fn count_within(client: &StandaloneConsumer, topic: &str, timeout: Duration) -> Result<i32, KafkaError> {
+    let metadata = client.fetch_metadata(Some(topic), timeout)?;
     match metadata.topics().first().map_or(0, |topic| topic.partitions().len()) {
         0 => Err(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition)),
         count => Ok(i32::try_from(count).unwrap_or(i32::MAX)),
