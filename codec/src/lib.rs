@@ -16,6 +16,7 @@
 //! * [`convert`]: logical types to and from those of `chrono`, `rust_decimal` and `uuid`, each behind a feature of that
 //!   name.
 //! * [`duration`]: the parser of durations such as `1h30m`.
+//! * [`offset_metadata`]: what a processor says about its flow with each committed offset.
 //! * `text`: values as Serde has them, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
@@ -40,6 +41,7 @@ pub mod same;
 pub mod contract;
 pub mod convert;
 pub mod duration;
+pub mod offset_metadata;
 #[cfg(feature = "serde")]
 pub mod text;
 #[cfg(feature = "dynamic")]

@@ -24,6 +24,9 @@ pub use source::{included_paths, references, tokens};
 pub const KEY: &[u8] = b"\xff\xfftopology-offsets-identity";
 const VERSION: u8 = 1;
 
+/// The property of an aggregation that is `true` if it can retract the last row of a group.
+pub const EMPTY_GROUPS: &str = "whether its groups can become empty";
+
 /// Values by a description that can start a sentence. Only those that both versions have are compared.
 pub type Properties = BTreeMap<String, String>;
 
@@ -43,9 +46,6 @@ pub struct StateIdentity {
     /// The computations that it takes part in, by names that outlast the renaming of a stage.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dependencies: BTreeMap<String, Dependency>,
-    /// For each topic that it leads to, the stages on the way that only delay records.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub buffers: BTreeMap<String, BTreeSet<String>>,
     /// The settings of the service, until it is [resolved](Self::resolve).
     #[serde(default, skip_serializing_if = "is_default")]
     pub settings: Vec<SettingValue>,
@@ -64,7 +64,7 @@ pub struct AccumulatorField {
     pub aliases: Vec<String>,
     /// A digest of the function and its type.
     pub format: String,
-    /// A digest of its arguments.
+    /// A digest of its arguments, and of its input in a `cogroup`.
     pub arguments: String,
 }
 
@@ -194,6 +194,11 @@ impl StateIdentity {
         self.adopt(&StateIdentity { is_empty: is_empty.unwrap_or(recorded.is_empty), ..recorded })
     }
 
+    /// Whether it is an aggregation that deletes a group with its last row, which earlier releases did not.
+    pub fn deletes_empty_groups(&self) -> bool {
+        self.properties.get(EMPTY_GROUPS).is_some_and(|value| value == "true")
+    }
+
     /// For each field of `other`, the position of the same field here; `None` unless the fields correspond one to one. A field is
     /// identified by its name, else by an alias, else by its arguments.
     pub fn order_of(&self, other: &Self) -> Option<Vec<usize>> {
@@ -220,13 +225,6 @@ impl StateIdentity {
         }
         if self.order_of(recorded).is_none() {
             return Err(self.refuse("its state has other aggregate functions, or has them in other fields or types"));
-        }
-        for (topic, own) in &self.buffers {
-            if let Some(stage) = recorded.buffers.get(topic).and_then(|buffers| buffers.difference(own).next()) {
-                return Err(
-                    self.refuse(&format!("the records that `{stage}` has buffered would never reach topic `{topic}`"))
-                );
-            }
         }
         self.dependencies.iter().try_for_each(|(name, own)| {
             let reason = own.difference(recorded.dependencies.get(name));

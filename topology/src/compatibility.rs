@@ -11,9 +11,11 @@ mod declared;
 mod formats;
 mod identity;
 mod partitioning;
+mod pending;
 mod progress;
 mod state;
 mod stored;
+mod upgrade;
 
 use std::collections::BTreeMap;
 
@@ -31,8 +33,9 @@ pub use formats::PRIMITIVE_CHANGED;
 pub use identity::StateIdentities;
 pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
-pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change};
+pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
 pub use stored::{RowSchemas, Unreadable};
+pub use upgrade::edits_with_upgrade;
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
 pub(crate) const CODES: [&str; 9] = [

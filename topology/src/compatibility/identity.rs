@@ -19,8 +19,8 @@ use codec::state_identity::{
 use schema::avro::NamedKind;
 
 use crate::ir::{
-    Aggregate, Environment, Join, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind, Setting,
-    SettingKind, Stage, StageId, Topology,
+    Aggregate, Environment, FlowRole, Input, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind,
+    Setting, SettingKind, Stage, StageId, Topology,
 };
 use crate::rust::ident::snake_case;
 use crate::source::Spanned;
@@ -125,11 +125,11 @@ pub(super) fn aligned(old: &Topology, new: &Topology) -> Topology {
 }
 
 /// The processor of another revision that has the same internal topics.
-fn predecessor<'t>(other: &'t Topology, processor: &Processor) -> Option<(&'t Service, &'t Processor)> {
+pub(super) fn predecessor<'t>(other: &'t Topology, processor: &Processor) -> Option<(&'t Service, &'t Processor)> {
     other.processors().find(|(_, other)| other.reading.group == processor.reading.group)
 }
 
-fn same_stage(other: &Processor, stage: &Stage) -> Option<StageId> {
+pub(super) fn same_stage(other: &Processor, stage: &Stage) -> Option<StageId> {
     other.flow.iter().position(|other| other.origin() == stage.origin()).map(StageId)
 }
 
@@ -150,8 +150,8 @@ impl<'t> Analysis<'t> {
     fn identities(&self) -> StateIdentities {
         let stores = self.stages().filter(|(_, stage)| stage.operation.has_state());
         let mut all: StateIdentities = stores.map(|(id, stage)| (id, self.store(id, stage))).collect();
+        self.add_input_types(&mut all);
         for (id, stage) in self.stages() {
-            self.add_buffers(id, stage, &mut all);
             for (name, dependency, stores) in self.dependencies(id, stage) {
                 for (_, identity) in all.iter_mut().filter(|(store, _)| **store == id || stores.contains(*store)) {
                     match identity.dependencies.get_mut(&name) {
@@ -170,16 +170,18 @@ impl<'t> Analysis<'t> {
         all
     }
 
-    /// Records the buffers ahead of a sink in all stores that lead to it, because nothing reads the store of a buffer that was removed.
-    fn add_buffers(&self, id: StageId, stage: &Stage, all: &mut StateIdentities) {
-        for topic in stage.operation.sinks() {
-            let upstream = self.processor.leading_to(id);
-            let buffers = upstream.iter().map(|id| self.processor.stage(*id)).filter(|stage| {
-                matches!(stage.operation, Operation::Suppress { .. } | Operation::Join(Join { grace: Some(_), .. }))
-            });
-            for (_, identity) in all.iter_mut().filter(|(store, _)| upstream.contains(*store)) {
-                let known = identity.buffers.entry(self.topology[topic.value].name.to_string()).or_default();
-                known.extend(buffers.clone().map(|stage| stage.origin().to_string()));
+    /// The unread records of a repartition topic have no schema id that would reveal another primitive type.
+    fn add_input_types(&self, all: &mut StateIdentities) {
+        for part in self.processor.parts() {
+            for input in &part.inputs {
+                let Input::Own(FlowRole::Repartition(from)) = input else { continue };
+                let from = self.processor.stage(*from);
+                let what = format!("the value type in the repartition topic of `{}`", from.origin());
+                for (_, identity) in all.iter_mut().filter(|(store, _)| part.stages.contains(*store)) {
+                    identity
+                        .properties
+                        .insert(what.clone(), from.value.primitive_name().unwrap_or("schema").to_owned());
+                }
             }
         }
     }
@@ -196,7 +198,7 @@ impl<'t> Analysis<'t> {
     }
 
     fn fields(&self, id: StageId, aggregate: &Aggregate) -> Vec<AccumulatorField> {
-        let (topology, into) = (self.topology, aggregate.into.value);
+        let (topology, stage, into) = (self.topology, self.processor.stage(id), aggregate.into.value);
         let stored = topology.stored_rows(self.processor, id).and_then(|stored| stored.accumulator);
         let functions = aggregate.results.iter().filter(|(_, outcome)| outcome.input().is_some());
         let field = |(position, (field, outcome)): (usize, (Option<&Spanned<String>>, &Outcome))| {
@@ -211,9 +213,10 @@ impl<'t> Analysis<'t> {
                 aggregate.nullable_fields.contains(&name)
             );
             let format = digest([function_name(outcome), &outcome.selection(), &kind, value_type.unwrap_or_default()]);
-            let arguments = digest(
-                lineage::parts(outcome).map(|part| part.map_or_else(String::new, |part| digest(tokens(&part.text)))),
-            );
+            let parts =
+                lineage::parts(outcome).map(|part| part.map_or_else(String::new, |part| digest(tokens(&part.text))));
+            let input = outcome.input().filter(|_| stage.is_cogroup()).map(|input| stage.inputs[input].value);
+            let arguments = digest(parts.chain(input.map(|input| self.processor.stage(input).origin().to_string())));
             AccumulatorField { aliases: properties::aliases(topology, into, &name), name, format, arguments }
         };
         functions.enumerate().map(field).collect()

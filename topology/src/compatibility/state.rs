@@ -24,6 +24,7 @@ use crate::ir::{
 };
 use crate::name::{StageName, TopicName};
 use crate::rust::record;
+use crate::source::Location;
 
 /// The code for a stage whose existing state is incompatible.
 pub const STATE_CHANGED: &str = "flow::state-changed";
@@ -50,7 +51,16 @@ struct Keeper<'t> {
 
 /// Whether the manifest allows [`STATE_CHANGED`] for a stage, which declares that its state will be rebuilt.
 pub fn allows_state_change(topology: &Topology, stage: &Stage) -> bool {
-    let finding = Diagnostic::error(STATE_CHANGED, String::new()).label(stage.declared, "");
+    is_allowed_at(topology, stage.declared)
+}
+
+/// The same for a whole processor, which has lost a stage that holds back results.
+pub fn allows_stranded_results(topology: &Topology, service: &Service) -> bool {
+    is_allowed_at(topology, service.declared)
+}
+
+fn is_allowed_at(topology: &Topology, place: Location) -> bool {
+    let finding = Diagnostic::error(STATE_CHANGED, String::new()).label(place, "");
     crate::allowance::settle(topology, vec![finding], |_| false).is_empty()
 }
 
@@ -73,6 +83,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         edits.retain(|(_, stage, _)| error.labels.iter().all(|label| label.location != stage.declared));
     }
     found.extend(edits.into_iter().map(|(service, stage, reason)| needs_rebuild(service, stage, &reason)));
+    found.extend(super::pending::stranded(new, &old));
     found
 }
 

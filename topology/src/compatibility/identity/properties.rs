@@ -4,7 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use codec::state_identity::{DependencyKind, Properties, Reachable, digest, is_settings, references, tokens};
+use codec::state_identity::{
+    DependencyKind, EMPTY_GROUPS, Properties, Reachable, digest, is_settings, references, tokens,
+};
 use heck::ToUpperCamelCase as _;
 use schema::Document;
 use schema::avro::{Field, NamedKind, NamedType, Symbol, Type};
@@ -24,6 +26,8 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
     let kind = match &stage.operation {
         Operation::Table { history: Some(_), .. } => "versioned table",
         Operation::Table { .. } => "table",
+        Operation::Suppress { .. } if processor.windows_before(stage).is_some() => "windowed suppress",
+        operation if operation.refers() => "foreign-key join",
         operation => operation.word(),
     };
     let types: Vec<&str> = values.iter().map(|value| value.primitive_name().unwrap_or("schema")).collect();
@@ -47,7 +51,7 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
         );
         // Such an accumulator can end with a row count.
         let can_become_empty = processor.groups_can_become_empty(id, &processor.changelog_modes());
-        properties.insert("whether its groups can become empty".to_owned(), can_become_empty.to_string());
+        properties.insert(EMPTY_GROUPS.to_owned(), can_become_empty.to_string());
         values.extend(matches!(aggregate.results, Results::Value(_)).then_some(stage.value));
     }
     if let Operation::Join(Join { within: Some(_), .. }) = &stage.operation {

@@ -5,7 +5,7 @@ mod random;
 use std::io;
 
 use super::*;
-use crate::compatibility::{Promise, STATE_CHANGED, against};
+use crate::compatibility::{Promise, STATE_CHANGED, against, edits_with_upgrade};
 use crate::diagnostic::Severity;
 
 const MANIFEST: &str = "\
@@ -175,28 +175,65 @@ fn the_table_and_the_aggregation_both_refuse_an_edit_between_them() {
     assert_eq!(refusing("int32", "int64"), [""; 0]);
 }
 
-#[test]
-fn an_edit_that_would_strand_pending_results_is_refused() {
-    const PENDING: &str = "\
+const PENDING: &str = "\
 topology: shop
 version: 1
-topics: { a: &t { key: string, value: long }, b: *t, rows: *t, pairs: *t, sums: *t, priced: *t }
+schemas: { sums: sums.avsc }
+topics: { a: &t { key: string, value: long }, b: *t, rows: *t, pairs: *t, minutes: *t, sums: *t, priced: *t, slow: *t, late: *t }
 processors:
   report:
     flow:
       left:    { source: a }
       right:   { source: b }
-      pairs:   { from: left, join: right, within: 1m, map: event + other, into: long }
+      pairs:   { from: left, join: right, within: 1m, kind: left, map: event, into: long }
       paired:  { from: pairs, sink: pairs }
-      minutes: { from: left, window: { tumbling: 1m, emit: final }, aggregate: sum(event), into: long }
+      hours:   { from: left, window: { tumbling: 1h, emit: final }, aggregate: sum(event), into: long }
+      minutes: { from: left, window: { tumbling: 1m, grace: 1s, emit: final }, aggregate: sum(event), into: long }
+      closed:  { from: minutes, sink: minutes }
       totals:  { from: right, aggregate: sum(event), into: long }
       seldom:  { from: totals, suppress: 1m }
       summed:  { from: seldom, sink: sums }
       rows:    { table: rows, history: 1h }
       priced:  { from: left, join: rows, grace: 2s, map: event * other, into: long }
       out:     { from: priced, sink: priced }
+      alone:   { from: right, suppress: 2m }
+      slow:    { from: alone, sink: slow }
+      unsunk:  { from: right, suppress: 3m }
+      counted: { from: unsunk, aggregate: count(), into: long }
+      typed:   { from: left, map: event + 1, into: long }
+      keyed:   { from: typed, key_by: key.to_uppercase() }
+      once:    { from: keyed, dedupe: 1m }
+      seen:    { from: once, peek: event }
+      both:    { cogroup: [left, right], into: sums, aggregate: { paid: left.count(), refunded: right.count() } }
+  sampler:
+    flow:
+      all:     { source: a }
+      only:    { from: all, suppress: 4m }
+      late:    { from: only, sink: late }
 ";
-    let original = load(PENDING, &str::to_owned);
+
+/// Why the service and `plan` refuse what an earlier revision has stored: the identities in its changelogs, and the metadata of its
+/// offsets. Generated code has the declared identities, and `plan` has the resolved ones.
+fn stored_refusals(new: &Topology, old: &Topology) -> Vec<String> {
+    let mut reasons = Vec::new();
+    for ((service, processor), (earlier, before)) in new.processors().zip(old.processors()) {
+        let (planned, recorded) = (new.state_identities(service, None), old.state_identities(earlier, None));
+        for (id, declared) in new.declared_identities(service) {
+            let own = declared.resolve(&FunctionIndex::default());
+            assert_eq!(own, planned[&id]);
+            let record = same_stage(before, processor.stage(id)).and_then(|id| recorded.get(&id));
+            let edit = record.and_then(|record| own.adopt_record(&record.to_bytes(), Some(false)).err());
+            reasons.extend(edit.map(|edit| edit.reason));
+        }
+        let metadata = old.pending_results(earlier, before).to_metadata("");
+        reasons.extend(new.pending_results(service, processor).stranded("a", &metadata));
+    }
+    reasons
+}
+
+#[test]
+fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending_results() {
+    let (original, stateless) = (load(PENDING, &str::to_owned), "filter: event > 0");
     for (old, new, cause, is_refused_in_reverse) in [
         ("from: left, join: right", "from: right, join: left", "the side of", true),
         (
@@ -205,13 +242,73 @@ processors:
             "the side of topic",
             true,
         ),
-        (", emit: final", "", "its `emit` has changed", true),
-        ("suppress: 1m", "filter: event > 0", "`seldom` has buffered would never reach topic `sums`", false),
-        ("grace: 2s, ", "", "`priced` has buffered would never reach topic `priced`", false),
+        ("1h, emit: final", "1h", "its `emit` has changed", true),
+        ("suppress: 1m", stateless, "`seldom` has held back would never reach topic `sums`", false),
+        ("grace: 2s, ", "", "`priced` has held back would never reach topic `priced`", false),
+        ("suppress: 2m", stateless, "`alone` has held back would never reach topic `slow`", false),
+        ("suppress: 3m", stateless, "would never reach topic `shop-report-counted-changelog`", false),
+        ("suppress: 4m", stateless, "`only` has held back would never reach topic `late`", false),
+        ("only", "sole", "`only` has held back", true),
+        ("from: minutes, sink", "from: left, sink", "a final window has held back", false),
+        ("from: pairs, sink", "from: left, sink", "a stream-stream join has held back", false),
+        ("event + 1, into: long", "event.to_string(), into: string", "the repartition topic of `keyed`", true),
     ] {
         let edited = load(PENDING, &|text| text.replace(old, new));
-        let found = findings(&edited, &original, &[Severity::Error]);
-        assert!(matches!(&found[..], [finding] if finding.contains(cause)), "{old}: {found:?}");
-        assert_eq!(!findings(&original, &edited, &[Severity::Error]).is_empty(), is_refused_in_reverse, "{old}");
+        for found in [findings(&edited, &original, &[Severity::Error]), stored_refusals(&edited, &original)] {
+            assert!(matches!(&found[..], [finding] if finding.contains(cause)), "{old}: {found:?}");
+        }
+        for found in [findings(&original, &edited, &[Severity::Error]), stored_refusals(&original, &edited)] {
+            assert_eq!(!found.is_empty(), is_refused_in_reverse, "{old}: {found:?}");
+        }
     }
+}
+
+#[test]
+fn a_stage_that_holds_back_results_can_change_or_leave_with_its_sink() {
+    let edits: [&[(&str, &str)]; 5] = [
+        &[("kind: left, ", ""), ("suppress: 1m", "suppress: 5s"), ("within: 1m", "within: 2m")],
+        &[("only:    {", "sole: { was: only,"), ("from: only", "from: sole")],
+        &[("minutes: { from", "fresh: { from"), ("from: minutes", "from: fresh")],
+        &[("      alone:   { from: right, suppress: 2m }\n      slow:    { from: alone, sink: slow }\n", "")],
+        &[("dedupe: 1m", "filter: event > 0")],
+    ];
+    let original = load(PENDING, &str::to_owned);
+    for edit in edits {
+        let edited =
+            load(PENDING, &|text| edit.iter().fold(text.to_owned(), |text, (old, new)| text.replace(old, new)));
+        let found = [findings(&edited, &original, &[Severity::Error]), stored_refusals(&edited, &original)];
+        assert_eq!(found.concat(), [""; 0], "{edit:?}");
+    }
+}
+
+#[test]
+fn renamed_fields_of_a_cogroup_follow_their_inputs() {
+    let both = |edit: &dyn Fn(&str) -> String| {
+        let topology = load(PENDING, edit);
+        let mut identities = topology.declared_identities(&topology.services[0]).into_values();
+        identities.find(|identity| identity.stage == "both").expect("it is stateful")
+    };
+    let edited = both(&|text| {
+        let text =
+            text.replace("paid: left.count(), refunded: right.count()", "refunded: right.count(), paid: left.count()");
+        text.replace("paid", "bought").replace("refunded", "returned")
+    });
+    assert_eq!(edited.order_of(&both(&str::to_owned)), Some(vec![1, 0]));
+}
+
+#[test]
+fn an_edit_that_needs_an_identity_is_an_error_together_with_the_upgrade() {
+    let found = |old: &str, new: &str| -> Vec<String> {
+        let (edited, original) = (load(MANIFEST, &|text| text.replace(old, new)), load(MANIFEST, &str::to_owned));
+        edits_with_upgrade(&edited, &original).into_iter().map(|finding| finding.message).collect()
+    };
+    assert_eq!(
+        found("paid: sum(event), refunded: sum(event / 2)", "refunded: sum(event / 2), paid: sum(event)"),
+        ["in `report`, the functions of stage `sums` are reordered together with the upgrade from 0.1.0"]
+    );
+    assert_eq!(
+        found("minutes: {", "fresh: {"),
+        ["in `report`, the state store of stage `minutes` is removed together with the upgrade from 0.1.0"]
+    );
+    assert_eq!(found("minutes: {", "fresh: { was: minutes,"), [""; 0]);
 }

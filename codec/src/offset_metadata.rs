@@ -1,0 +1,135 @@
+//! What a stateful processor says about its flow in the metadata of each committed offset.
+//!
+//! Nothing reads the changelog of a stage that was removed, so its identity cannot protect the results that the stage has yet to emit.
+//! The offsets outlast every stage. `lint --against`, `plan` and the service, even a stateless one, all decide with
+//! [`PendingResults::stranded`] whether a flow can continue from them.
+//!
+//! The metadata has three parts: the address of the instance, the ids of the changelogs, and the list that this module writes.
+
+use std::collections::BTreeSet;
+
+/// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
+pub const CHANGELOGS_LABEL: &str = " changelogs1=";
+/// Precedes the list. The number is the version of the format. Earlier releases skip it, because it is not hexadecimal.
+const PENDING_LABEL: &str = " pending1=";
+/// Brokers accept 4096 bytes by default, and the address needs the rest.
+const MAX_LENGTH: usize = 3500;
+
+/// Where a flow holds back results, and what it reads and writes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PendingResults {
+    /// The name of the processor.
+    pub service: String,
+    /// Whether it has a state store.
+    pub has_state: bool,
+    /// The topics that it reads as a member of its group, except retry topics.
+    pub inputs: BTreeSet<String>,
+    /// The topics that it writes, including its changelogs.
+    pub outputs: BTreeSet<String>,
+    /// Each output, with the description of a stage that holds back results for it. Descriptions are stored, so they never change.
+    pub holders: BTreeSet<(String, String)>,
+}
+
+impl PendingResults {
+    /// Appends the list to the ids of the changelogs, as far as it fits.
+    pub fn to_metadata(&self, changelog_ids: &str) -> String {
+        let mut metadata = format!("{changelog_ids}{PENDING_LABEL}");
+        for (topic, holder) in &self.holders {
+            let entry = format!("{topic}:{holder},");
+            if metadata.len() + entry.len() <= MAX_LENGTH {
+                metadata.push_str(&entry);
+            }
+        }
+        metadata
+    }
+
+    /// Why this flow cannot continue from an offset of `topic` that has this metadata; `None` if it can.
+    pub fn stranded(&self, topic: &str, metadata: &str) -> Option<String> {
+        if !self.inputs.contains(topic) {
+            return None;
+        }
+        let Some((_, list)) = metadata.split_once(PENDING_LABEL) else {
+            let reason = "an earlier release has committed its offsets with a state store that the flow no longer has, and has not \
+                          recorded whether that store holds back results";
+            return self.lacks_changelog(metadata).then(|| reason.to_owned());
+        };
+        self.stranded_among(list.split(',').filter_map(|entry| entry.split_once(':')))
+    }
+
+    /// The same after a flow with these holders.
+    pub fn stranded_among<'h>(&self, mut holders: impl Iterator<Item = (&'h str, &'h str)>) -> Option<String> {
+        let (topic, holder) = holders.find(|&(topic, holder)| {
+            self.outputs.contains(topic) && !self.holders.contains(&(topic.to_owned(), holder.to_owned()))
+        })?;
+        Some(format!("the results that {holder} has held back would never reach topic `{topic}`"))
+    }
+
+    /// The step after which the flow can start. Both commands replace the metadata.
+    pub fn remedy(&self) -> String {
+        let service = &self.service;
+        if self.has_state {
+            return format!("run `topology replay {service}` with the new flow (add `--restart` under `topology up`)");
+        }
+        format!(
+            "stop the processor, and run `topology processors reset {service} --to TIME` with a time before those results, such as \
+             `1h`; `--to +0` discards them"
+        )
+    }
+
+    fn lacks_changelog(&self, metadata: &str) -> bool {
+        let ids = metadata.split_once(CHANGELOGS_LABEL).map_or("", |(_, ids)| ids);
+        let mut names =
+            (0..ids.len() / 16).filter_map(|at| u32::from_str_radix(ids.get(at * 16..at * 16 + 8)?, 16).ok());
+        names.any(|name| self.outputs.iter().all(|output| hash(output.as_bytes()) != name))
+    }
+}
+
+/// FNV-1a. It is stored, so it never changes.
+pub fn hash(bytes: &[u8]) -> u32 {
+    bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const EARLIER_RELEASE: &str = "host - changelogs1=e40c292c462054ec";
+
+    fn flow(outputs: &[&str], holders: &[(&str, &str)]) -> PendingResults {
+        PendingResults {
+            inputs: ["orders".to_owned()].into(),
+            outputs: outputs.iter().map(ToString::to_string).collect(),
+            holders: holders.iter().map(|&(topic, holder)| (topic.to_owned(), holder.to_owned())).collect(),
+            ..PendingResults::default()
+        }
+    }
+
+    #[test]
+    fn format_1_protects_a_topic_while_the_flow_writes_it() {
+        let before = flow(&["a", "sums"], &[("sums", "stage `seldom`")]);
+        let metadata = before.to_metadata(EARLIER_RELEASE);
+        assert_eq!(metadata, "host - changelogs1=e40c292c462054ec pending1=sums:stage `seldom`,");
+        assert_eq!(
+            flow(&["sums"], &[]).stranded("orders", &metadata).as_deref(),
+            Some("the results that stage `seldom` has held back would never reach topic `sums`")
+        );
+        assert_eq!(before.stranded("orders", &metadata), None);
+        assert_eq!(flow(&["other"], &[]).stranded("orders", &metadata), None);
+        assert_eq!(flow(&["sums"], &[]).stranded("no-longer-read", &metadata), None);
+    }
+
+    #[test]
+    fn the_offsets_of_an_earlier_release_need_all_their_changelogs() {
+        assert_eq!(flow(&["a"], &[]).stranded("orders", EARLIER_RELEASE), None);
+        assert!(flow(&["b"], &[]).stranded("orders", EARLIER_RELEASE).is_some());
+        for metadata in ["", "host -", " changelogs1=ééééééééé", " pending1=,:,é"] {
+            assert_eq!(flow(&["b"], &[]).stranded("orders", metadata), None);
+        }
+    }
+
+    #[test]
+    fn the_metadata_fits_the_limit_of_a_broker() {
+        let holders = (0..1000).map(|number| (format!("topic-{number}"), "a final window".to_owned())).collect();
+        assert!(PendingResults { holders, ..PendingResults::default() }.to_metadata("").len() <= MAX_LENGTH);
+    }
+}

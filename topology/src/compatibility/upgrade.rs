@@ -1,0 +1,44 @@
+//! Finds the edits that are safe only after the state has an identity, for a revision whose release recorded none.
+//!
+//! The first start adopts such state as that of the new flow. It cannot know the earlier order of aggregate functions, or what a removed
+//! stage has held back.
+
+use super::identity::{predecessor, same_stage};
+use super::state::STATE_CHANGED;
+use crate::allowance;
+use crate::diagnostic::Diagnostic;
+use crate::ir::{Service, Topology};
+use crate::source::Location;
+
+/// The findings that apply in addition to those of [`against`](super::against()) if release 0.1.0 has generated the earlier revision.
+pub fn edits_with_upgrade(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    for (service, processor) in new.processors() {
+        let Some((earlier, before)) = predecessor(old, processor) else { continue };
+        let recorded = old.declared_identities(earlier);
+        for (id, own) in new.declared_identities(service) {
+            let stage = processor.stage(id);
+            let order = same_stage(before, stage).and_then(|id| own.order_of(recorded.get(&id)?));
+            if order.is_some_and(|order| !order.is_sorted()) {
+                let edit = format!("the functions of stage `{}` are reordered", stage.name);
+                let why =
+                    "Release 0.1.0 has stored their values by position, so they could end up in each other's fields.";
+                found.push(finding(service, &edit, stage.declared).note(why));
+            }
+        }
+        for stage in recorded.keys().map(|id| before.stage(*id)) {
+            if !same_stage(processor, stage).is_some_and(|id| processor.stage(id).operation.has_state()) {
+                let edit = format!("the state store of stage `{}` is removed", stage.name);
+                let why = "Release 0.1.0 has not recorded whether the stage holds back results, so the service refuses to start.";
+                found.push(finding(service, &edit, service.declared).note(why));
+            }
+        }
+    }
+    allowance::settle(new, found, |_| false)
+}
+
+fn finding(service: &Service, edit: &str, place: Location) -> Diagnostic {
+    Diagnostic::error(STATE_CHANGED, format!("in `{}`, {edit} together with the upgrade from 0.1.0", service.name))
+        .label(place, "this has changed")
+        .help("deploy the upgrade with the unchanged flow first, and this edit afterwards")
+}
