@@ -103,6 +103,9 @@ pub enum ReplayOutput {
         /// The number of failed records that were skipped.
         #[serde(rename = "left_out")]
         skipped: u64,
+        /// Why this build would refuse the stored state, even if no row differs.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        refusals: Vec<String>,
     },
     /// The binary waits for a line on stdin, which confirms that all instances have stopped. It exits when stdin closes.
     Ready {

@@ -38,6 +38,12 @@ pub fn scaffolds(lock: &str) -> BTreeMap<String, String> {
     hashes.filter_map(|(path, hash)| Some((path.clone(), hash.as_str()?.to_owned()))).collect()
 }
 
+/// Whether a lock is from a release whose services record no identity with their state.
+pub fn predates_identities(lock: &str) -> bool {
+    let lock: serde_json::Value = serde_json::from_str(lock).unwrap_or_default();
+    lock["generator"].as_str().is_some_and(|version| version.starts_with("0.1."))
+}
+
 /// The lock of these files, of which a person owns the scaffolds.
 ///
 /// # Panics

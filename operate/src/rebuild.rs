@@ -52,6 +52,9 @@ pub struct RebuildReport {
     pub replaced: Option<u64>,
     /// The number of records that failed and were skipped.
     pub skipped: Option<u64>,
+    /// Why the flow cannot continue with the state that was compared, even if no row differs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub refusals: Vec<String>,
 }
 
 /// How the rebuilt rows of a topic differ from the current ones.
@@ -137,7 +140,8 @@ impl RebuildReport {
         match output {
             ReplayOutput::Ready { ready } => return ready,
             ReplayOutput::Replaced { replaced } => self.replaced = Some(replaced),
-            ReplayOutput::Compared { topics, skipped } => {
+            ReplayOutput::Compared { topics, skipped, refusals } => {
+                self.refusals = refusals;
                 let describe = |diff: TopicDiff| {
                     let (stage, role) = writer(program.topology, program.service, &diff.topic).unwrap_or(("", "table"));
                     TopicReport { diff, stage: stage.to_owned(), role }

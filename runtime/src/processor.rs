@@ -62,7 +62,9 @@ pub struct Processor {
 impl Processor {
     /// Creates a processor in the consumer group `group`.
     pub fn new(info: ServiceInfo, group: &'static str) -> Self {
-        Self { application: Application::new(info, group), streams: variant::Definition::default(), settings: None }
+        let mut application = Application::new(info, group);
+        application.holders = Some(&[]);
+        Self { application, streams: variant::Definition::default(), settings: None }
     }
 
     common_settings!();

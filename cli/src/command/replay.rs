@@ -81,9 +81,15 @@ fn rebuild_text(report: &RebuildReport) -> String {
     }
     let mut text = match (report.replaced, differing) {
         (Some(count), _) => format!("replaced {} of {name}\n{table}", counted(count, "row")),
+        (None, 0) if !report.refusals.is_empty() => {
+            format!("no row of {name} differs, but the processor will not start without a replay\n{table}")
+        }
         (None, 0) => format!("the state of {name} matches its source records\n{table}"),
         (None, _) => format!("would replace {} of {name}\n{table}", counted(differing, "row")),
     };
+    if report.replaced.is_none() {
+        text.extend(report.refusals.iter().map(|refusal| format!("{refusal}\n")));
+    }
     if moving > 0 && report.dry_run {
         text += &format!("{} kept changing and could not be compared\n", counted(moving, "row"));
     }

@@ -78,7 +78,7 @@ fn library(
     let standby = service.processor().and_then(|processor| processor.standby).map(|_| quote!(.standby()));
     let globals_on_disk =
         service.processor().is_some_and(Processor::has_globals_on_disk).then(|| quote!(.globals_on_disk()));
-    let replay_scope = replay_scope(names, service);
+    let (replay_scope, holds_back) = (replay_scope(names, service), holds_back(names, service));
     let stages = flow.counted();
     let others = others.iter().filter_map(|(path, _)| Some(ident(path.strip_prefix("src/")?.strip_suffix(".rs")?)));
     let others = others.map(|name| quote!(mod #name;));
@@ -141,6 +141,7 @@ fn library(
                 #standby
                 #globals_on_disk
                 #replay_scope
+                #holds_back
                 .stages(&[#(#stages),*])
                 #(.global(topics::#globals))*
                 #(.sink(topics::#sinks))*
@@ -154,6 +155,13 @@ fn replay_scope(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
     service.processor().filter(|processor| processor.has_state() && !service.is_aggregate())?;
     let (tables, warnings) = (names.topology.rebuilt_tables(service), names.topology.rebuild_warnings(service));
     Some(quote!(.replay_scope(&[#(#tables),*], &[#(#warnings),*])))
+}
+
+/// The builder call with the stages that hold back results, if there are any.
+fn holds_back(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
+    let holders = names.topology.pending_results(service, service.processor()?).holders;
+    let pairs = holders.iter().map(|(topic, holder)| quote!((#topic, #holder)));
+    (!holders.is_empty()).then(|| quote!(.holds_back(&[#(#pairs),*])))
 }
 
 /// The code for a service that takes a handler: the trait, the parameter, the argument, and the `Arc` that shares it.

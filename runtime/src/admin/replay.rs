@@ -67,7 +67,8 @@ pub(super) async fn run(
     let is_outdated = difference.differing_rows() > 0
         || replay.schemas.has_obsolete()
         || replay.placements.are_outdated()
-        || replay.identities.are_outdated();
+        || replay.identities.are_outdated()
+        || replay.stranded.is_some();
     if request.swap && (is_outdated || replay.needs_checkpoints()?) {
         return replay.swap(difference).await;
     }
@@ -90,6 +91,8 @@ struct Replay<'d> {
     recovery: Recovery,
     /// The offsets at which the service would resume if it started now.
     recovered: Vec<GroupOffset>,
+    /// Why it would refuse them.
+    stranded: Option<String>,
 }
 
 impl<'d> Replay<'d> {
@@ -102,6 +105,7 @@ impl<'d> Replay<'d> {
         let layout = processor.layout().ok_or_else(|| {
             error("the processor has no state to rebuild", "use `topology replay --from` to reprocess records")
         })?;
+        let pending = layout.pending.clone();
         let recovery = blocking(|| Recovery::new(layout, config, service.ending()))?;
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
@@ -127,6 +131,7 @@ impl<'d> Replay<'d> {
         let spill = SpillConfig::new(folder, service.settings().state_memory());
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
+        let stranded = recovered.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata));
         let outputs = offline.application.written;
         Ok(Self {
             driver,
@@ -141,6 +146,7 @@ impl<'d> Replay<'d> {
             stored,
             recovery,
             recovered,
+            stranded,
         })
     }
 
@@ -160,7 +166,8 @@ impl<'d> Replay<'d> {
             let total: Difference = differences.iter().map(|(_, difference)| *difference).sum();
             if total.moving == 0 || is_last {
                 let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
-                self.driver.send(&ReplayOutput::Compared { topics, skipped: self.flow.skipped })?;
+                let refusals = self.identities.refusals().into_iter().chain(self.stranded.clone()).collect();
+                self.driver.send(&ReplayOutput::Compared { topics, skipped: self.flow.skipped, refusals })?;
                 return Ok(total);
             }
             self.rows.next_round();

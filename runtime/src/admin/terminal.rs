@@ -92,14 +92,17 @@ impl Printable for MovedState {
 impl Printable for ReplayOutput {
     fn text(&self) -> String {
         match self {
-            Self::Compared { topics, skipped } => {
+            Self::Compared { topics, skipped, refusals } => {
                 let line = |TopicDiff { topic, rows, changed, added, removed, moving }: &TopicDiff| {
                     let moving =
                         if *moving > 0 { format!(", {moving} changing too often to compare") } else { String::new() };
                     format!("{topic}: {rows} rows, {changed} changed, {added} added, {removed} removed{moving}\n")
                 };
                 let skipped = (*skipped > 0).then(|| format!("skipped {skipped} failed records"));
-                topics.iter().map(line).chain(skipped).collect()
+                let refusals = refusals
+                    .iter()
+                    .map(|refusal| format!("the processor will not start without a replay: {refusal}\n"));
+                topics.iter().map(line).chain(refusals).chain(skipped).collect()
             }
             Self::Ready { .. } => String::new(),
             Self::Replaced { replaced } => format!("replaced {replaced} rows"),

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::block_in_place;
+use topology_codec::offset_metadata::PendingResults;
 
 use super::Route;
 use super::enrich::{EnrichConfig, Enrichment};
@@ -110,6 +111,9 @@ pub(crate) struct Application<R = TaskResources> {
     pub(crate) deadline: Option<Duration>,
     pub(crate) concurrency: Option<NonZeroUsize>,
     pub(crate) exactly_once: bool,
+    pub(crate) has_state: bool,
+    /// The outputs of a processor, each with a stage that holds back results for it. `None` for a consumer.
+    pub(crate) holders: Option<&'static [(&'static str, &'static str)]>,
     pub(crate) stages: &'static [&'static str],
     pub(crate) enrich_config: EnrichConfig,
     /// Its repartition topics, which no other service reads.
@@ -145,6 +149,8 @@ impl<R: Clone> Application<R> {
             deadline: None,
             concurrency: None,
             exactly_once: false,
+            has_state: false,
+            holders: None,
             stages: &[],
             enrich_config: EnrichConfig::default(),
             own_topics: Vec::new(),
@@ -168,6 +174,19 @@ impl<R: Clone> Application<R> {
     /// The topics that it writes: its sinks, then its retry and dead-letter topics.
     pub(crate) fn outputs(&self) -> Vec<TopicSchemas> {
         self.sinks.iter().cloned().chain(self.failure_topics.schemas(&self.inputs)).collect()
+    }
+
+    /// What the metadata of its offsets records, and is checked against.
+    pub(crate) fn pending_results(&self) -> PendingResults {
+        let Some(holders) = self.holders else { return PendingResults::default() };
+        let names = |all: &[TopicSchemas]| all.iter().map(|schemas| schemas.topic.to_owned()).collect();
+        PendingResults {
+            service: self.info.name.to_owned(),
+            has_state: self.has_state,
+            inputs: names(&self.inputs),
+            outputs: names(&self.sinks),
+            holders: holders.iter().map(|&(topic, holder)| (topic.to_owned(), holder.to_owned())).collect(),
+        }
     }
 
     /// Connects a producer for `topics` once they and their schemas exist; none if there are no topics.
@@ -209,6 +228,7 @@ impl<R: Clone> Application<R> {
             transactions: producer.filter(|_| self.exactly_once).map(begin).transpose()?.map(Arc::new),
             failure_router: producer.cloned().and_then(failure_router),
             own_topics: self.own_topics.clone(),
+            pending: self.pending_results(),
             hooks: GroupHooks::default(),
         })
     }

@@ -84,7 +84,7 @@ impl Processor {
         let event_log = part.past.take().and_then(|log| log.downcast::<EventLog>().ok());
         let settings = self.application.enrich_config.settings.clone();
         self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
-        self.application.exactly_once = true;
+        (self.application.exactly_once, self.application.has_state) = (true, true);
         self.streams.schemas.extend(state_type.schemas());
         self.streams.identities.extend(state_type.identities());
         state_type.create().each(&mut |changelog, store| {
@@ -117,6 +117,14 @@ impl Processor {
     #[must_use]
     pub fn replay_scope(mut self, tables: &'static [&'static str], warnings: &'static [&'static str]) -> Self {
         self.streams.replay_scope = Some(ReplayScope { tables, warnings });
+        self
+    }
+
+    /// Declares each sink or changelog with the description of a stage that holds back results for it. Committed offsets record these
+    /// pairs, and a later version that still writes such a topic without that stage refuses to start.
+    #[must_use]
+    pub fn holds_back(mut self, holders: &'static [(&'static str, &'static str)]) -> Self {
+        self.application.holders = Some(holders);
         self
     }
 
@@ -197,6 +205,7 @@ impl Processor {
             inputs: application.inputs.iter().map(|schemas| schemas.topic).collect(),
             internal: application.own_topics.clone(),
             repair: Repair { service: application.info.name, is_aggregate },
+            pending: application.pending_results(),
         })
     }
 }

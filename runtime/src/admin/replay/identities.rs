@@ -1,6 +1,6 @@
 //! Replaces the identities in the changelogs, which declares that the rebuilt state is that of this flow.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use topology_codec::admin::ReplayRequest;
 use topology_codec::state_identity::{KEY, StateIdentity};
@@ -37,6 +37,12 @@ impl Identities {
         {
             *recorded = raw.value.map(<[u8]>::to_vec);
         }
+    }
+
+    /// The reasons for which the service would refuse the recorded identities.
+    pub(super) fn refusals(&self) -> BTreeSet<String> {
+        let refusal = |(own, recorded): &OwnAndRecorded| own.adopt_record(recorded.as_deref()?, None).err();
+        self.0.values().filter_map(refusal).map(|edit| edit.to_string()).collect()
     }
 
     /// Whether the service could refuse the state, or read it in another order, even if no row differs.

@@ -13,6 +13,7 @@ use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::runtime;
 use tokio::sync::{Semaphore, oneshot};
+use topology_codec::offset_metadata::PendingResults;
 
 use super::assignment::{self, Assignment, Owned};
 use super::checkpointer::Checkpointer;
@@ -65,6 +66,8 @@ pub(crate) struct Membership {
     pub(crate) failure_router: Option<FailureRouter>,
     /// The topics that no other service reads. Their records are deleted once they are committed.
     pub(crate) own_topics: Vec<&'static str>,
+    /// What the metadata of the committed offsets is checked against.
+    pub(crate) pending: PendingResults,
     pub(crate) hooks: GroupHooks,
 }
 
@@ -254,6 +257,7 @@ pub(crate) struct Member {
     client: OnceLock<Weak<Authenticated<Client>>>,
     pub(super) transactions: Option<Arc<Transactions>>,
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
+    pub(super) pending: PendingResults,
     on_gap: OnGap,
     protocol: GroupProtocol,
     pub(super) ending: Shutdown,
@@ -305,6 +309,7 @@ impl Member {
             client: OnceLock::new(),
             transactions,
             checkpointer: membership.hooks.checkpointer,
+            pending: membership.pending,
             on_gap: service.settings().on_gap(),
             protocol: GroupProtocol::of(service.settings()),
             ending: service.ending().clone(),

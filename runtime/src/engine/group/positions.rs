@@ -7,7 +7,7 @@
 //! group coordinator is unavailable.
 //!
 //! Every member needs the offsets to detect a gap before the first record. A stateful processor also recovers missing
-//! ones.
+//! ones. Their metadata shows whether an earlier flow has held back results that this one would never emit.
 
 use std::thread;
 use std::time::Duration;
@@ -17,9 +17,9 @@ use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::checkpointer::GroupOffset;
-use super::member::Client;
-use crate::service::Shutdown;
+use super::member::{Client, Member};
 use crate::service::readiness::Need;
+use crate::service::{ServiceError, Shutdown};
 
 /// The timeout of one request, and the pause before the next.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
@@ -58,7 +58,14 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
             Ok(()) => offsets.push(GroupOffset::of(&reported)),
         }
     }
-    if let Some(checkpointer) = &client.context().checkpointer {
+    let Member { pending, ending, checkpointer, .. } = &**client.context();
+    if let Some(reason) = offsets.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata)) {
+        // The tasks of a service that is ending start halted, so nothing replaces the metadata.
+        ending.fail(ServiceError::Record {
+            record: format!("processor `{}` would lose results: {reason}", pending.service),
+            help: format!("roll back to the previous flow, or {}", pending.remedy()),
+        });
+    } else if let Some(checkpointer) = checkpointer {
         checkpointer.recover(&mut offsets)?;
     }
     for GroupOffset { topic, partition, offset, .. } in offsets {

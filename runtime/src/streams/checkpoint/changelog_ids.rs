@@ -5,12 +5,11 @@
 
 use std::fmt::Write as _;
 
+use topology_codec::offset_metadata::{CHANGELOGS_LABEL, hash};
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use crate::librdkafka::TopicId;
 
-/// Precedes the list in the metadata. The number is the version of the format.
-const LABEL: &str = " changelogs1=";
 /// Brokers accept 4096 bytes of metadata by default.
 const MAX_IN_METADATA: usize = 200;
 
@@ -29,14 +28,15 @@ impl ChangelogIds {
 
     /// Separates the metadata of an offset into the address of the instance and the changelogs.
     pub(crate) fn split(metadata: &str) -> (&str, Self) {
-        let (address, list) = metadata.split_once(LABEL).unwrap_or((metadata, ""));
+        let (address, list) = metadata.split_once(CHANGELOGS_LABEL).unwrap_or((metadata, ""));
+        let list = list.split(' ').next().unwrap_or_default();
         let entries = (0..list.len() / 16).map(|index| list.get(index * 16..(index + 1) * 16));
         (address, Self(entries.filter_map(|entry| u64::from_str_radix(entry?, 16).ok()).collect()))
     }
 
     /// What follows the address in the metadata of an offset.
     pub(crate) fn to_metadata(&self) -> String {
-        let mut text = LABEL.to_owned();
+        let mut text = CHANGELOGS_LABEL.to_owned();
         for entry in self.0.iter().take(MAX_IN_METADATA) {
             // Writing to a String cannot fail.
             write!(text, "{entry:016x}").ok();
@@ -74,11 +74,6 @@ impl Decode for ChangelogIds {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         Decode::decode(cursor).map(Self)
     }
-}
-
-/// FNV-1a. It is stored, so it never changes.
-pub(super) fn hash(bytes: &[u8]) -> u32 {
-    bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }
 
 #[cfg(test)]

@@ -3,9 +3,10 @@
 //! A stateful task writes one to each of its changelogs, under [`STORE_KEY`]. A stateless task of the same processor has no changelog,
 //! but feeds those that have: it writes to the processor's first changelog, under a key that names its input partition.
 
+use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-use super::changelog_ids::{ChangelogIds, hash};
+use super::changelog_ids::ChangelogIds;
 use crate::client::producer::{Broadcast, BroadcastContent};
 use crate::librdkafka::TopicId;
 use crate::streams::state::store::IncompatibleState;

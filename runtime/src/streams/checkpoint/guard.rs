@@ -84,7 +84,7 @@ impl CheckpointGuard {
 
     /// What every committed offset carries after the address of the instance.
     pub(crate) fn metadata(&self) -> String {
-        self.flow.changelogs.to_metadata()
+        self.recovery.layout.pending.to_metadata(&self.flow.changelogs.to_metadata())
     }
 
     /// The partition count of an input. Blocks until the cluster responds; `None` if the service shuts down first.

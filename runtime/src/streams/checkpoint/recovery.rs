@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use auth::kafka::ClientConfig;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
+use topology_codec::offset_metadata::PendingResults;
 
 use super::changelog_ids::ChangelogIds;
 use super::format::{OffsetCheckpoint, differ};
@@ -28,6 +29,7 @@ pub(crate) struct Layout {
     /// The inputs whose records it deletes once they are committed.
     pub(crate) internal: Vec<&'static str>,
     pub(crate) repair: Repair,
+    pub(crate) pending: PendingResults,
 }
 
 /// Reads the checkpoints of one processor.

@@ -78,7 +78,7 @@ impl<'r> Rewrite<'r> {
 
     /// The metadata of the offsets that are committed with the records.
     pub(crate) fn metadata(&self) -> String {
-        self.flow.changelogs.to_metadata()
+        self.recovery.layout.pending.to_metadata(&self.flow.changelogs.to_metadata())
     }
 
     fn store_record(&self, place: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {

@@ -172,7 +172,7 @@ impl Checkpointed {
                 own.adopt_record(recorded, Some(size == 0)).map_err(|edit| refusal(service, topic, &edit))?
             } else {
                 if size > 0 {
-                    tracing::info!(topic, "adopting the state of an earlier release as that of this flow");
+                    warn_of_adoption(service, topic, &own);
                 }
                 own
             };
@@ -231,6 +231,20 @@ impl Checkpointed {
             }
         }
         state
+    }
+}
+
+fn warn_of_adoption(service: &str, topic: &str, own: &StateIdentity) {
+    tracing::warn!(
+        topic,
+        "adopting the state of an earlier release, which has no identity and cannot be checked. If the flow, its functions or its \
+         settings were edited together with the upgrade, results can be wrong: run `topology replay {service}`"
+    );
+    if own.deletes_empty_groups() {
+        tracing::warn!(
+            stage = own.stage.as_str(),
+            "an existing group may keep a result although it has no rows; run `topology replay {service}` to delete such groups"
+        );
     }
 }
 

@@ -31,7 +31,7 @@ impl RowCount {
                     tracing::warn!(
                         stage,
                         "an earlier release did not count the rows of a group, so the group keeps a result after its last row is \
-                         retracted; run `topology replay` to rebuild the state"
+                         retracted; run `topology replay PROCESSOR` to rebuild the state"
                     );
                 }),
             },
