@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use topology::compatibility::{NOT_COMPARED, Promise, against};
+use topology::compatibility::{NOT_COMPARED, Promise, against, edits_with_upgrade};
 use topology::load::ProjectFiles as _;
 use topology::source::FileId;
 use topology::{Diagnostic, Loaded, Severity};
@@ -28,6 +28,10 @@ pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promi
     };
     let found = against(new_topology, old_topology, promise, &mut old_file);
     project.diagnostics.extend(found);
+    let lock = Revision::open(&project.root, revision)?.read(codegen::lock::PATH).unwrap_or_default();
+    if codegen::lock::predates_identities(&String::from_utf8_lossy(&lock)) {
+        project.diagnostics.extend(edits_with_upgrade(new_topology, old_topology));
+    }
     Ok(())
 }
 

@@ -454,6 +454,18 @@ impl Display for Notice {
             "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
              when you deploy this change (add `--restart` under `topology up`)"
         ),
+        Notice::ResultsStranded { processor, reason, remedy } => {
+            format!("Processor {processor} will not start, because {reason}. Revert the edit, or {remedy}")
+        }
+        Notice::StateIdentityNotChecked { processor } => format!(
+            "Not checked whether processor {processor} can continue with its state: no identity was found, as in state from an earlier \
+             release. The first start adopts it. If the flow, its functions or its settings were edited too, deploy the upgrade without \
+             that edit first, or run `topology replay {processor}`. `topology lint --against REV` finds such edits"
+        ),
+        Notice::EmptyGroupsRemain { processor, stage } => format!(
+            "Processor {processor} may not delete the existing groups of stage {stage} when they are empty, because an earlier release \
+             has not counted their rows. Run `topology replay {processor}` after the upgrade (add `--restart` under `topology up`)"
+        ),
         Notice::StateSchemaChanged { service, stage, incompatibility } => {
             state_schema_changed(service, stage.as_deref(), incompatibility.as_deref())
         }

@@ -57,6 +57,14 @@ pub async fn groups(connection: &Connection, groups: &[GroupId]) -> Result<Vec<G
     cluster.groups(&names, &[]).await
 }
 
+/// Reads the metadata of the committed offsets of these groups, each with its topic. Groups that cannot be read are omitted.
+pub async fn offset_metadata(
+    connection: &Connection,
+    groups: &[&str],
+) -> Result<BTreeMap<String, BTreeSet<(String, String)>>, Error> {
+    Ok(Cluster::connect(&hasty(connection)).await?.offset_metadata(groups).await)
+}
+
 /// Reads the sizes of these topics. Topics that do not exist are omitted.
 pub async fn logs(connection: &Connection, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
     Cluster::connect(connection).await?.logs(topics).await

@@ -178,6 +178,9 @@ impl Job<'_> {
                     | Notice::StateOutdated { .. }
                     | Notice::StageOutdated { .. }
                     | Notice::RebuildRequired { .. }
+                    | Notice::ResultsStranded { .. }
+                    | Notice::StateIdentityNotChecked { .. }
+                    | Notice::EmptyGroupsRemain { .. }
                     | Notice::StateSchemaChanged { .. }
                     | Notice::StateSchemaNotChecked { .. }
                     | Notice::StateMustMove { .. }

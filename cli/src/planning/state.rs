@@ -1,6 +1,7 @@
 //! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
 mod identity;
+mod pending;
 mod recorded;
 
 use codec::state_schema::WRITER_KEY;
@@ -9,7 +10,7 @@ use provision::plan::Notice;
 use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
-use topology::compatibility::{STATE_CHANGED, allows_state_change};
+use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
 use topology::ir::Environment;
 
 use super::latest::{self, CHECKPOINT};
@@ -54,6 +55,12 @@ pub(super) async fn outdated(
             notices.extend((!notices.contains(&edit)).then_some(edit));
             continue;
         }
+        let has_identity = recorded.get(store.changelog.as_str()).is_some_and(|records| !records.is_empty());
+        if let Some(own) = own.filter(|_| !has_identity && identity::is_used(latest.get(store.changelog.as_str()))) {
+            for notice in identity::adoption(store, own) {
+                notices.extend((!notices.contains(&notice)).then_some(notice));
+            }
+        }
         notices.extend(outdated.or_else(|| {
             let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
             values
@@ -61,6 +68,12 @@ pub(super) async fn outdated(
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
+    let may_have_records =
+        |topic: &str| latest.contains_key(topic) || stores.iter().all(|store| store.changelog.as_str() != topic);
+    let topics = observed.topics.keys().map(String::as_str);
+    let changelogs: Vec<&str> =
+        topics.filter(|topic| topic.ends_with("-changelog") && may_have_records(topic)).collect();
+    notices.extend(Box::pin(pending::stranded(topology, &changelogs, connection)).await);
     notices.extend(denied);
     notices
 }
@@ -70,6 +83,16 @@ pub(super) async fn outdated(
 pub(crate) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
     refuse_incompatible_schemas(topology, plan)?;
     for notice in &plan.notices {
+        if let Notice::ResultsStranded { processor, remedy, .. } = notice
+            && topology
+                .services
+                .iter()
+                .any(|own| own.name.as_str() == processor && !allows_stranded_results(topology, own))
+        {
+            return Err(Failure::findings(format!("processor `{processor}` would lose results")).help(format!(
+                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, and {remedy}"
+            )));
+        }
         let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };
         let flows = topology.processors().filter(|(service, _)| service.name.as_str() == processor);
         let mut stages = flows.flat_map(|(_, processor)| &processor.flow);

@@ -80,6 +80,17 @@ impl Cluster {
         Ok(answers.into_values().flatten().flatten().map(|group| group.group_id).collect())
     }
 
+    /// The distinct topics and metadata of each group's committed offsets. Groups that cannot be read are omitted.
+    pub(crate) async fn offset_metadata(&self, names: &[&str]) -> BTreeMap<String, BTreeSet<(String, String)>> {
+        let with_metadata = |offsets: Committed| -> BTreeSet<(String, String)> {
+            let all =
+                offsets.into_iter().filter_map(|(partition, offset)| Some((partition.topic, offset.ok()?.metadata?)));
+            all.filter(|(_, metadata)| !metadata.is_empty()).collect()
+        };
+        let groups = committed(&self.admin, names).await.into_iter();
+        groups.filter_map(|(name, offsets)| Some((name, with_metadata(offsets.ok()?)))).collect()
+    }
+
     async fn topics_read_by(&self, group: &str) -> BTreeSet<String> {
         let options = ListConsumerGroupOffsetsOptions::default();
         let offsets = self.admin.list_consumer_group_offsets(group.to_owned(), options).await.unwrap_or_default();

@@ -198,6 +198,27 @@ pub enum Notice {
         /// What has changed.
         reason: String,
     },
+    /// A flow has lost a stage whose results are not all emitted, so its processor will not start.
+    ResultsStranded {
+        /// The processor.
+        processor: String,
+        /// Which results.
+        reason: String,
+        /// The step after which it can start.
+        remedy: String,
+    },
+    /// The state of a processor has no identity, so an edit of its flow cannot be detected.
+    StateIdentityNotChecked {
+        /// The processor.
+        processor: String,
+    },
+    /// An aggregation has groups from a release that did not delete them with their last row.
+    EmptyGroupsRemain {
+        /// The processor.
+        processor: String,
+        /// The stage.
+        stage: String,
+    },
     /// The state of a stage or an aggregate has other schemas than it declares now, which its changelog has recorded.
     StateSchemaChanged {
         /// The processor or aggregate.

@@ -80,6 +80,13 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
 
 /// Fails before anything is changed if a new version of a service cannot read its state, so that the old version keeps running.
 fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
+    for notice in &plan.notices {
+        if let Notice::ResultsStranded { processor, remedy, .. } = notice {
+            let message =
+                format!("the new version of `{processor}` would lose results; nothing was changed or restarted");
+            return Err(Failure::findings(message).help(format!("run `topology apply`, then {remedy}")));
+        }
+    }
     let repair = plan.notices.iter().find_map(|notice| match notice {
         Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),
         Notice::StageOutdated { processor, .. } | Notice::RebuildRequired { processor, .. } => {

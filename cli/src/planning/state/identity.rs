@@ -6,11 +6,15 @@ use codec::state_identity::{KEY, StateIdentity};
 use codegen::services::Store;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
+use records::Record;
 use topology::Topology;
 use topology::compatibility::StateIdentities;
 use topology::ir::Environment;
 
-use crate::planning::latest::{self, Latest};
+use crate::planning::latest::{self, CHECKPOINT, Latest};
+
+/// The key of the checkpoint that a store's own task writes with every commit.
+const STORE_CHECKPOINT: &[u8] = b"\xff\xfftopology-offsets";
 
 /// The identity of each store that has one, by its changelog.
 pub(super) fn declared<'s>(
@@ -45,6 +49,20 @@ pub(super) async fn recorded(
     let found = latest::search(KEY, unknown.map(|(topic, _)| topic.as_str()).collect(), observed, connection).await;
     all.extend(found.into_iter().map(|(topic, value)| (topic, vec![value])));
     all
+}
+
+/// Whether the sample of a changelog shows that the task of its store has run.
+pub(super) fn is_used(sample: Option<&BTreeMap<i32, Vec<Record>>>) -> bool {
+    let mut keys = sample.into_iter().flat_map(BTreeMap::values).flatten().filter_map(|record| record.key.as_deref());
+    keys.any(|key| key == STORE_CHECKPOINT || !key.starts_with(CHECKPOINT))
+}
+
+/// The notices for a store whose state has no identity.
+pub(super) fn adoption(store: &Store<'_>, own: &StateIdentity) -> Vec<Notice> {
+    let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
+    let mut notices = vec![Notice::StateIdentityNotChecked { processor: processor.clone() }];
+    notices.extend(own.deletes_empty_groups().then_some(Notice::EmptyGroupsRemain { processor, stage }));
+    notices
 }
 
 /// The notice for the first of these records that a store cannot continue with.
