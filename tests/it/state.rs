@@ -191,6 +191,18 @@ fn a_stage_that_says_what_it_was_and_keeps_the_same_has_no_finding() {
 }
 
 #[test]
+fn a_stage_is_not_removed_together_with_the_upgrade() {
+    for (generator, code) in [("0.1.0", 1), ("0.2.0", 0)] {
+        let lock = format!(r#"{{"version": 1, "generator": "{generator}"}}"#);
+        let project = folder(&[("topology.yaml", MANIFEST), ("user.avsc", USER), ("generated/topology.lock", &lock)]);
+        committed(project.path());
+        write(project.path(), "topology.yaml", &MANIFEST.replace("orders:", "count:"));
+        let said = binary::run(project.path(), &AGAINST).expect_code(code).stderr;
+        assert_eq!(said.contains("the state store of stage `orders` is removed"), code == 1, "{said}");
+    }
+}
+
+#[test]
 fn another_schema_filter_or_offset_of_an_aggregation_is_reported() {
     const STAGES: &str = "      signups: { source: users }
       latest: { from: signups, aggregate: last(event), into: user }

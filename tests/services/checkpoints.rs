@@ -15,7 +15,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use topology_tests::kafka::{Kafka, SharedCluster};
-use topology_tests::poll;
+use topology_tests::{binary, poll};
 
 use crate::admin::{self, Servers};
 use crate::counts::{BY_CUSTOMER, CUSTOMERS};
@@ -27,6 +27,7 @@ const CHANGELOG: &str = "counters-orders-changelog";
 const ACCOUNTS: &str = "accounts-state-changelog";
 const COMPACT: &[(&str, &str)] = &[("cleanup.policy", "compact")];
 const PARTITIONS: i32 = 2;
+const STRANDED: &str = "the results that stage `seldom` has held back would never reach topic `counts`";
 
 /// A processor whose stateless task feeds a count through a repartition topic, and how many orders of each customer it was given.
 struct Counter<'c> {
@@ -229,6 +230,56 @@ pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
     adopting.end_well();
     delete_group(&cluster, GROUP);
     counter.counts_on("counter").end_well();
+}
+
+pub(crate) fn a_flow_that_would_strand_results_stops_until_a_replay() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    counter.counts_on("delaying counter").end_well();
+    // A refusal leaves the offsets as they are.
+    for _ in 0..2 {
+        expect_stop(counter.start("counter"), STRANDED, "`topology replay counter`");
+    }
+    let dry_run = || ask(&cluster, "counter", ("TOPOLOGY_REPLAY", &json!({ "tables": [], "swap": false })));
+    assert!(dry_run().contains(STRANDED));
+    counter.replay();
+    assert!(!dry_run().contains("refusals"));
+    counter.counts_on("counter").end_well();
+}
+
+pub(crate) fn a_flow_that_loses_its_only_store_stops_until_a_reset() {
+    const MANIFEST: &str = "\
+topology: tests
+version: 1
+environments: { local: { cluster: { provider: embedded, brokers: 1 } } }
+defaults: { topics: { partitions: 2, replication_factor: 1 } }
+topics: { orders: { value: string }, counts: { value: string } }
+processors: { counter: { group: counters, flow: { orders: { source: orders }, out: { from: orders, sink: counts } } } }
+";
+    let (cluster, project) = (admin::cluster(), tempfile::tempdir().expect("a folder can be created"));
+    std::fs::write(project.path().join("topology.yaml"), MANIFEST).expect("it can be written");
+    let run =
+        |words: &[&str]| binary::run(project.path(), &[words, &["--bootstrap-servers", &cluster.servers()]].concat());
+    let mut counter = Counter::stopped(&cluster);
+    counter.counts_on("delaying counter").end_well();
+    let expect_refusal = |reason: &str| {
+        let remedy = "`topology processors reset counter --to TIME`";
+        expect_stop(counter.start("stateless counter"), reason, remedy);
+        let plan = run(&["plan"]).expect_code(1);
+        assert!(plan.stdout.contains(reason) && plan.stderr.contains("would lose results"), "{}", plan.transcript());
+    };
+    expect_refusal(STRANDED);
+    commit(&cluster, &counter.offsets(), "host - changelogs1=0123456789abcdef");
+    expect_refusal("an earlier release has committed its offsets");
+
+    run(&["processors", "reset", "counter", "--to", "+0"]).expect_code(0);
+    run(&["plan"]).expect_code(0);
+    let stateless = counter.start("stateless counter");
+    admin::write(&cluster, "orders", 0, &["1"]);
+    poll::until("the order is processed", 60, || {
+        is_committed(&cluster, "orders").then_some(()).ok_or_else(|| stateless.said())
+    });
+    stateless.end_well();
 }
 
 pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {

@@ -58,6 +58,11 @@ pub(crate) fn counter(info: ServiceInfo) -> Processor {
         .sink(COUNTS)
 }
 
+/// The same group and sink, after an edit has removed all state.
+pub(crate) fn stateless(info: ServiceInfo) -> Processor {
+    Processor::new(info, "counters").flow(ORDERS, |(), order, output| output.send(&COUNTS, order, &0)).sink(COUNTS)
+}
+
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "handlers take keys so")]
 fn by_customer((): &(), order: &str, output: &mut Output) -> Result<(), HandlerError> {
     let number: i64 = order.parse().map_err(HandlerError::reject)?;

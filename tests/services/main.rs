@@ -218,6 +218,14 @@ const CLAIMS: &[Claim] = &[
         checkpoints::state_without_a_checkpoint_is_adopted_only_with_its_offsets,
     ),
     (
+        "checkpoints::a_flow_that_would_strand_results_stops_until_a_replay",
+        checkpoints::a_flow_that_would_strand_results_stops_until_a_replay,
+    ),
+    (
+        "checkpoints::a_flow_that_loses_its_only_store_stops_until_a_reset",
+        checkpoints::a_flow_that_loses_its_only_store_stops_until_a_reset,
+    ),
+    (
         "checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog",
         checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog,
     ),

@@ -49,6 +49,8 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "counter" => counts::counter(info("counter")).run(),
         "meter" => crate::added_partitions::meter(info("meter")).run(),
         "census" => crate::budget::census(info("census")).run(),
+        "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),
+        "stateless counter" => counts::stateless(info("counter")).run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),
         "account" | "account on disk" => accounts::account(info("account")),

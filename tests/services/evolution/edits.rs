@@ -88,10 +88,13 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
     }
     old.run(&["offsets", "reset", "ledger", "--to", "latest", "--bootstrap-servers", &cluster.servers()])
         .expect_code(0);
+    let plan = old.plan(&cluster);
+    assert!(plan.contains("no identity was found") && plan.contains("existing groups of stage sums"), "{plan}");
     let mut fleet = Fleet::start_program(&old.program("ledger"), 2, &cluster);
     amounts.write(&cluster);
     amounts.expect_results(&cluster, 1000, || fleet.last_words());
-    assert!(!new.plan(&cluster).contains("will not start"));
+    let plan = new.plan(&cluster);
+    assert!(!plan.contains("will not start") && !plan.contains("no identity was found"), "{plan}");
     for (instance, version) in [(0, new), (1, new), (0, old)] {
         fleet.deploy(&version.program("ledger"));
         fleet.restart(instance);
@@ -100,6 +103,7 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
         amounts.expect_results(&cluster, 1000, || fleet.last_words());
     }
     let log = fleet.end();
+    assert!(log.contains("has no identity and cannot be checked") && log.contains("`topology replay ledger`"), "{log}");
     assert!(log.contains("adopting the state") && !log.contains("stopped standby replicas"), "{log}");
 
     for (file, before, after, cause) in [
@@ -125,6 +129,9 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
         code == 1 && log.contains("the setting `minimum` has changed") && log.contains("`topology replay ledger`"),
         "{log}"
     );
+    let mut dry_run = start(&["admin", "replay", "--dry-run"]);
+    let (code, log) = (dry_run.wait_end(), dry_run.last_words());
+    assert!(code == 0 && log.contains("will not start without a replay: stage `sums` has to be rebuilt"), "{log}");
     let mut replay = start(&["admin", "replay"]);
     assert_eq!(replay.wait_end(), 0, "{}", replay.last_words());
     let rebuilt = start(&[]);
