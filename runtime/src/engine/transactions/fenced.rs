@@ -8,8 +8,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::commit_loop::{CALL_TIMEOUT, Committing, POLL_INTERVAL, fatal};
+use super::pending::{PendingCommit, ProcessedOffset};
 use super::writers::Writers;
-use super::{CALL_TIMEOUT, Committing, POLL_INTERVAL, PendingCommit, ProcessedOffset};
 use crate::client::producer::acks::AckBatch;
 use crate::engine::worker::RollbackCause;
 use crate::service::ServiceError;
@@ -50,7 +51,7 @@ impl Committing {
             self.writers = Writers::successors(&self.producer, self.writer().now())?;
             match self.init() {
                 Ok(()) => break,
-                Err(cause) if self.writer().is_rejected() || self.ending.is_set() => return Err(super::fatal(&cause)),
+                Err(cause) if self.writer().is_rejected() || self.ending.is_set() => return Err(fatal(&cause)),
                 Err(cause) => tracing::warn!("the new transactional producer cannot be initialized yet: {cause}"),
             }
             self.pause(backoff.pause());

@@ -3,7 +3,7 @@
 //! A broker refuses a whole batch, which aborts the transaction. The pending commits are then committed one at a time,
 //! first in small batches and then, from the refused batch on, record by record.
 
-use super::{Aborted, Committing};
+use super::commit_loop::{Aborted, Committing};
 use crate::client::producer::probe::Probe;
 use crate::engine::worker::RollbackCause;
 use crate::record::error::{DisplayKey, SendError};

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Committing, ProcessedOffset};
+use super::commit_loop::Committing;
+use super::pending::ProcessedOffset;
 use crate::client::producer::transactor::TORN;
 use crate::service::ServiceError;
 

@@ -1,0 +1,85 @@
+//! What a task submits to the commit thread.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::memory::Reservation;
+use crate::client::producer::Broadcast;
+use crate::client::producer::buffer::RecordBuffer;
+use crate::client::producer::probe::Probe;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::worker::{Origins, Rollback, RollbackCause};
+
+/// The offset up to which one partition is processed.
+#[derive(Debug)]
+pub(crate) struct ProcessedOffset {
+    pub(crate) partition_state: Arc<PartitionState>,
+    pub(crate) topic: &'static str,
+    /// The offset after the last record.
+    pub(crate) end: i64,
+    /// Whether the offset is known to differ from the previous one, so that finding it committed proves this commit.
+    pub(crate) has_moved: bool,
+}
+
+/// A request to the commit thread.
+#[derive(Debug)]
+pub(super) enum Request {
+    Commit(PendingCommit),
+    Probe(Probe),
+}
+
+impl Request {
+    pub(super) fn abandon(self) {
+        if let Self::Commit(pending) = self {
+            pending.abandon();
+        }
+    }
+}
+
+/// The end offsets and the output of a batch of consecutive input records.
+#[derive(Debug)]
+pub(super) struct PendingCommit {
+    /// One partition, or the same partition of several co-partitioned topics.
+    pub(super) ends: Vec<ProcessedOffset>,
+    pub(super) written: RecordBuffer,
+    pub(super) _reservation: Reservation,
+    pub(super) broadcasts: Vec<Broadcast>,
+    /// The input records, if one can be skipped or dead-lettered individually when a topic refuses its output.
+    pub(super) origins: Option<Origins>,
+    /// Restarts its task from the last commit. A renewal has no task.
+    pub(super) rollback: Option<Arc<Rollback>>,
+    /// The receipt that the commit acknowledges.
+    pub(super) receipt: usize,
+    pub(super) sent: Instant,
+    /// Whether a caller is waiting for the commit.
+    pub(super) is_awaited: bool,
+}
+
+impl PendingCommit {
+    /// Whether it must not be committed, because its partition was lost or its task is rolled back.
+    pub(super) fn is_lost(&self) -> bool {
+        self.ends.iter().any(|processed| processed.partition_state.is_lost())
+            || self.rollback.as_ref().is_some_and(|rollback| rollback.cause().is_some())
+    }
+
+    /// Whether it is a renewal that would undo a later commit.
+    pub(super) fn is_outdated(&self) -> bool {
+        let is_behind = |processed: &ProcessedOffset| {
+            let partition_state = &processed.partition_state;
+            !partition_state.is_idle() || partition_state.next().is_some_and(|next| next != processed.end)
+        };
+        self.rollback.is_none() && self.ends.iter().any(is_behind)
+    }
+
+    /// Tells its task during a shutdown not to wait for the commit.
+    pub(super) fn abandon(self) {
+        if let Some(rollback) = self.rollback {
+            rollback.request(RollbackCause::InDoubt { committed: BTreeMap::new() });
+        }
+    }
+
+    pub(super) fn is_halted(&self) -> bool {
+        self.ends.iter().any(|processed| processed.partition_state.is_halted())
+    }
+}

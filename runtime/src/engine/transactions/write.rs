@@ -1,0 +1,137 @@
+//! Writes the records of pending commits into the open transaction, and decides when that has collected enough.
+
+use std::collections::BTreeMap;
+use std::sync::mpsc::RecvTimeoutError;
+use std::time::Duration;
+
+use rdkafka::error::RDKafkaErrorCode;
+
+use super::commit_loop::{Aborted, CALL_TIMEOUT, Committing, POLL_INTERVAL};
+use super::pending::{PendingCommit, Request};
+use crate::client::producer::Broadcast;
+use crate::client::producer::limits::Refusal;
+use crate::librdkafka::Outgoing;
+use crate::record::error::SendError;
+use crate::service::ServiceError;
+
+/// How long a transaction collects records.
+const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
+/// The commit interval at low throughput, which lowers latency while the brokers have capacity for more transactions.
+const SHORT_COMMIT_INTERVAL: Duration = Duration::from_millis(50);
+/// Transactions with fewer records use the short interval.
+const FEW_RECORDS: usize = 1000;
+/// How long a transaction may keep writing a backlog that built up during the previous commit.
+const MAX_WRITE_TIME: Duration = Duration::from_secs(1);
+/// The approximate maximum number of records in a transaction.
+const MAX_TRANSACTION_RECORDS: usize = 100_000;
+
+impl Committing {
+    /// Writes the pending commits, and those that arrive within the commit interval.
+    pub(super) fn write_all(&mut self) -> Result<(), Aborted> {
+        let started = self.writer().now();
+        let (mut end, mut records) = (started + COMMIT_INTERVAL, 0);
+        for pending in &self.open {
+            records += self.write(pending)?;
+        }
+        if self.open.iter().any(|pending| pending.is_awaited) || !self.probes.is_empty() {
+            end = started;
+        }
+        while records < MAX_TRANSACTION_RECORDS && self.writer().now() - started < MAX_WRITE_TIME {
+            let next = self.requests.try_recv().or_else(|_| {
+                // A revocation waits for the partition's last commit, so stop waiting for more requests. This is
+                // checked only when the channel is empty: scanning all pending commits for each request would take
+                // longer than writing it.
+                let soon = if records < FEW_RECORDS { end.min(started + SHORT_COMMIT_INTERVAL) } else { end };
+                if self.writer().now() >= soon || self.open.iter().any(PendingCommit::is_halted) {
+                    return Err(RecvTimeoutError::Disconnected);
+                }
+                self.requests.recv_timeout(self.writer().wait(POLL_INTERVAL))
+            });
+            match next {
+                // Writing it would abort the whole transaction.
+                Ok(Request::Commit(pending)) if pending.is_lost() => {}
+                Ok(Request::Probe(probe)) => {
+                    self.probes.push(probe);
+                    break;
+                }
+                Ok(Request::Commit(pending)) => {
+                    if pending.is_awaited {
+                        end = end.min(self.writer().now());
+                    }
+                    let is_last = pending.sent >= end;
+                    let written = self.write(&pending);
+                    self.take(pending);
+                    records += written?;
+                    if is_last {
+                        break;
+                    }
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => break,
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the last broadcast of each sender.
+    pub(super) fn write_broadcasts(&self, commits: &[PendingCommit]) -> Result<(), Aborted> {
+        let all = commits.iter().flat_map(|pending| &pending.broadcasts);
+        let last: BTreeMap<_, &Broadcast> = all.map(|one| ((one.topic, one.sender), one)).collect();
+        last.into_values().try_for_each(|broadcast| {
+            let topic =
+                self.producer.number(broadcast.topic).map_err(|error| Aborted::Fatal(ServiceError::Lost(error)))?;
+            broadcast.records(topic, &broadcast.headers()).try_for_each(|record| self.write_one(&record))
+        })
+    }
+
+    /// Waits until all written records are acknowledged or have failed.
+    pub(super) fn flush(&self) -> Result<(), Aborted> {
+        while self.writer().flush(CALL_TIMEOUT) > 0 {
+            self.check_lost()?;
+            if self.writer().is_fenced() {
+                return Err(Aborted::Retryable("the producer is fenced".to_owned()));
+            }
+        }
+        self.check_lost()
+    }
+
+    /// Writes the records of a pending commit, and returns their number.
+    fn write(&self, pending: &PendingCommit) -> Result<usize, Aborted> {
+        pending.written.each(|_, record| self.write_one(record))?;
+        Ok(pending.written.len())
+    }
+
+    /// Writes a record, waiting while the client's queue is full.
+    pub(super) fn write_one(&self, record: &Outgoing<'_>) -> Result<(), Aborted> {
+        self.producer.note_size(record);
+        loop {
+            match self.writer().write(record) {
+                Ok(()) => return Ok(()),
+                Err(RDKafkaErrorCode::QueueFull) => {
+                    self.writer().flush(POLL_INTERVAL);
+                }
+                Err(code) => {
+                    // The client takes no more records once an earlier one has failed, and that failure is the cause.
+                    if code == RDKafkaErrorCode::State {
+                        self.flush()?;
+                    }
+                    let error = self.producer.shared.client.refused_at_once(record.topic, code);
+                    let is_refused =
+                        matches!(error, SendError::Refused { .. }) || code == RDKafkaErrorCode::UnknownPartition;
+                    return Err(if is_refused {
+                        Aborted::Refused(Refusal { topic: record.topic, code })
+                    } else {
+                        Aborted::Retryable(error.to_string())
+                    });
+                }
+            }
+        }
+    }
+
+    /// Fails if a written record has failed since the transaction began.
+    fn check_lost(&self) -> Result<(), Aborted> {
+        let Some((_, error)) = self.producer.shared.client.lost().take() else { return Ok(()) };
+        let refusal = self.producer.shared.client.limits().take_refusal();
+        Err(refusal.map_or_else(|| Aborted::Retryable(error.to_string()), Aborted::Refused))
+    }
+}
