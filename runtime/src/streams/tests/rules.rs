@@ -25,7 +25,7 @@
 //! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_emitted_while_stream_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
 //! | 24 | the size of a commit changes no final value | `key_value::emits_the_last_value_of_each_key_once`, and every comparison of `streams` |
 //! | 25 | a key finds its partition as Java's does | `librdkafka::partitions::a_key_has_the_partition_that_java_gives_it` |
-//! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `simulation::repartitioned_records_are_counted_once` |
+//! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `sales::repartitioned_records_are_counted_once` |
 //! | 27 | stream time is restored with the state | `what_was_late_is_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
 //! | 28, 29 | state is restored up to the end of its changelog, with all that is committed and nothing else | `faults::restored_state_has_only_committed_changes` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
@@ -36,7 +36,7 @@
 //! | 36 | closed windows are deleted from the changelog | `closed_windows_are_deleted_from_the_changelog` |
 //! | 37 | an instance with a slow record stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
 //! | 38 | a duplicate is detected after a restart too | `dedupe::a_failed_record_is_not_recorded_as_seen` |
-//! | 39 | a dead letter is committed with the offset of its record | `simulation::a_failed_record_is_dead_lettered_once` |
+//! | 39 | a dead letter is committed with the offset of its record | `sales::a_failed_record_is_dead_lettered_once` |
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
 //! | 41 | a transaction with a lost record is never committed | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
 //! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
@@ -46,9 +46,9 @@
 //!
 //! | what | tests |
 //! |---|---|
-//! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `simulation::a_record_from_next_year_ends_no_window` |
+//! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `sales::a_record_from_next_year_ends_no_window` |
 //! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
-//! | state of an older flow | `simulation::state_of_another_flow_stops_the_service_and_stays` |
+//! | state of an older flow | `sales::state_of_another_flow_stops_the_service_and_stays` |
 //! | a full disk | `disk::a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint`, [`simulation`] |
 //! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
 //!

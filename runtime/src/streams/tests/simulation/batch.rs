@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::drawn::{Event, mixed};
+use super::event::{Event, mixed};
 
 /// What a stage does. Durations are in milliseconds; a grace period does not matter here.
 #[derive(Clone, Copy, Debug)]

@@ -1,5 +1,7 @@
 //! Totals and windows equal those of a sequential run, both with all faults at once and with a few at a time.
 
+use super::driver::CALM;
+use super::sales::{input, of_sales, read, totals};
 use super::*;
 
 /// How many runs there are with the same few faults.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use super::arrivals::Arrivals;
 use super::batch::{Operator, evaluate};
-use super::drawn::Event;
+use super::event::Event;
 use super::world::{Fault, World};
 use super::{OwnedRecord, Simulation, outputs, with_seeds};
 

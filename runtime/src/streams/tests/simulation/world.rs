@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::broker::Broker;
-use super::turns::Turns;
+use super::scheduler::Turns;
 
 /// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use super::super::*;
 use super::{CLOSING, Pipeline, Side, rekeyed};
 use crate::streams::sub_topology::Tick;
 use crate::streams::tests::simulation::batch::{Operator, ZONE};
-use crate::streams::tests::simulation::drawn::{Event, mixed};
+use crate::streams::tests::simulation::event::{Event, mixed};
 use crate::streams::watermark::plan::{Shuffle, Watermark, Writer};
 
 pub(super) const MAIN: Topic<Utf8, Long> = Topic::new("main");

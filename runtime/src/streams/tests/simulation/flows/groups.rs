@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-use super::drawn::mixed;
 use crate::stream::aggregate::{Accumulator, Collection, Count, RowCount, Top};
+use crate::streams::tests::simulation::event::mixed;
 
 /// How many rows the result has.
 const LIMIT: usize = 3;

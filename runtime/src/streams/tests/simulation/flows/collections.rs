@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-use super::drawn::mixed;
 use crate::stream::aggregate::{Accumulator, Collection, CountDistinct, MaxOfRows};
+use crate::streams::tests::simulation::event::mixed;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Collections {

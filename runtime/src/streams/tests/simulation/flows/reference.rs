@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::drawn::{Emit, Event, Kind, Stage, Tombstones, free, late_or, mixed, row};
+use super::graph::{Emit, Kind, Stage, Tombstones, free, late_or, row};
 use super::*;
 use crate::DropReason;
+use crate::streams::tests::simulation::event::mixed;
 
 /// A stage that stores everything.
 pub(super) struct Plain {

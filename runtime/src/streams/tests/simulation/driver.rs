@@ -1,0 +1,277 @@
+//! Runs the instances of a service step by step, assigns their partitions, and injects faults.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use tokio::runtime::Runtime;
+use tokio::task::yield_now;
+
+use super::arrivals::Arrivals;
+use super::broker::Place;
+use super::files::Files;
+use super::instance::{self, Instance};
+use super::sales::{input, of_sales};
+use super::world::{Fault, World};
+use crate::processor::Processor;
+use crate::record::owned::OwnedRecord;
+use crate::service::ServiceError;
+
+/// How many instances there are.
+const INSTANCES: usize = 3;
+/// How many steps are taken with faults, and at most afterwards.
+pub(super) const STORM: usize = 3000;
+pub(super) const CALM: usize = 100_000;
+
+/// One simulation run.
+pub(super) struct Simulation {
+    pub(super) world: Arc<World>,
+    pub(super) runtime: Runtime,
+    pub(super) files: Files,
+    pub(super) service: fn() -> Processor,
+    /// The partitions, and the instance that owns each.
+    pub(super) places: BTreeMap<Place, Option<usize>>,
+    pub(super) instances: Vec<Instance>,
+    /// How many processes there have been.
+    pub(super) processes: usize,
+    /// The topics that are read.
+    pub(super) topics: Vec<&'static str>,
+    /// The input that was not written yet.
+    pub(super) input: Vec<(&'static str, OwnedRecord)>,
+    /// The same for input that is written at certain times.
+    pub(super) arrivals: Arrivals,
+    /// The task that gets no records for now.
+    pub(super) stalled: Option<Place>,
+    /// How many steps are taken with faults.
+    pub(super) storm: usize,
+    /// The error of an instance that has detected the effect of a [`Fault::Duplicate`].
+    pub(super) torn: Option<String>,
+}
+
+impl Simulation {
+    pub(super) fn new(seed: u64, service: fn() -> Processor, topics: &[&'static str]) -> Self {
+        Self::of(Arc::new(World::new(seed)), service, topics)
+    }
+
+    pub(super) fn of(world: Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+        let runtime = runtime.expect("a test may have a runtime");
+        let (places, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
+        let (input, stalled, storm) = (of_sales(input()), None, STORM);
+        let mut new = Self {
+            world,
+            runtime,
+            files,
+            service,
+            places,
+            instances,
+            processes: 0,
+            topics,
+            input,
+            arrivals: Arrivals::default(),
+            stalled,
+            storm,
+            torn: None,
+        };
+        for slot in 0..INSTANCES {
+            let instance = new.process(slot);
+            new.instances.push(instance);
+        }
+        let tasks = new.partitions().filter(|(topic, _)| new.instances[0].together(topic)[0] == *topic);
+        new.places = tasks.map(|place| (place, None)).collect();
+        new.regroup();
+        new
+    }
+
+    /// The partitions of the topics that are read.
+    fn partitions(&self) -> impl Iterator<Item = Place> {
+        self.topics.iter().flat_map(|topic| (0..self.world.partitions).map(|partition| (*topic, partition)))
+    }
+
+    pub(super) fn process(&mut self, slot: usize) -> Instance {
+        self.processes += 1;
+        let read = self.topics.clone();
+        Instance::begin((&self.world, &self.files), (self.service)(), read, (slot, self.processes))
+    }
+
+    /// Starts the next group generation, which each instance learns of later, and assigns the unowned partitions.
+    fn regroup(&mut self) {
+        let members = self.instances.iter().filter(|instance| !instance.is_expelled);
+        self.world.broker().regroup(members.map(|instance| instance.membership.member.clone()));
+        for (place, owner) in self.places.iter_mut().filter(|(_, owner)| owner.is_none()) {
+            let slot = self.world.below(self.instances.len());
+            if !self.instances[slot].is_expelled {
+                *owner = Some(slot);
+                self.instances[slot].take(*place, self.runtime.handle());
+            }
+        }
+    }
+
+    /// Unassigns the partitions of an instance.
+    fn disown(&mut self, slot: usize) {
+        self.places.values_mut().filter(|owner| **owner == Some(slot)).for_each(|owner| *owner = None);
+    }
+
+    /// Runs all tasks, and waits for their snapshots.
+    pub(super) fn work(&self) {
+        self.runtime.block_on(async {
+            yield_now().await;
+            self.files.settle().await;
+        });
+    }
+
+    fn kill(&mut self, slot: usize) {
+        self.instances[slot].kill();
+        // Its tasks end with it.
+        self.work();
+        self.disown(slot);
+        let next = self.process(slot);
+        std::mem::replace(&mut self.instances[slot], next).bury();
+        self.regroup();
+    }
+
+    /// An instance learns the state of its group. An evicted one rejoins once it has released all partitions.
+    fn catch_up(&mut self, slot: usize) {
+        let instance = &mut self.instances[slot];
+        instance.membership.catch_up();
+        if instance.is_expelled {
+            instance.lose_all();
+            instance.is_expelled = !instance.places.is_empty();
+            if !instance.is_expelled {
+                self.regroup();
+            }
+        }
+    }
+
+    pub(super) fn step(&mut self) {
+        self.arrivals.write_due(&self.world);
+        let slot = self.world.below(INSTANCES);
+        match self.world.below(8) {
+            0 | 1 => self.work(),
+            2..=4 => self.instances[slot].commit(),
+            5 => {
+                self.catch_up(slot);
+                self.instances[slot].poll_ends();
+            }
+            6 => {
+                self.world.pass_time(15);
+                self.world.broker().spread(self.world.below(3));
+            }
+            _ => {
+                let written = self.input.len().min(self.world.below(2));
+                let mut broker = self.world.broker();
+                self.input.drain(..written).for_each(|(topic, record)| broker.append(topic, record, None));
+            }
+        }
+        let places: Vec<Place> = self.instances[slot].places.keys().copied().collect();
+        let stalled = self.stalled.filter(|_| !self.world.is_calm.load(Ordering::Relaxed));
+        if let Some(place) = places.get(self.world.below(places.len())).filter(|place| Some(**place) != stalled) {
+            self.instances[slot].step(*place);
+        }
+        for slot in 0..INSTANCES {
+            let left = self.instances[slot].leave();
+            let own = left.into_iter().filter(|place| self.places[place] == Some(slot));
+            let own: Vec<Place> = own.collect();
+            self.places.extend(own.into_iter().map(|place| (place, None)));
+            if let Some(error) = self.instances[slot].ending.error() {
+                if error.to_string().contains("is torn") && instance::lock(&self.world.met).contains(&Fault::Duplicate)
+                {
+                    self.torn = Some(error.to_string());
+                    return;
+                }
+                let is_damage = matches!(error, ServiceError::Disk(_) | ServiceError::CorruptStore(_));
+                assert!(is_damage || matches!(error, ServiceError::Fatal { .. }), "{error}");
+                self.kill(slot);
+            }
+        }
+        if self.places.values().any(Option::is_none) {
+            self.regroup();
+        }
+        self.fail(slot);
+    }
+
+    /// Injects a fault now and then.
+    fn fail(&mut self, slot: usize) {
+        if self.world.fails(Fault::Kill, 300) {
+            self.kill(slot);
+        } else if self.world.fails(Fault::Expulsion, 200) {
+            // Its partitions are reassigned before it notices.
+            self.instances[slot].is_expelled = true;
+            self.disown(slot);
+            self.regroup();
+        } else if self.world.fails(Fault::Revocation, 100) {
+            let own: Vec<Place> =
+                self.places.iter().filter(|(_, of)| **of == Some(slot)).map(|(place, _)| *place).collect();
+            if let Some(place) = own.first() {
+                self.instances[slot].halt(*place);
+            }
+        } else if self.world.fails(Fault::Damage, 20) {
+            self.files.tear(&self.world);
+        } else if self.world.fails(Fault::Compaction, 50) {
+            self.world.broker().compact(self.world.below(100));
+        } else if self.world.fails(Fault::Expiry, 500) {
+            let turn = if self.world.below(2) == 0 { "" } else { ".second" };
+            self.world.broker().expire(&format!("service-{slot}{turn}"));
+        } else if self.topics.len() > 1 && self.world.fails(Fault::Stall, 1000) {
+            self.stall();
+        }
+    }
+
+    pub(super) fn stall(&mut self) {
+        self.stalled = self.places.keys().nth(self.world.below(self.places.len())).copied();
+    }
+
+    /// Whether all input is processed and committed.
+    pub(super) fn is_done(&self) -> bool {
+        let broker = self.world.broker();
+        self.input.is_empty()
+            && self.arrivals.is_empty()
+            && self.partitions().all(|place| {
+                let end = broker.end_of(place);
+                broker.stable_end_of(place) == end
+                    && broker
+                        .position(place)
+                        .is_some_and(|position| broker.committed(place, position.unwrap_or_default(), end).is_empty())
+            })
+    }
+
+    fn describe(&self) -> String {
+        let broker = self.world.broker();
+        let places = self.places.iter().map(|((topic, partition), owner)| {
+            let place = (*topic, *partition);
+            let (position, end, stable) = (broker.position(place), broker.end_of(place), broker.stable_end_of(place));
+            let at = owner.and_then(|slot| self.instances[slot].places.get(&place));
+            format!("{topic}[{partition}] is at {position:?} of {end}, stable until {stable}, with {owner:?}: {at:?}")
+        });
+        places.collect::<Vec<_>>().join("; ")
+    }
+
+    /// Ends all processes.
+    pub(super) fn end(&mut self) {
+        self.instances.iter_mut().for_each(Instance::kill);
+        self.work();
+        self.instances.drain(..).for_each(Instance::bury);
+    }
+
+    /// Runs the simulation. Returns the committed records of each topic, partition by partition.
+    pub(super) fn run(mut self, topics: &[&'static str]) -> BTreeMap<&'static str, Vec<OwnedRecord>> {
+        (0..self.storm).for_each(|_| self.step());
+        self.world.is_calm.store(true, Ordering::Relaxed);
+        let (mut steps, mut busy_at) = (0, self.world.elapsed());
+        while !self.is_done() || self.world.elapsed() < busy_at + self.arrivals.aftermath {
+            if !self.is_done() {
+                busy_at = self.world.elapsed();
+            }
+            self.step();
+            steps += 1;
+            assert!(steps < CALM, "nothing fails any more, and still it does not get done: {}", self.describe());
+        }
+        self.end();
+        let mut broker = self.world.broker();
+        broker.end_all();
+        let all = |topic| {
+            (0..self.world.partitions).flat_map(|number| broker.committed((topic, number), 0, i64::MAX)).collect()
+        };
+        topics.iter().map(|topic| (*topic, all(*topic))).collect()
+    }
+}
