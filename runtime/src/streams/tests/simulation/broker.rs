@@ -10,8 +10,10 @@ pub(super) type Place = (&'static str, i32);
 
 #[derive(Debug, Default)]
 pub(super) struct Broker {
-    logs: BTreeMap<Place, Vec<Entry>>,
+    logs: BTreeMap<Place, Log>,
     fates: Vec<Fate>,
+    /// The transactions without markers, each with the partitions that it has written.
+    unmarked: BTreeMap<usize, BTreeSet<Place>>,
     /// By their transactional ids.
     producers: BTreeMap<String, Producer>,
     /// The generation of the group.
@@ -38,6 +40,13 @@ pub(super) enum LateRequest {
 struct Position {
     told: usize,
     end: i64,
+}
+
+#[derive(Debug, Default)]
+struct Log {
+    entries: Vec<Entry>,
+    /// The last stable offset.
+    stable: usize,
 }
 
 #[derive(Debug)]
@@ -73,6 +82,20 @@ pub(super) struct Fenced;
 #[derive(Debug)]
 pub(super) struct NoMember;
 
+impl Entry {
+    fn fate(&self, fates: &[Fate]) -> Fate {
+        self.transaction.map_or(Fate::Committed, |number| fates[number])
+    }
+}
+
+impl Log {
+    fn push(&mut self, entry: Entry, fates: &[Fate]) {
+        self.entries.push(entry);
+        let is_stable = |entry: &&Entry| matches!(entry.fate(fates), Fate::Committed | Fate::Aborted);
+        self.stable += self.entries[self.stable..].iter().take_while(is_stable).count();
+    }
+}
+
 impl Broker {
     /// Ends the open transaction of this transactional id, and starts the next epoch.
     pub(super) fn init(&mut self, id: &str) -> u32 {
@@ -98,13 +121,15 @@ impl Broker {
         self.fates.push(Fate::Open);
         let (new, last) = (self.fates.len() - 1, producer.last.take());
         producer.open = Some(new);
+        self.unmarked.insert(new, BTreeSet::new());
         last.into_iter().for_each(|last| self.end(last, Fate::Committed));
         Ok(new)
     }
 
     /// Writes the markers of one committed transaction that has none yet, if there is one.
     pub(super) fn spread(&mut self, chosen: usize) {
-        let ending: Vec<usize> = (0..self.fates.len()).filter(|number| self.fates[*number] == Fate::Ending).collect();
+        let ending: Vec<usize> =
+            self.unmarked.keys().copied().filter(|number| self.fates[*number] == Fate::Ending).collect();
         if let Some(number) = ending.get(chosen % ending.len().max(1)) {
             self.end(*number, Fate::Committed);
         }
@@ -131,9 +156,12 @@ impl Broker {
     }
 
     pub(super) fn append(&mut self, topic: &'static str, record: OwnedRecord, transaction: Option<usize>) {
-        let log = self.logs.entry((topic, record.partition)).or_default();
-        let offset = i64::try_from(log.len()).unwrap_or(i64::MAX);
-        log.push(Entry { record: Some(OwnedRecord { offset, ..record }), transaction });
+        let place = (topic, record.partition);
+        if let Some(written) = transaction.and_then(|number| self.unmarked.get_mut(&number)) {
+            written.insert(place);
+        }
+        let record = Some(OwnedRecord { offset: self.end_of(place), ..record });
+        self.logs.entry(place).or_default().push(Entry { record, transaction }, &self.fates);
     }
 
     /// Adds offsets to a transaction. The outer error is the producer's, the inner one the group's.
@@ -192,9 +220,7 @@ impl Broker {
     }
 
     fn end(&mut self, transaction: usize, fate: Fate) {
-        if !matches!(self.fates[transaction], Fate::Open | Fate::Ending) {
-            return;
-        }
+        let Some(written) = self.unmarked.remove(&transaction) else { return };
         self.fates[transaction] = fate;
         for (_, place, position) in self.pending.extract_if(.., |(of, ..)| *of == transaction) {
             let known = self.positions.get(&place).is_some_and(|known| known.told > position.told);
@@ -202,8 +228,8 @@ impl Broker {
                 self.positions.insert(place, position);
             }
         }
-        for log in self.logs.values_mut().filter(|log| log.iter().any(|entry| entry.transaction == Some(transaction))) {
-            log.push(Entry { record: None, transaction: None });
+        for place in written {
+            self.logs.entry(place).or_default().push(Entry { record: None, transaction: None }, &self.fates);
         }
     }
 
@@ -211,13 +237,11 @@ impl Broker {
     pub(super) fn compact(&mut self, chosen: usize) {
         let changelogs = self.logs.keys().filter(|(topic, _)| topic.ends_with("-changelog"));
         let changelogs: Vec<Place> = changelogs.copied().collect();
-        let Some(place) = changelogs.get(chosen % changelogs.len().max(1)) else { return };
-        let (end, fates) = (self.stable_end_of(*place), &self.fates);
+        let place = changelogs.get(chosen % changelogs.len().max(1));
+        let Some(Log { entries, stable }) = place.and_then(|place| self.logs.get_mut(place)) else { return };
         let mut known = BTreeSet::new();
-        let entries = self.logs.get_mut(place).into_iter().flatten();
-        let stable: Vec<_> = entries.take(usize::try_from(end).unwrap_or_default()).collect();
-        for entry in stable.into_iter().rev() {
-            let is_committed = entry.transaction.is_none_or(|number| fates[number] == Fate::Committed);
+        for entry in entries[..*stable].iter_mut().rev() {
+            let is_committed = entry.fate(&self.fates) == Fate::Committed;
             entry.record.take_if(|record| !is_committed || !known.insert(record.key.clone()));
         }
     }
@@ -241,24 +265,19 @@ impl Broker {
 
     /// The log end offset of a partition.
     pub(super) fn end_of(&self, place: Place) -> i64 {
-        i64::try_from(self.logs.get(&place).map_or(0, Vec::len)).unwrap_or(i64::MAX)
+        i64::try_from(self.logs.get(&place).map_or(0, |log| log.entries.len())).unwrap_or(i64::MAX)
     }
 
     /// The last stable offset of a partition.
     pub(super) fn stable_end_of(&self, place: Place) -> i64 {
-        let is_open = |entry: &Entry| {
-            entry.transaction.is_some_and(|number| matches!(self.fates[number], Fate::Open | Fate::Ending))
-        };
-        let open = self.logs.get(&place).and_then(|log| log.iter().position(is_open));
-        open.map_or_else(|| self.end_of(place), |open| i64::try_from(open).unwrap_or(i64::MAX))
+        i64::try_from(self.logs.get(&place).map_or(0, |log| log.stable)).unwrap_or(i64::MAX)
     }
 
     /// The committed records between two offsets.
-    pub(super) fn committed(&self, place: Place, from: i64, to: i64) -> Vec<OwnedRecord> {
-        let (to, log) = (to.min(self.stable_end_of(place)), self.logs.get(&place).into_iter().flatten());
-        let is_committed =
-            |entry: &&Entry| entry.transaction.is_none_or(|number| self.fates[number] == Fate::Committed);
-        let range = log.take(to.try_into().unwrap_or(0)).skip(from.try_into().unwrap_or(0));
-        range.filter(is_committed).filter_map(|entry| entry.record.clone()).collect()
+    pub(super) fn committed(&self, place: Place, from: i64, to: i64) -> impl Iterator<Item = &OwnedRecord> {
+        let [from, to] = [from, to].map(|offset| usize::try_from(offset).unwrap_or(0));
+        let entries = self.logs.get(&place).and_then(|log| log.entries.get(from..to.min(log.stable)));
+        let committed = entries.unwrap_or_default().iter().filter(|entry| entry.fate(&self.fates) == Fate::Committed);
+        committed.filter_map(|entry| entry.record.as_ref())
     }
 }

@@ -9,6 +9,7 @@ use rdkafka::error::RDKafkaErrorCode;
 
 use super::broker::{Fenced, LateRequest, Place};
 use super::instance::lock;
+use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::transactor::Transactor;
 use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
@@ -33,8 +34,9 @@ pub(super) struct Client {
 /// The process that a client is part of.
 pub(super) struct Process {
     pub(super) world: Arc<World>,
-    /// The number of its thread that commits.
-    pub(super) thread: usize,
+    pub(super) scheduler: Scheduler,
+    /// Whether its commit thread waits for a request, and has no open transaction.
+    pub(super) is_idle: AtomicBool,
     pub(super) transactional_id: String,
     /// The topics that it writes, by their numbers, and those that it reads.
     pub(super) topics: Vec<&'static str>,
@@ -70,7 +72,7 @@ impl Client {
 
     /// Yields to other threads before a request, which may be lost.
     fn request(&self) -> Result<(), TransactionError> {
-        self.process.world.turns.pass(self.process.thread);
+        self.process.scheduler.pass();
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(failure("fenced", true, false));
         }
@@ -153,9 +155,9 @@ impl Transactor for Client {
     }
 
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode> {
-        let Process { world, thread, topics, is_killed, lost, ends, .. } = &*self.process;
+        let Process { world, scheduler, topics, is_killed, lost, ends, .. } = &*self.process;
         if world.below(4) == 0 {
-            world.turns.pass(*thread);
+            scheduler.pass();
         }
         if is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(RDKafkaErrorCode::Fatal);
@@ -188,7 +190,7 @@ impl Transactor for Client {
     }
 
     fn flush(&self, _: Duration) -> usize {
-        self.process.world.turns.pass(self.process.thread);
+        self.process.scheduler.pass();
         usize::from(self.process.world.fails(Fault::Congestion, 10))
     }
 
@@ -233,8 +235,10 @@ impl Transactor for Client {
         self.process.world.now()
     }
 
-    fn wait(&self, _: Duration) -> Duration {
-        self.process.world.turns.pass(self.process.thread);
+    fn wait(&self, time: Duration) -> Duration {
+        self.process.is_idle.store(time > Duration::from_mins(1), Ordering::Relaxed);
+        self.process.scheduler.pass();
+        self.process.is_idle.store(false, Ordering::Relaxed);
         Duration::ZERO
     }
 }

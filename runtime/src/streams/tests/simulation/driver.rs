@@ -229,9 +229,9 @@ impl Simulation {
             && self.partitions().all(|place| {
                 let end = broker.end_of(place);
                 broker.stable_end_of(place) == end
-                    && broker
-                        .position(place)
-                        .is_some_and(|position| broker.committed(place, position.unwrap_or_default(), end).is_empty())
+                    && broker.position(place).is_some_and(|position| {
+                        broker.committed(place, position.unwrap_or_default(), end).next().is_none()
+                    })
             })
     }
 
@@ -270,7 +270,10 @@ impl Simulation {
         let mut broker = self.world.broker();
         broker.end_all();
         let all = |topic| {
-            (0..self.world.partitions).flat_map(|number| broker.committed((topic, number), 0, i64::MAX)).collect()
+            (0..self.world.partitions)
+                .flat_map(|number| broker.committed((topic, number), 0, i64::MAX))
+                .cloned()
+                .collect()
         };
         topics.iter().map(|topic| (*topic, all(*topic))).collect()
     }

@@ -92,8 +92,9 @@ fn a_torn_transaction_is_reported_and_not_written_again() {
         });
         simulation.end();
         assert!(error.as_ref().is_some_and(|error| error.contains("Its input is sales[")), "{error:?}");
+        let broker = world.broker();
         let committed =
-            partitions().flat_map(|partition| world.broker().committed((TOTALS.name(), partition), 0, i64::MAX));
+            partitions().flat_map(|partition| broker.committed((TOTALS.name(), partition), 0, i64::MAX)).cloned();
         totals(&mut outputs([(TOTALS.name(), committed.collect())].into()), &TOTALS);
     });
 }

@@ -1,7 +1,7 @@
 //! One process of a service: its handlers, state and transactions are real; its group membership is simulated.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::thread::JoinHandle;
@@ -14,6 +14,7 @@ use super::broker::Place;
 use super::client::{Client, Process};
 use super::files::Files;
 use super::logs::Logs;
+use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::Producer;
 use crate::engine::Route;
@@ -50,7 +51,7 @@ pub(super) struct Instance {
     routes: Vec<Arc<dyn Route>>,
     on_error: OnError,
     failure_router: Option<FailureRouter>,
-    committing: Option<JoinHandle<()>>,
+    committing: JoinHandle<()>,
 }
 
 /// The group membership of the instance, as far as it knows.
@@ -116,7 +117,8 @@ impl Instance {
         let connect = |written: &[TopicSchemas]| {
             let process = Arc::new(Process {
                 world: Arc::clone(world),
-                thread: number,
+                scheduler: Scheduler::new(),
+                is_idle: AtomicBool::new(false),
                 transactional_id: format!("service-{slot}"),
                 topics: written.iter().map(|schemas| schemas.topic).chain(read).collect(),
                 is_killed: Default::default(),
@@ -145,11 +147,11 @@ impl Instance {
         let (transactions, committing) =
             Transactions::open(&parts.application.producer, &ending, "").expect("an epoch can always begin");
         transactions.of(Arc::clone(&membership));
-        let turns = Arc::clone(world);
+        let own = Arc::clone(&process);
         let committing = thread::spawn(move || {
-            turns.turns.begin(number);
+            own.scheduler.await_turn();
             committing.run();
-            turns.turns.end(number);
+            own.scheduler.end();
         });
         Self {
             ending,
@@ -168,7 +170,7 @@ impl Instance {
             producer: parts.application.producer,
             transactions: Arc::new(transactions),
             routes: parts.application.routes,
-            committing: Some(committing),
+            committing,
         }
     }
 
@@ -178,7 +180,11 @@ impl Instance {
 
     /// Runs the commit thread until its next request to the cluster.
     pub(super) fn commit(&self) {
-        self.world().turns.run(self.process.thread);
+        // An idle thread seldom finds a request, and switching to it is the most expensive kind of step.
+        if self.process.is_idle.load(Ordering::Relaxed) && self.world().below(3) > 0 {
+            return;
+        }
+        self.process.scheduler.run(self.committing.thread());
         for topic in lock(&self.process.lost).drain(..) {
             self.producer.lose(topic);
         }
@@ -244,7 +250,7 @@ impl Instance {
         };
         let broker = world.broker();
         let (to, end) = (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(place));
-        broker.committed(place, next, to).into_iter().for_each(|record| input.records.push(record));
+        broker.committed(place, next, to).for_each(|record| input.records.push(record.clone()));
         input.next = Some(to.min(end).max(next));
         if to >= end {
             input.records.set_end(Some(end));
@@ -262,10 +268,11 @@ impl Instance {
             |topic: &'static str| (0..world.partitions).map(|number| Some(broker.end_of((topic, number)))).collect();
         let offsets = self.routes.iter().map(|route| route.schemas().topic).map(|topic| (topic, of(topic)));
         let mut snapshot = history.push(offsets.collect(), [time::milliseconds(world.elapsed()); 2]);
+        let now = time::now();
         for (topic, settled) in snapshot.settled.iter().filter(|(topic, _)| !topic.ends_with("-repartition")) {
             let records =
                 (0..).zip(settled).flat_map(|(number, end)| broker.committed((*topic, number), 0, end.unwrap_or(0)));
-            let latest = records.filter_map(|record| record.timestamp).filter(|time| *time <= time::now()).max();
+            let latest = records.filter_map(|record| record.timestamp).filter(|time| *time <= now).max();
             snapshot.peers.extend(latest.map(|latest| (*topic, latest)));
         }
         ends.publish(snapshot);
@@ -312,16 +319,14 @@ impl Instance {
     }
 
     /// Ends the thread of a process that was killed.
-    pub(super) fn bury(mut self) {
-        let (world, thread) = (Arc::clone(&self.process.world), self.process.thread);
-        let committing = self.committing.take();
-        // It ends when its channel closes, or at its next request.
-        drop(self);
+    pub(super) fn bury(self) {
+        // It ends when its channel closes, which is dropped with the other fields, or at its next request.
+        let Self { process, committing, .. } = { self };
         // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
-        while world.turns.run(thread) {
-            world.pass_time(15);
+        while process.scheduler.run(committing.thread()) {
+            process.world.pass_time(15);
         }
-        committing.map(JoinHandle::join);
+        committing.join().ok();
     }
 }
 

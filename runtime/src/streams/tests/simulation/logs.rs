@@ -50,7 +50,11 @@ impl ChangelogStream for Log {
             return None;
         }
         for record in broker.committed(self.place, self.next, end) {
-            see(&record.key.unwrap_or_default(), record.value.as_deref(), record.timestamp.unwrap_or_default());
+            see(
+                record.key.as_deref().unwrap_or_default(),
+                record.value.as_deref(),
+                record.timestamp.unwrap_or_default(),
+            );
         }
         self.next = end;
         Some(end)

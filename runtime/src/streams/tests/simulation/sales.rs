@@ -188,7 +188,9 @@ fn state_of_another_flow_stops_the_service_and_stays() {
     (0..STORM).for_each(|_| simulation.step());
     let changelog = |simulation: &Simulation| {
         let broker = simulation.world.broker();
-        partitions().map(|number| broker.committed(("totals-changelog", number), 0, i64::MAX).len()).collect::<Vec<_>>()
+        partitions()
+            .map(|number| broker.committed(("totals-changelog", number), 0, i64::MAX).count())
+            .collect::<Vec<_>>()
     };
     simulation.world.is_calm.store(true, Ordering::Relaxed);
     while !simulation.is_done() {

@@ -1,69 +1,57 @@
 //! A deterministic scheduler: one thread runs at a time, so the same decisions give the same run.
 
-use std::collections::BTreeSet;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
-use std::thread;
-use std::thread::ThreadId;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, Thread};
 
-/// Passes control between the scheduler, which is the thread that created this, and the other threads.
+/// Passes control between the driver, which is the thread that created this, and the commit thread of one process.
 #[derive(Debug)]
-pub(super) struct Turns {
-    scheduler: ThreadId,
-    state: Mutex<State>,
-    changed: Condvar,
+pub(super) struct Scheduler {
+    driver: Thread,
+    /// Whether it is the turn of the commit thread.
+    is_running: AtomicBool,
+    has_ended: AtomicBool,
 }
 
-#[derive(Debug, Default)]
-struct State {
-    /// The running thread; `None` for the scheduler.
-    running: Option<usize>,
-    ended: BTreeSet<usize>,
-}
-
-impl Turns {
+impl Scheduler {
     pub(super) fn new() -> Self {
-        Self { scheduler: thread::current().id(), state: Mutex::default(), changed: Condvar::new() }
+        Self { driver: thread::current(), is_running: AtomicBool::new(false), has_ended: AtomicBool::new(false) }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Waits for the first turn of a thread.
-    pub(super) fn begin(&self, thread: usize) {
-        let mut state = self.state();
-        while state.running != Some(thread) {
-            state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
+    /// Blocks the commit thread until its turn.
+    pub(super) fn await_turn(&self) {
+        while !self.is_running.load(Ordering::Acquire) {
+            thread::park();
         }
     }
 
-    /// Yields to the scheduler, and waits for the next turn. Does nothing on the scheduler's thread.
-    pub(super) fn pass(&self, thread: usize) {
-        if thread::current().id() != self.scheduler {
-            self.state().running = None;
-            self.changed.notify_all();
-            self.begin(thread);
+    /// Yields to the driver, and waits for the next turn. Does nothing on the driver's thread.
+    pub(super) fn pass(&self) {
+        if thread::current().id() != self.driver.id() {
+            self.resume_driver();
+            self.await_turn();
         }
     }
 
-    /// Marks a thread as ended.
-    pub(super) fn end(&self, thread: usize) {
-        let mut state = self.state();
-        state.running = None;
-        state.ended.insert(thread);
-        self.changed.notify_all();
+    /// Marks the commit thread as ended.
+    pub(super) fn end(&self) {
+        self.has_ended.store(true, Ordering::Release);
+        self.resume_driver();
     }
 
-    /// Runs a thread until it yields. Returns whether it is still alive.
-    pub(super) fn run(&self, thread: usize) -> bool {
-        let mut state = self.state();
-        if !state.ended.contains(&thread) {
-            state.running = Some(thread);
-            self.changed.notify_all();
-            while state.running.is_some() {
-                state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
+    /// Runs the commit thread until it yields. Returns whether it is still alive.
+    pub(super) fn run(&self, thread: &Thread) -> bool {
+        if !self.has_ended.load(Ordering::Acquire) {
+            self.is_running.store(true, Ordering::Release);
+            thread.unpark();
+            while self.is_running.load(Ordering::Acquire) {
+                thread::park();
             }
         }
-        !state.ended.contains(&thread)
+        !self.has_ended.load(Ordering::Acquire)
+    }
+
+    fn resume_driver(&self) {
+        self.is_running.store(false, Ordering::Release);
+        self.driver.unpark();
     }
 }

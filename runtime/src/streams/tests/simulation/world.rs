@@ -1,4 +1,4 @@
-//! The shared parts of a simulation: the cluster, the clock, the scheduler, and the random source of all faults.
+//! The shared parts of a simulation: the cluster, the clock, and the random source of all faults.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -6,7 +6,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::broker::Broker;
-use super::scheduler::Turns;
 
 /// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +39,6 @@ pub(super) enum Fault {
 }
 
 pub(super) struct World {
-    pub(super) turns: Turns,
     /// From here on nothing fails.
     pub(super) is_calm: AtomicBool,
     /// The only faults to inject, at a higher rate; `None` for all kinds.
@@ -61,7 +59,6 @@ impl World {
     /// The same seed gives the same faults.
     pub(super) fn new(seed: u64) -> Self {
         Self {
-            turns: Turns::new(),
             is_calm: AtomicBool::new(false),
             only: None,
             partitions: super::client::PARTITIONS as i32,
