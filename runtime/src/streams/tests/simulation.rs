@@ -8,11 +8,11 @@
 //! * `world`, `broker`, `scheduler`: the simulated cluster, and the order in which threads run.
 //! * `client`, `logs`, `instance`: a process of the service, and its connections to that cluster.
 //! * `files`: the state directory.
-//! * `arrivals`: producers that batch, pause, retry and have wrong clocks.
+//! * `arrivals`: producers that batch, pause, retry and write in transactions.
 //! * `driver`: runs the instances of a service step by step, and injects faults.
 //! * `sales`: fixed flows. `faults`: runs with only one or two kinds of fault, for the rules that concern them.
 //! * `flows`: flows of one sub-topology that are generated from the seed too. `event`: the records between their stages.
-//! * `pipelines`: random flows with repartitions and watermarks; `batch` computes their results from the complete input.
+//! * `pipelines`: random flows with repartitions and watermarks, in one processor or two; `batch` computes their results from the complete input.
 
 mod arrivals;
 mod batch;
@@ -44,6 +44,8 @@ use world::{Fault, World};
 const RECORDS: usize = 60;
 /// How many runs there are of each service.
 const SEEDS: u64 = 12;
+/// After how many failed seeds a test ends.
+const MAX_FAILURES: usize = 5;
 
 fn partitions() -> impl Iterator<Item = i32> {
     (0..PARTITIONS).map(|number| i32::try_from(number).unwrap_or_default())
@@ -56,10 +58,9 @@ fn with_seeds(count: u64, check: impl Fn(u64) + RefUnwindSafe) {
         let [first, end] = [first, end].map(|seed| seed.parse::<u64>().ok());
         first.map_or(0..0, |first| first..end.unwrap_or(first + 1))
     });
-    for seed in seeds.unwrap_or(0..count) {
-        let outcome = std::panic::catch_unwind(|| check(seed));
-        assert!(outcome.is_ok(), "seed {seed} fails; `TOPOLOGY_SIMULATION={seed}` repeats it alone");
-    }
+    let fails = |seed: &u64| std::panic::catch_unwind(|| check(*seed)).is_err();
+    let failed: Vec<u64> = seeds.unwrap_or(0..count).filter(fails).take(MAX_FAILURES).collect();
+    assert!(failed.is_empty(), "seeds {failed:?} fail; `TOPOLOGY_SIMULATION={}` repeats one alone", failed[0]);
 }
 
 fn outputs(committed: BTreeMap<&'static str, Vec<OwnedRecord>>) -> Written {

@@ -1,4 +1,4 @@
-//! When the records of live input reach the cluster: each up to `max_producer_delay` after it was created.
+//! When the records of the input reach the cluster, and when their transactions end.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -9,14 +9,31 @@ use crate::record::owned::OwnedRecord;
 /// The `max_producer_delay` of every simulated processor.
 pub(super) const PRODUCER_DELAY: Duration = Duration::from_millis(DELAY as u64);
 const DELAY: usize = 500;
+/// By how much an aborted record is ahead of the others. It would close their windows if it counted.
+const ABORTED_LEAD: i64 = 50_000;
 
+/// The requests of the producers, in the order of their arrival.
 #[derive(Default)]
-pub(super) struct Arrivals {
-    /// In the order of their arrival.
-    records: VecDeque<(Duration, &'static str, OwnedRecord)>,
-    /// For how long a run continues once everything is processed, because an idle partition can still follow its peers.
-    pub(super) aftermath: Duration,
+pub(super) struct Arrivals(VecDeque<(Duration, Request)>);
+
+/// How long a record that its producer retries takes to arrive.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Retries {
+    /// Exactly `max_producer_delay`.
+    InTime,
+    /// Up to five times as long.
+    Overdue,
 }
+
+/// Transactions have the numbers that the broker has given them.
+enum Request {
+    Write { topic: &'static str, record: OwnedRecord, transaction: Option<usize> },
+    Commit(usize),
+    Abort(usize),
+}
+
+/// A record with its topic, and after how many milliseconds it arrives.
+type Scheduled = (usize, &'static str, OwnedRecord);
 
 /// The producer of one partition.
 struct Writer {
@@ -27,30 +44,75 @@ struct Writer {
 }
 
 impl Arrivals {
-    /// Schedules records that are created in this order.
-    pub(super) fn draw(dice: &World, input: Vec<(&'static str, OwnedRecord)>) -> Self {
-        let (mut created, mut writers, mut records) = (0, BTreeMap::new(), Vec::new());
+    /// Schedules records that are created in this order: as a backlog, as live input, or as one followed by the other.
+    pub(super) fn draw(dice: &World, world: &World, input: Vec<(&'static str, OwnedRecord)>, retries: Retries) -> Self {
+        let backlog = [input.len(), 0, dice.below(input.len())][dice.below(3)];
+        let (mut created, mut writers, mut input) = (0, BTreeMap::new(), input.into_iter());
+        let mut records: Vec<Scheduled> =
+            input.by_ref().take(backlog).map(|(topic, record)| (0, topic, record)).collect();
         for (topic, record) in input {
             let is_lull = dice.below(25) == 0;
             created += if is_lull { DELAY + dice.below(2 * DELAY) } else { dice.below(40) };
             let new = || Writer { linger: [1, DELAY / 5, DELAY][dice.below(3)], last: 0 };
             let writer = writers.entry((topic, record.partition)).or_insert_with(new);
-            let is_retried = dice.below(10) == 0;
-            let sent = if is_retried { created + DELAY } else { created.next_multiple_of(writer.linger) };
+            let sent = match retries {
+                _ if dice.below(10) > 0 => created.next_multiple_of(writer.linger),
+                Retries::InTime => created + DELAY,
+                Retries::Overdue => created + DELAY + dice.below(4 * DELAY),
+            };
             writer.last = writer.last.max(sent);
-            records.push((Duration::from_millis(writer.last as u64), topic, record));
+            records.push((writer.last, topic, record));
         }
         records.sort_by_key(|(arrival, ..)| *arrival);
-        Self { records: records.into(), aftermath: 3 * PRODUCER_DELAY }
+        let (mut requests, start) = (requests(dice, world, records), world.elapsed());
+        requests.sort_by_key(|(arrival, _)| *arrival);
+        Self(
+            requests
+                .into_iter()
+                .map(|(after, request)| (start + Duration::from_millis(after as u64), request))
+                .collect(),
+        )
     }
 
     pub(super) fn write_due(&mut self, world: &World) {
-        while let Some((_, topic, record)) = self.records.pop_front_if(|(arrival, ..)| *arrival <= world.elapsed()) {
-            world.broker().append(topic, record, None);
+        while let Some((_, request)) = self.0.pop_front_if(|(arrival, _)| *arrival <= world.elapsed()) {
+            match request {
+                Request::Write { topic, record, transaction } => world.broker().append(topic, record, transaction),
+                Request::Commit(transaction) => world.broker().commit(transaction),
+                Request::Abort(transaction) => world.broker().abort(transaction),
+            }
         }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.records.is_empty()
+        self.0.is_empty()
     }
+}
+
+/// The requests that write these records. Half of the topics are written in transactions, which span partitions and overlap. Some are
+/// aborted, and some hold the last stable offset for longer than `max_producer_delay`.
+fn requests(dice: &World, world: &World, records: Vec<Scheduled>) -> Vec<(usize, Request)> {
+    let (mut is_transactional, mut open, mut requests) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    let end = |last_write: usize| last_write + dice.below(if dice.below(8) == 0 { 3 * DELAY } else { 30 });
+    let last = records.last().map_or(0, |(arrival, ..)| *arrival);
+    for (arrival, topic, record) in records {
+        if !*is_transactional.entry(topic).or_insert_with(|| dice.below(2) == 0) {
+            requests.push((arrival, Request::Write { topic, record, transaction: None }));
+            continue;
+        }
+        if dice.below(8) == 0 {
+            let (aborted, timestamp) = (world.broker().begin(), record.timestamp.map(|time| time + ABORTED_LEAD));
+            let record = OwnedRecord { timestamp, ..record.clone() };
+            requests.push((arrival, Request::Write { topic, record, transaction: Some(aborted) }));
+            requests.push((end(arrival), Request::Abort(aborted)));
+        }
+        let transaction = *open.entry(topic).or_insert_with(|| world.broker().begin());
+        requests.push((arrival, Request::Write { topic, record, transaction: Some(transaction) }));
+        if dice.below(4) == 0 {
+            open.remove(topic);
+            requests.push((end(arrival), Request::Commit(transaction)));
+        }
+    }
+    requests.extend(open.into_values().map(|transaction| (end(last), Request::Commit(transaction))));
+    requests
 }

@@ -31,7 +31,7 @@ pub(super) enum Operator {
         is_left: bool,
         is_right: bool,
     },
-    /// Joins with the latest side record of the key.
+    /// Joins with the latest side record of the key, unless that is a tombstone.
     Lookup,
     /// The same with this grace period.
     DelayedLookup(i64),
@@ -39,6 +39,11 @@ pub(super) enum Operator {
 
 /// A time zone whose clocks skip a second soon after the first record, and later repeat one.
 pub(super) const ZONE: &[(i64, i32)] = &[(0, 0), (1001, 1), (1002, 0)];
+
+/// The row that a side record has for a lookup; `None` for a tombstone.
+pub(super) fn row(value: i64) -> Option<i64> {
+    (value % 4 != 0).then_some(value)
+}
 
 /// The local time of an instant. It stands still while clocks repeat a time.
 fn local(time: i64) -> i64 {
@@ -115,8 +120,8 @@ fn of_key(operator: Operator, own: &[&Event], side: &[&Event]) -> Vec<(i64, i64)
             bursts.filter_map(|burst| burst.last()).map(|last| (last.time + wait, last.value)).collect()
         }
         Operator::Lookup | Operator::DelayedLookup(_) => {
-            let row = |event: &Event| side.iter().rfind(|row| row.time <= event.time).map_or(-1, |row| row.value);
-            own.iter().map(|event| (event.time, mixed(event.value, row(event)))).collect()
+            let found = |event: &Event| row(side.iter().rfind(|latest| latest.time <= event.time)?.value);
+            own.iter().map(|event| (event.time, mixed(event.value, found(event).unwrap_or(-1)))).collect()
         }
         Operator::Join { before, after, is_left, is_right } => {
             let matches = |left: &Event, right: &Event| (left.time - before..=left.time + after).contains(&right.time);

@@ -1,5 +1,5 @@
-//! The parts of a cluster that exactly-once depends on: transactional logs, their coordinator, and a group with its
-//! offsets.
+//! The parts of a cluster that exactly-once depends on: transactional logs, their coordinator, and groups with their
+//! offsets. No two groups read the same topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,9 +16,8 @@ pub(super) struct Broker {
     unmarked: BTreeMap<usize, BTreeSet<Place>>,
     /// By their transactional ids.
     producers: BTreeMap<String, Producer>,
-    /// The generation of the group.
-    generation: i32,
-    members: BTreeSet<String>,
+    /// By their names.
+    groups: BTreeMap<&'static str, Group>,
     positions: BTreeMap<Place, Position>,
     /// The offsets in open transactions, each with the number of its transaction.
     pending: Vec<(usize, Place, Position)>,
@@ -26,6 +25,12 @@ pub(super) struct Broker {
     told: usize,
     /// The requests that are in transit, each with the transactional id and the epoch of its sender.
     late: Vec<(String, u32, LateRequest)>,
+}
+
+#[derive(Debug, Default)]
+struct Group {
+    generation: i32,
+    members: BTreeSet<String>,
 }
 
 /// A request that arrives after its transaction has ended.
@@ -118,12 +123,26 @@ impl Broker {
         if let Some(open) = producer.open {
             return Ok(open);
         }
+        producer.open = Some(self.fates.len());
+        producer.last.take().into_iter().for_each(|last| self.end(last, Fate::Committed));
+        Ok(self.begin())
+    }
+
+    /// Begins a transaction. Returns its number.
+    pub(super) fn begin(&mut self) -> usize {
+        self.unmarked.insert(self.fates.len(), BTreeSet::new());
         self.fates.push(Fate::Open);
-        let (new, last) = (self.fates.len() - 1, producer.last.take());
-        producer.open = Some(new);
-        self.unmarked.insert(new, BTreeSet::new());
-        last.into_iter().for_each(|last| self.end(last, Fate::Committed));
-        Ok(new)
+        self.fates.len() - 1
+    }
+
+    /// Commits an open transaction. Its markers are written later.
+    pub(super) fn commit(&mut self, transaction: usize) {
+        self.fates[transaction] = Fate::Ending;
+    }
+
+    /// Aborts an open transaction.
+    pub(super) fn abort(&mut self, transaction: usize) {
+        self.end(transaction, Fate::Aborted);
     }
 
     /// Writes the markers of one committed transaction that has none yet, if there is one.
@@ -172,7 +191,7 @@ impl Broker {
         positions: &[(Place, i64)],
     ) -> Result<Result<(), NoMember>, Fenced> {
         let transaction = self.transaction(id, epoch)?;
-        if *generation != self.generation || !self.members.contains(member) {
+        if self.generation(member) != Some(*generation) {
             return Ok(Err(NoMember));
         }
         self.told += 1;
@@ -188,9 +207,9 @@ impl Broker {
         producer.open = None;
         if is_commit {
             producer.last = Some(transaction);
-            self.fates[transaction] = Fate::Ending;
+            self.commit(transaction);
         } else {
-            self.end(transaction, Fate::Aborted);
+            self.abort(transaction);
         }
         Ok(())
     }
@@ -246,15 +265,16 @@ impl Broker {
         }
     }
 
-    /// Begins another generation of the group with these members.
-    pub(super) fn regroup(&mut self, members: impl IntoIterator<Item = String>) {
-        self.generation += 1;
-        self.members = members.into_iter().collect();
+    /// Begins another generation of a group with these members.
+    pub(super) fn regroup(&mut self, group: &'static str, members: impl IntoIterator<Item = String>) {
+        let group = self.groups.entry(group).or_default();
+        group.generation += 1;
+        group.members = members.into_iter().collect();
     }
 
-    /// The current generation, if `member` is in it.
+    /// The current generation of the group that has this member.
     pub(super) fn generation(&self, member: &str) -> Option<i32> {
-        self.members.contains(member).then_some(self.generation)
+        self.groups.values().find(|group| group.members.contains(member)).map(|group| group.generation)
     }
 
     /// The committed offset. The outer option is `None` while a transaction may still change it.

@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use tokio::runtime::Runtime;
 use tokio::task::yield_now;
 
-use super::arrivals::Arrivals;
+use super::arrivals::{Arrivals, PRODUCER_DELAY};
 use super::broker::Place;
 use super::files::Files;
 use super::instance::{self, Instance};
 use super::sales::{input, of_sales};
 use super::world::{Fault, World};
+use crate::client::producer::transactor::Turn;
 use crate::processor::Processor;
 use crate::record::owned::OwnedRecord;
 use crate::service::ServiceError;
@@ -23,7 +25,10 @@ const INSTANCES: usize = 3;
 pub(super) const STORM: usize = 3000;
 pub(super) const CALM: usize = 100_000;
 
-/// One simulation run.
+/// After how many steps a run checks whether it is done.
+const CHECK_INTERVAL: usize = 8;
+
+/// The instances of one service.
 pub(super) struct Simulation {
     pub(super) world: Arc<World>,
     pub(super) runtime: Runtime,
@@ -44,8 +49,12 @@ pub(super) struct Simulation {
     pub(super) stalled: Option<Place>,
     /// How many steps are taken with faults.
     pub(super) storm: usize,
-    /// The error of an instance that has detected the effect of a [`Fault::Duplicate`].
-    pub(super) torn: Option<String>,
+    /// By how many milliseconds a step can advance the clock.
+    pub(super) tick: u64,
+    /// For how long a run continues once everything is processed, because an idle partition can still follow its peers.
+    pub(super) aftermath: Duration,
+    /// The error of an instance that has refused its state, or has detected the effect of a [`Fault::Duplicate`]. No step follows it.
+    pub(super) stopped: Option<String>,
 }
 
 impl Simulation {
@@ -71,7 +80,9 @@ impl Simulation {
             arrivals: Arrivals::default(),
             stalled,
             storm,
-            torn: None,
+            tick: 15,
+            aftermath: Duration::ZERO,
+            stopped: None,
         };
         for slot in 0..INSTANCES {
             let instance = new.process(slot);
@@ -81,6 +92,12 @@ impl Simulation {
         new.places = tasks.map(|place| (place, None)).collect();
         new.regroup();
         new
+    }
+
+    /// For a service with watermarks, whose input is written by [`Arrivals`] or by another service.
+    pub(super) fn without_input(world: &Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
+        let (input, storm, aftermath) = (Vec::new(), STORM / 2, 3 * PRODUCER_DELAY);
+        Self { input, storm, aftermath, ..Self::of(Arc::clone(world), service, topics) }
     }
 
     /// The partitions of the topics that are read.
@@ -97,7 +114,9 @@ impl Simulation {
     /// Starts the next group generation, which each instance learns of later, and assigns the unowned partitions.
     fn regroup(&mut self) {
         let members = self.instances.iter().filter(|instance| !instance.is_expelled);
-        self.world.broker().regroup(members.map(|instance| instance.membership.member.clone()));
+        self.world
+            .broker()
+            .regroup(self.instances[0].group, members.map(|instance| instance.membership.member.clone()));
         for (place, owner) in self.places.iter_mut().filter(|(_, owner)| owner.is_none()) {
             let slot = self.world.below(self.instances.len());
             if !self.instances[slot].is_expelled {
@@ -130,6 +149,16 @@ impl Simulation {
         self.regroup();
     }
 
+    /// Replaces all instances with those of another version, one by one, with up to `pause` steps after each.
+    pub(super) fn deploy(&mut self, service: fn() -> Processor, pause: usize) {
+        (self.service, self.stopped) = (service, None);
+        self.world.is_calm.store(false, Ordering::Relaxed);
+        for slot in 0..INSTANCES {
+            self.kill(slot);
+            (0..self.world.below(pause)).for_each(|_| self.step());
+        }
+    }
+
     /// An instance learns the state of its group. An evicted one rejoins once it has released all partitions.
     fn catch_up(&mut self, slot: usize) {
         let instance = &mut self.instances[slot];
@@ -144,6 +173,9 @@ impl Simulation {
     }
 
     pub(super) fn step(&mut self) {
+        if self.stopped.is_some() {
+            return;
+        }
         self.arrivals.write_due(&self.world);
         let slot = self.world.below(INSTANCES);
         match self.world.below(8) {
@@ -154,7 +186,7 @@ impl Simulation {
                 self.instances[slot].poll_ends();
             }
             6 => {
-                self.world.pass_time(15);
+                self.world.pass_time(self.tick);
                 self.world.broker().spread(self.world.below(3));
             }
             _ => {
@@ -174,9 +206,10 @@ impl Simulation {
             let own: Vec<Place> = own.collect();
             self.places.extend(own.into_iter().map(|place| (place, None)));
             if let Some(error) = self.instances[slot].ending.error() {
-                if error.to_string().contains("is torn") && instance::lock(&self.world.met).contains(&Fault::Duplicate)
-                {
-                    self.torn = Some(error.to_string());
+                let text = error.to_string();
+                let is_torn = text.contains("is torn") && instance::lock(&self.world.met).contains(&Fault::Duplicate);
+                if is_torn || text.contains("has to be rebuilt") {
+                    self.stopped = Some(text);
                     return;
                 }
                 let is_damage = matches!(error, ServiceError::Disk(_) | ServiceError::CorruptStore(_));
@@ -210,8 +243,7 @@ impl Simulation {
         } else if self.world.fails(Fault::Compaction, 50) {
             self.world.broker().compact(self.world.below(100));
         } else if self.world.fails(Fault::Expiry, 500) {
-            let turn = if self.world.below(2) == 0 { "" } else { ".second" };
-            self.world.broker().expire(&format!("service-{slot}{turn}"));
+            self.instances[slot].expire([Turn::First, Turn::Second][self.world.below(2)]);
         } else if self.topics.len() > 1 && self.world.fails(Fault::Stall, 1000) {
             self.stall();
         }
@@ -246,26 +278,50 @@ impl Simulation {
         places.collect::<Vec<_>>().join("; ")
     }
 
-    /// Ends all processes.
+    /// Runs services with faults, and then without, until they have processed all input or one has stopped.
+    pub(super) fn finish(all: &mut [Self]) {
+        let (world, storm, aftermath) = (Arc::clone(&all[0].world), all[0].storm, all[0].aftermath);
+        world.is_calm.store(false, Ordering::Relaxed);
+        (0..storm).for_each(|_| all.iter_mut().for_each(Self::step));
+        world.is_calm.store(true, Ordering::Relaxed);
+        let mut busy_at = world.elapsed();
+        for _ in 0..CALM / CHECK_INTERVAL {
+            if all.iter().any(|one| one.stopped.is_some()) {
+                return;
+            }
+            if !all.iter().all(Self::is_done) {
+                busy_at = world.elapsed();
+            } else if world.elapsed() >= busy_at + aftermath {
+                return;
+            }
+            (0..CHECK_INTERVAL).for_each(|_| all.iter_mut().for_each(Self::step));
+        }
+        panic!(
+            "nothing fails any more, and still it does not get done: {:?}",
+            Vec::from_iter(all.iter().map(Self::describe))
+        );
+    }
+
+    /// Ends all processes, and lets their open transactions time out.
     pub(super) fn end(&mut self) {
         self.instances.iter_mut().for_each(Instance::kill);
         self.work();
-        self.instances.drain(..).for_each(Instance::bury);
+        for instance in self.instances.drain(..) {
+            instance.expire(Turn::First);
+            instance.expire(Turn::Second);
+            instance.bury();
+        }
     }
 
     /// Runs the simulation. Returns the committed records of each topic, partition by partition.
     pub(super) fn run(mut self, topics: &[&'static str]) -> BTreeMap<&'static str, Vec<OwnedRecord>> {
-        (0..self.storm).for_each(|_| self.step());
-        self.world.is_calm.store(true, Ordering::Relaxed);
-        let (mut steps, mut busy_at) = (0, self.world.elapsed());
-        while !self.is_done() || self.world.elapsed() < busy_at + self.arrivals.aftermath {
-            if !self.is_done() {
-                busy_at = self.world.elapsed();
-            }
-            self.step();
-            steps += 1;
-            assert!(steps < CALM, "nothing fails any more, and still it does not get done: {}", self.describe());
-        }
+        Self::finish(std::slice::from_mut(&mut self));
+        assert_eq!(self.stopped, None);
+        self.into_committed(topics)
+    }
+
+    /// Ends the last service of a cluster. Returns the committed records of each topic, partition by partition.
+    pub(super) fn into_committed(mut self, topics: &[&'static str]) -> BTreeMap<&'static str, Vec<OwnedRecord>> {
         self.end();
         let mut broker = self.world.broker();
         broker.end_all();

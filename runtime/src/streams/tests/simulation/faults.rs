@@ -88,7 +88,7 @@ fn a_torn_transaction_is_reported_and_not_written_again() {
                 simulation.input = of_sales(input());
             }
             simulation.step();
-            simulation.torn.take()
+            simulation.stopped.take()
         });
         simulation.end();
         assert!(error.as_ref().is_some_and(|error| error.contains("Its input is sales[")), "{error:?}");

@@ -17,6 +17,7 @@ use super::logs::Logs;
 use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::Producer;
+use crate::client::producer::transactor::Turn;
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::partition_state::PartitionState;
@@ -38,6 +39,7 @@ use crate::streams::watermark::ends::{Ends, History};
 use crate::testing::{context, register};
 
 pub(super) struct Instance {
+    pub(super) group: &'static str,
     pub(super) ending: Shutdown,
     pub(super) places: BTreeMap<Place, Partition>,
     pub(super) membership: Arc<Membership>,
@@ -106,7 +108,7 @@ impl Instance {
         read: Vec<&'static str>,
         (slot, number): (usize, usize),
     ) -> Self {
-        let mut made = None;
+        let (mut made, group) = (None, service.application.group);
         let logs = Box::new(Logs(Arc::clone(world)));
         let ending = Shutdown::new();
         let mut changelogs =
@@ -119,7 +121,7 @@ impl Instance {
                 world: Arc::clone(world),
                 scheduler: Scheduler::new(),
                 is_idle: AtomicBool::new(false),
-                transactional_id: format!("service-{slot}"),
+                transactional_id: format!("{group}-{slot}"),
                 topics: written.iter().map(|schemas| schemas.topic).chain(read).collect(),
                 is_killed: Default::default(),
                 lost: Mutex::default(),
@@ -142,7 +144,7 @@ impl Instance {
         register(&parts.application.schemas, &BTreeMap::new());
         let process = made.expect("every service has a producer here");
         let membership =
-            Membership { member: format!("member-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
+            Membership { member: format!("{group}-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
         let membership = Arc::new(membership);
         let (transactions, committing) =
             Transactions::open(&parts.application.producer, &ending, "").expect("an epoch can always begin");
@@ -153,7 +155,9 @@ impl Instance {
             committing.run();
             own.scheduler.end();
         });
+        lock(&world.metrics).push(Arc::clone(&parts.state.metrics));
         Self {
+            group,
             ending,
             places: BTreeMap::new(),
             membership,
@@ -308,6 +312,11 @@ impl Instance {
                 input.partition_state.halt();
             }
         }
+    }
+
+    /// Times out the open transaction of one of its clients.
+    pub(super) fn expire(&self, turn: Turn) {
+        self.world().broker().expire(&turn.transactional_id(&self.process.transactional_id));
     }
 
     /// Kills the process.

@@ -1,11 +1,13 @@
 //! The shared parts of a simulation: the cluster, the clock, and the random source of all faults.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::broker::Broker;
+use crate::service::metrics::Metrics;
 
 /// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +51,8 @@ pub(super) struct World {
     pub(super) buffer: usize,
     /// The faults that have occurred.
     pub(super) met: Mutex<Vec<Fault>>,
+    /// The metrics of every process that has been started.
+    pub(super) metrics: Mutex<Vec<Arc<Metrics>>>,
     broker: Mutex<Broker>,
     chance: Mutex<u64>,
     began: Instant,
@@ -64,6 +68,7 @@ impl World {
             partitions: super::client::PARTITIONS as i32,
             buffer: usize::MAX,
             met: Mutex::default(),
+            metrics: Mutex::default(),
             broker: Mutex::default(),
             chance: Mutex::new(seed),
             began: Instant::now(),
@@ -105,6 +110,11 @@ impl World {
         let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         usize::try_from((mixed ^ (mixed >> 31)) % limit.max(1) as u64).unwrap_or_default()
+    }
+
+    /// A number in a range.
+    pub(super) fn within(&self, range: Range<i64>) -> i64 {
+        range.start + self.below((range.end - range.start) as usize) as i64
     }
 
     /// Whether to inject a fault that occurs once in `times`.

@@ -1,25 +1,25 @@
-//! A drawn pipeline on the engine, wired as generated code wires a flow.
+//! A random pipeline on the engine, wired as generated code wires a flow.
 
 use std::cell::RefCell;
-use std::sync::Arc;
+use std::ops::Range;
 
-use super::super::*;
-use super::{CLOSING, Pipeline, Side, rekeyed};
-use crate::streams::sub_topology::Tick;
-use crate::streams::tests::simulation::batch::{Operator, ZONE};
+use super::graph::{NAMES, Pipeline, Side, rekeyed};
+use super::input::is_closing;
+use crate::DropReason;
+use crate::streams::tests::simulation::batch::{Operator, ZONE, row};
 use crate::streams::tests::simulation::event::{Event, mixed};
-use crate::streams::watermark::plan::{Shuffle, Watermark, Writer};
+use crate::streams::tests::simulation::*;
 
 pub(super) const MAIN: Topic<Utf8, Long> = Topic::new("main");
 pub(super) const SIDE: Topic<Utf8, Long> = Topic::new("side");
-/// What every stage emits, with its name before the key.
+/// The output of the first processor of a chain, and the source of the second.
+pub(super) const CHAINED: Topic<Utf8, Long> = Topic::new("chained");
+/// What every stage emits or drops. A key follows the name of the stage, and `emitted` or the label of one of the [`REASONS`].
 pub(super) const EMITTED: Topic<Utf8, Long> = Topic::new("emitted");
-/// The name under which late records are written there.
-pub(super) const LATE: &str = "late";
-/// The main input of each sub-topology.
+pub(super) const REASONS: [DropReason; 3] = [DropReason::Late, DropReason::PartlyLate, DropReason::ExpiredPartner];
+/// The main input of each sub-topology, unless that is [`CHAINED`].
 const INPUTS: [Topic<Utf8, Long>; 3] = [MAIN, Topic::new("first-repartition"), Topic::new("second-repartition")];
 const SIDE_REPARTITION: Topic<Utf8, Long> = Topic::new("side-repartition");
-pub(super) const NAMES: [[&str; 2]; 3] = [["a0", "a1"], ["b0", "b1"], ["c0", "c1"]];
 const CHANGELOGS: [[&str; 2]; 3] =
     [["a0-changelog", "a1-changelog"], ["b0-changelog", "b1-changelog"], ["c0-changelog", "c1-changelog"]];
 
@@ -30,17 +30,13 @@ thread_local! {
     pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
-/// Makes a pipeline that of [`processor`]. Returns the topics that it reads.
-pub(super) fn install(pipeline: &Pipeline) -> Vec<&'static str> {
+/// Makes a pipeline that of [`first_processor`] and [`second_processor`].
+pub(super) fn install(pipeline: &Pipeline) {
     PIPELINE.set(Arc::new(pipeline.clone()));
-    let side: &[_] = match pipeline.side {
-        None => &[],
-        Some((_, Side::Direct)) => &[SIDE],
-        Some((_, Side::Repartitioned)) => &[SIDE, SIDE_REPARTITION],
-        Some((_, Side::Loop)) => &[SIDE_REPARTITION],
-    };
-    INPUTS[..pipeline.levels.len()].iter().chain(side).map(|topic| topic.name()).collect()
 }
+
+/// The output of a stage for one event, and why that event counts as dropped, if it does.
+type Processed = (Vec<Event>, Option<DropReason>);
 
 enum Stage {
     Filter(i64),
@@ -60,7 +56,7 @@ struct Level<const L: usize>(Arc<Pipeline>, Vec<Stage>);
 impl<const L: usize> State for Level<L> {
     fn new() -> Self {
         let pipeline = PIPELINE.with_borrow(Arc::clone);
-        let grace = pipeline.disorder;
+        let grace = pipeline.grace(L);
         let stage = |operator: &Operator| match *operator {
             Operator::Filter(by) => Stage::Filter(by),
             Operator::Window { size, every } => Stage::Window(Windows::new(1, TimeWindows { size, every, grace })),
@@ -120,22 +116,30 @@ fn looked_up(due: impl Iterator<Item = Joined<String, i64, ()>>, rows: &mut Vers
         .collect()
 }
 
+/// The result of a record that a join has just processed.
+fn matched(
+    join: &StreamJoin<Utf8, i64, i64>,
+    time: i64,
+    pairs: impl Iterator<Item = Joined<String, i64, i64>>,
+) -> Processed {
+    let expired = join.has_expired(time).then_some(DropReason::ExpiredPartner);
+    (pairs.map(joined).collect(), join.was_late().then_some(DropReason::Late).or(expired))
+}
+
 impl Stage {
-    /// What it emits for an event of its main input; none if that is late.
-    fn process(&mut self, event: &Event) -> Result<Option<Vec<Event>>, HandlerError> {
+    /// Processes an event of its main input.
+    fn process(&mut self, event: &Event) -> Result<Processed, HandlerError> {
         let (time, key, add) = (event.time, event.key.as_str(), |sum: &mut i64| *sum = sum.wrapping_add(event.value));
-        let windows = match self {
-            Self::Filter(by) => return Ok(Some(Vec::from_iter((event.value % *by != 0).then(|| event.clone())))),
-            Self::Dedupe(seen) => return Ok(Some(Vec::from_iter(seen.is_first(key, time).then(|| event.clone())))),
+        let (windows, has_closed) = match self {
+            Self::Filter(by) => return Ok((Vec::from_iter((event.value % *by != 0).then(|| event.clone())), None)),
+            Self::Dedupe(seen) => return Ok((Vec::from_iter(seen.is_first(key, time).then(|| event.clone())), None)),
             Self::Lookup(rows) => {
-                return Ok(Some(vec![Event {
-                    value: mixed(event.value, rows.get(key).copied().unwrap_or(-1)),
-                    ..event.clone()
-                }]));
+                let value = mixed(event.value, rows.get(key).copied().unwrap_or(-1));
+                return Ok((vec![Event { value, ..event.clone() }], None));
             }
-            Self::Join(pairs) => {
-                let events = pairs.left(key, time, event.value).map(joined).collect();
-                return Ok((!pairs.was_late()).then_some(events));
+            Self::Join(join) => {
+                let pairs = join.left(key, time, event.value);
+                return Ok(matched(join, time, pairs));
             }
             Self::Timeout(timers, _) => {
                 timers.pass_record(key, time);
@@ -145,17 +149,26 @@ impl Stage {
                 turn.value = Some(event.value);
                 turn.stage.wake_at(time + *wait);
                 timers.put(key, turn);
-                return Ok(Some(fired));
+                return Ok((fired, None));
             }
-            Self::DelayedLookup(buffer, rows) => return Ok(Some(looked_up(buffer.left(key, time, event.value), rows))),
-            Self::Window(store) => store.of(time).map(|window| store.update(key, window, time, add).1).count(),
+            Self::DelayedLookup(buffer, rows) => {
+                return Ok((looked_up(buffer.left(key, time, event.value), rows), None));
+            }
+            Self::Window(store) => {
+                (store.of(time).map(|window| store.update(key, window, time, add).1).count(), store.has_closed(time))
+            }
             Self::Session(store) => {
-                let windows = store.of(key, time, |all, one| *all = all.wrapping_add(one));
-                windows.map(|window| store.update(key, window, time, add).1).count()
+                let windows = Vec::from_iter(store.of(key, time, |all, one| *all = all.wrapping_add(one)));
+                let has_closed = windows.first().is_some_and(|window| store.has_closed(*window, time));
+                (windows.into_iter().map(|window| store.update(key, window, time, add).1).count(), has_closed)
             }
-            Self::Sliding(store) => store.of(key, time).map(|window| store.update(key, window, time, add).1).count(),
+            Self::Sliding(store) => (
+                store.of(key, time).map(|window| store.update(key, window, time, add).1).count(),
+                store.has_closed(time),
+            ),
         };
-        Ok(Some(self.due(time)?).filter(|_| windows > 0))
+        let dropped = if windows == 0 { Some(DropReason::Late) } else { has_closed.then_some(DropReason::PartlyLate) };
+        Ok((self.due(time)?, dropped))
     }
 
     /// What is due at a time.
@@ -194,30 +207,44 @@ fn send(topic: &Topic<Utf8, Long>, event: &Event, output: &mut Output) -> Result
     output.at(event.time, |output| output.send(topic, &event.key, &event.value))
 }
 
-fn report(stage: &str, event: &Event, output: &mut Output) -> Result<(), HandlerError> {
-    send(&EMITTED, &Event { key: format!("{stage} {}", event.key), ..event.clone() }, output)
+fn report(stage: &str, label: &str, event: &Event, output: &mut Output) -> Result<(), HandlerError> {
+    send(&EMITTED, &Event { key: format!("{stage} {label} {}", event.key), ..event.clone() }, output)
 }
 
 impl<const L: usize> Level<L> {
     /// Gives an event to stage `index`, or to the next sub-topology after the last stage.
     fn enter(&mut self, index: usize, event: &Event, output: &mut Output) -> Result<(), HandlerError> {
         match self.1.get_mut(index).map(|stage| stage.process(event)).transpose()? {
-            Some(Some(events)) => self.emit(index, &events, output),
-            Some(None) => report(LATE, event, output),
+            Some(processed) => self.conclude(index, event, processed, output),
+            None if self.0.chain == Some(L + 1) => send(&CHAINED, event, output),
             None if L + 1 < self.0.levels.len() => send(&INPUTS[L + 1], &rekeyed(event), output),
             None => Ok(()),
         }
     }
 
+    fn conclude(
+        &mut self,
+        index: usize,
+        event: &Event,
+        (events, dropped): Processed,
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        if let Some(reason) = dropped {
+            output.dropped(NAMES[L][index], reason);
+            report(NAMES[L][index], reason.label(), event, output)?;
+        }
+        self.emit(index, &events, output)
+    }
+
     fn emit(&mut self, index: usize, events: &[Event], output: &mut Output) -> Result<(), HandlerError> {
         events.iter().try_for_each(|event| {
-            report(NAMES[L][index], event, output).and_then(|()| self.enter(index + 1, event, output))
+            report(NAMES[L][index], "emitted", event, output).and_then(|()| self.enter(index + 1, event, output))
         })
     }
 
     fn main(key: &str, value: &i64, level: &mut Self, output: &mut Output) -> Result<(), HandlerError> {
         let event = Event { time: output.time(), key: key.to_owned(), value: *value };
-        if L == 0 && *value == CLOSING {
+        if is_closing(key) {
             return Ok(());
         }
         if L == 0 && level.0.side == Some((0, Side::Loop)) {
@@ -229,20 +256,18 @@ impl<const L: usize> Level<L> {
     fn side(key: &str, value: &i64, level: &mut Self, output: &mut Output) -> Result<(), HandlerError> {
         let (time, index) = (output.time(), level.0.side_stage(L).unwrap_or_default());
         match &mut level.1[index] {
-            _ if *value == CLOSING => Ok(()),
-            Stage::Join(pairs) => {
-                let events: Vec<Event> = pairs.right(key, time, *value).map(joined).collect();
-                if pairs.was_late() {
-                    return report(LATE, &Event { time, key: key.to_owned(), value: *value }, output);
-                }
-                level.emit(index, &events, output)
+            _ if is_closing(key) => Ok(()),
+            Stage::Join(join) => {
+                let pairs = join.right(key, time, *value);
+                let processed = matched(join, time, pairs);
+                level.conclude(index, &Event { time, key: key.to_owned(), value: *value }, processed, output)
             }
             Stage::Lookup(rows) => {
-                rows.change(key, time, Some(*value));
+                rows.change(key, time, row(*value));
                 Ok(())
             }
             Stage::DelayedLookup(_, rows) => {
-                rows.change(key, time, Some(*value));
+                rows.change(key, time, row(*value));
                 Ok(())
             }
             _ => unreachable!("no other stage has a second input"),
@@ -255,7 +280,7 @@ impl<const L: usize> Level<L> {
     }
 
     fn part(pipeline: &Pipeline) -> SubTopology<Self> {
-        let mut part = SubTopology::new().input(INPUTS[L], Self::main);
+        let mut part = SubTopology::new().input(pipeline.input(L), Self::main);
         if pipeline.side_stage(L).is_some() {
             part = part.input(pipeline.side_input(), Self::side);
         }
@@ -264,9 +289,11 @@ impl<const L: usize> Level<L> {
             if !matches!(operator, Operator::Filter(_) | Operator::Lookup) {
                 let (Writer { inputs, .. }, Writer { after, .. }) =
                     (pipeline.upstream(L, index + 1), pipeline.upstream(L, index));
-                let earlier = pipeline.levels[..L].iter().flatten().chain(&pipeline.levels[L][..index]);
-                let delay = earlier.filter_map(|operator| pipeline.delay(*operator)).sum();
-                let (changelog, fire) = (Some(CHANGELOGS[L][index]), pipeline.delay(*operator).map(|_| fires[index]));
+                let earlier = pipeline.levels[pipeline.processor_of(L).start..L].iter().flatten();
+                let earlier = earlier.chain(&pipeline.levels[L][..index]);
+                let delay = earlier.filter_map(|operator| pipeline.delay(L, *operator)).sum();
+                let (changelog, fire) =
+                    (Some(CHANGELOGS[L][index]), pipeline.delay(L, *operator).map(|_| fires[index]));
                 part = part.watermark(Watermark {
                     stage: NAMES[L][index],
                     changelog,
@@ -283,6 +310,21 @@ impl<const L: usize> Level<L> {
 }
 
 impl Pipeline {
+    /// The topics that the processor with these levels reads.
+    pub(super) fn topics(&self, levels: Range<usize>) -> Vec<&'static str> {
+        let side: &[_] = match self.side_in(&levels) {
+            None => &[],
+            Some(Side::Direct) => &[SIDE],
+            Some(Side::Repartitioned) => &[SIDE, SIDE_REPARTITION],
+            Some(Side::Loop) => &[SIDE_REPARTITION],
+        };
+        levels.map(|level| self.input(level)).chain(side.iter().copied()).map(|topic| topic.name()).collect()
+    }
+
+    fn input(&self, level: usize) -> Topic<Utf8, Long> {
+        if self.chain == Some(level) { CHAINED } else { INPUTS[level] }
+    }
+
     /// The stage of a sub-topology that has the second input.
     fn side_stage(&self, level: usize) -> Option<usize> {
         self.levels[level].iter().position(|operator| {
@@ -294,61 +336,56 @@ impl Pipeline {
         if matches!(self.side, Some((_, Side::Direct))) { SIDE } else { SIDE_REPARTITION }
     }
 
-    /// For how long an operator delays records, if it does.
-    fn delay(&self, operator: Operator) -> Option<i64> {
-        match operator {
-            Operator::Window { size, .. } | Operator::Session(size) | Operator::Sliding(size) => {
-                Some(size + self.disorder)
-            }
-            Operator::Join { before, after, is_left: true, .. } => Some(before.max(after) + self.disorder),
-            Operator::Zoned(size) => Some(size + 1000 + self.disorder),
-            Operator::DelayedLookup(grace) => Some(grace),
-            Operator::Timeout(_) => Some(0),
-            _ => None,
-        }
-    }
-
     /// What the output of the first `count` stages of a sub-topology depends on.
     fn upstream(&self, level: usize, count: usize) -> Writer {
         let stages = &self.levels[level][..count];
         let side =
             stages.iter().any(|operator| matches!(operator, Operator::Join { .. })).then(|| self.side_input().name());
-        let inputs: Vec<&str> = [INPUTS[level].name()].into_iter().chain(side).collect();
-        let after = stages.iter().zip(NAMES[level]).filter_map(|(operator, name)| self.delay(*operator).map(|_| name));
+        let inputs: Vec<&str> = [self.input(level).name()].into_iter().chain(side).collect();
+        let after =
+            stages.iter().zip(NAMES[level]).filter_map(|(operator, name)| self.delay(level, *operator).map(|_| name));
         Writer { inputs: inputs.leak(), after: after.collect::<Vec<_>>().leak() }
     }
 }
 
+/// The flow of a source that no stage reads directly.
 fn forward<const TO_SIDE: bool>(key: &str, value: &i64, output: &mut Output) -> Result<(), HandlerError> {
-    let key = rekeyed(&Event { time: 0, key: key.to_owned(), value: *value }).key;
-    if *value == CLOSING {
+    let is_chained = !TO_SIDE && PIPELINE.with_borrow(|pipeline| pipeline.chain == Some(1));
+    if is_closing(key) {
         Ok(())
+    } else if is_chained {
+        output.send(&CHAINED, key, value)
     } else {
+        let key = rekeyed(&Event { time: 0, key: key.to_owned(), value: *value }).key;
         output.send(if TO_SIDE { &SIDE_REPARTITION } else { &INPUTS[1] }, &key, value)
     }
 }
 
-/// The processor of the installed pipeline.
-pub(super) fn processor() -> Processor {
+pub(super) fn first_processor() -> Processor {
     let pipeline = PIPELINE.with_borrow(Arc::clone);
-    let mut processor = Processor::new(INFO, "pipeline").sink(EMITTED);
-    processor = match pipeline.levels[0].len() {
-        0 => processor.flow(MAIN, forward::<false>),
-        _ => processor.part(Level::<0>::part(&pipeline)),
-    };
-    processor = processor.part(Level::<1>::part(&pipeline));
-    if pipeline.levels.len() > 2 {
-        processor = processor.part(Level::<2>::part(&pipeline));
-    }
-    let hops = (1..pipeline.levels.len())
-        .map(|level| (INPUTS[level], pipeline.upstream(level - 1, pipeline.levels[level - 1].len())));
-    let mut shuffles: Vec<_> = hops.collect();
-    match pipeline.side {
-        Some((_, Side::Repartitioned)) => {
+    with_levels(Processor::new(INFO, "first").sink(CHAINED), &pipeline, &pipeline.processor_of(0))
+}
+
+pub(super) fn second_processor() -> Processor {
+    let pipeline = PIPELINE.with_borrow(Arc::clone);
+    with_levels(Processor::new(INFO, "second"), &pipeline, &pipeline.processor_of(pipeline.levels.len() - 1))
+}
+
+fn with_levels(processor: Processor, pipeline: &Pipeline, levels: &Range<usize>) -> Processor {
+    let mut processor = levels.clone().fold(processor.exactly_once().sink(EMITTED), |processor, level| match level {
+        0 if pipeline.levels[0].is_empty() => processor.flow(MAIN, forward::<false>),
+        0 => processor.part(Level::<0>::part(pipeline)),
+        1 => processor.part(Level::<1>::part(pipeline)),
+        _ => processor.part(Level::<2>::part(pipeline)),
+    });
+    let hop = |level: usize| (INPUTS[level], pipeline.upstream(level - 1, pipeline.levels[level - 1].len()));
+    let mut shuffles: Vec<_> = levels.clone().skip(1).map(hop).collect();
+    match pipeline.side_in(levels) {
+        Some(Side::Repartitioned) => {
             processor = processor.flow(SIDE, forward::<true>);
             shuffles.push((SIDE_REPARTITION, Writer { inputs: &["side"], after: &[] }));
         }
-        Some((_, Side::Loop)) => {
+        Some(Side::Loop) => {
             processor = processor.waits_for(MAIN.name(), &["main"]);
             shuffles.push((SIDE_REPARTITION, Writer { inputs: &["main"], after: &[] }));
         }
@@ -361,10 +398,7 @@ pub(super) fn processor() -> Processor {
                 processor.shuffle(Shuffle { topic: topic.name(), writers: vec![writer].leak(), is_timed: true });
         }
     }
-    let has_lookup = pipeline
-        .levels
-        .iter()
-        .flatten()
-        .any(|operator| matches!(operator, Operator::Lookup | Operator::DelayedLookup(_)));
+    let mut operators = pipeline.levels[levels.clone()].iter().flatten();
+    let has_lookup = operators.any(|operator| matches!(operator, Operator::Lookup | Operator::DelayedLookup(_)));
     if has_lookup && pipeline.has_watermarks { processor.table_input(pipeline.side_input().name()) } else { processor }
 }
