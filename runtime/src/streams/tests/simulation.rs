@@ -13,12 +13,14 @@
 //! * `sales`: fixed flows. `faults`: runs with only one or two kinds of fault, for the rules that concern them.
 //! * `flows`: flows of one sub-topology that are generated from the seed too. `event`: the records between their stages.
 //! * `pipelines`: random flows with repartitions and watermarks, in one processor or two; `batch` computes their results from the complete input.
+//! * `edits`: two versions of a random flow, of which the second takes over the state of the first.
 
 mod arrivals;
 mod batch;
 mod broker;
 mod client;
 mod driver;
+mod edits;
 mod event;
 mod faults;
 mod files;

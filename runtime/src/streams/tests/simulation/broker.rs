@@ -154,6 +154,11 @@ impl Broker {
         }
     }
 
+    /// Writes the markers of all committed transactions.
+    pub(super) fn spread_all(&mut self) {
+        (0..self.unmarked.len()).for_each(|_| self.spread(0));
+    }
+
     /// Ends all transactions, because no producer will continue them.
     pub(super) fn end_all(&mut self) {
         for number in 0..self.fates.len() {
