@@ -27,6 +27,8 @@ pub(super) const CALM: usize = 100_000;
 
 /// After how many steps a run checks whether it is done.
 const CHECK_INTERVAL: usize = 8;
+/// How many milliseconds pass between two checks once it is.
+const AFTERMATH_TICK: u64 = 75;
 
 /// The instances of one service.
 pub(super) struct Simulation {
@@ -180,6 +182,8 @@ impl Simulation {
         let slot = self.world.below(INSTANCES);
         match self.world.below(8) {
             0 | 1 => self.work(),
+            // An idle commit thread seldom finds a request, and switching to it is the most expensive kind of step.
+            2..=4 if self.instances[slot].is_idle() && self.world.below(3) > 0 => {}
             2..=4 => self.instances[slot].commit(),
             5 => {
                 self.catch_up(slot);
@@ -223,6 +227,22 @@ impl Simulation {
         self.fail(slot);
     }
 
+    /// Lets every task and thread act once. This finds out in far fewer steps whether a service that is done stays so.
+    fn step_all(&mut self) {
+        self.world.broker().spread_all();
+        for slot in 0..INSTANCES {
+            self.catch_up(slot);
+            let instance = &mut self.instances[slot];
+            instance.poll_ends();
+            // A task can have two inputs.
+            let places = Vec::from_iter(instance.places.keys().copied()).repeat(2);
+            places.into_iter().for_each(|place| instance.step(place));
+        }
+        self.work();
+        self.instances.iter().for_each(Instance::commit);
+        self.step();
+    }
+
     /// Injects a fault now and then.
     fn fail(&mut self, slot: usize) {
         if self.world.fails(Fault::Kill, 300) {
@@ -258,6 +278,7 @@ impl Simulation {
         let broker = self.world.broker();
         self.input.is_empty()
             && self.arrivals.is_empty()
+            && self.instances.iter().all(Instance::is_idle)
             && self.partitions().all(|place| {
                 let end = broker.end_of(place);
                 broker.stable_end_of(place) == end
@@ -290,11 +311,14 @@ impl Simulation {
                 return;
             }
             if !all.iter().all(Self::is_done) {
+                (0..CHECK_INTERVAL).for_each(|_| all.iter_mut().for_each(Self::step));
                 busy_at = world.elapsed();
-            } else if world.elapsed() >= busy_at + aftermath {
+            } else if world.elapsed() < busy_at + aftermath {
+                world.pass_time(AFTERMATH_TICK);
+                all.iter_mut().for_each(Self::step_all);
+            } else {
                 return;
             }
-            (0..CHECK_INTERVAL).for_each(|_| all.iter_mut().for_each(Self::step));
         }
         panic!(
             "nothing fails any more, and still it does not get done: {:?}",

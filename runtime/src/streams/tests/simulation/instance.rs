@@ -182,12 +182,13 @@ impl Instance {
         &self.process.world
     }
 
+    /// Whether its commit thread waits for a request.
+    pub(super) fn is_idle(&self) -> bool {
+        self.process.is_idle.load(Ordering::Relaxed)
+    }
+
     /// Runs the commit thread until its next request to the cluster.
     pub(super) fn commit(&self) {
-        // An idle thread seldom finds a request, and switching to it is the most expensive kind of step.
-        if self.process.is_idle.load(Ordering::Relaxed) && self.world().below(3) > 0 {
-            return;
-        }
         self.process.scheduler.run(self.committing.thread());
         for topic in lock(&self.process.lost).drain(..) {
             self.producer.lose(topic);
