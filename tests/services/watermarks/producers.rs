@@ -108,8 +108,17 @@ pub(crate) fn a_quiet_partition_follows_its_peers() {
     for hour in (0..=4 * 24).step_by(12) {
         send(&producer, ("readings", 1), ("active", Some(10)), START + hour * HOUR);
     }
+    // No partition may follow an aborted record, which would close the fifth day too early.
+    let aborting = producer_with(&cluster, ("transactional.id", "aborting"));
+    aborting.init_transactions(WRITE_TIMEOUT).expect("it has a coordinator");
+    aborting.begin_transaction().expect("a transaction begins");
+    send(&aborting, ("readings", 1), ("active", Some(100)), START + 30 * 24 * HOUR);
+    aborting.abort_transaction(WRITE_TIMEOUT).expect("the transaction is aborted");
     let service = fixture.start(&cluster, &DECLARED_DELAY);
     expect_values(&cluster, ("days", &[21, 20, 20]), &service, || {});
+    send(&producer, ("readings", 0), ("retired", Some(5)), START + 100 * HOUR);
+    send(&producer, ("readings", 1), ("active", Some(10)), START + 7 * 24 * HOUR);
+    expect_values(&cluster, ("days", &[21, 20, 20, 20, 15]), &service, || {});
     assert_eq!(metric(&service, "topology_records_late_total"), Some(0), "{}", service.said());
     service.end_well();
 }

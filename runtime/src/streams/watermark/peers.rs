@@ -1,4 +1,4 @@
-//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last records of each.
+//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last committed records of each.
 //!
 //! An idle task that still has results to emit holds back all downstream tasks. It follows this time, so that it emits them although
 //! its own partition gets no record. The other partitions can belong to any instance, so only the topic itself has the answer.

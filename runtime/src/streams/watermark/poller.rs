@@ -34,11 +34,14 @@ pub(crate) fn spawn(
     if !ends.is_needed.load(Ordering::Relaxed) {
         return Ok(());
     }
+    // The event time of an aborted record must not close any window.
+    let reader = QuietContext::consumer(config).map_err(ServiceError::client)?;
     let mut config = config.clone();
     // Records of an open transaction count as unread input.
     config.set("isolation.level", "read_uncommitted");
     let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
-    let (poller, peers) = (Poller { client, topics, counts: HashMap::new() }, PeerReader::new(schema_fetcher(service)));
+    let (poller, peers) =
+        (Poller { client, reader, topics, counts: HashMap::new() }, PeerReader::new(schema_fetcher(service)));
     let (ends, ending) = (Arc::clone(ends), service.ending().clone());
     let thread = thread::Builder::new().name("end-offsets".to_owned());
     thread.spawn(move || poller.run(peers, &ends, &ending)).map(drop).map_err(ServiceError::Threads)
@@ -54,6 +57,8 @@ fn schema_fetcher(service: &Service) -> FetchSchema {
 
 struct Poller {
     client: StandaloneConsumer,
+    /// The client of the [`PeerReader`], which sees only committed records.
+    reader: StandaloneConsumer,
     topics: Vec<&'static str>,
     counts: HashMap<&'static str, i32>,
 }
@@ -66,7 +71,8 @@ impl Poller {
         let report = |error: KafkaError| tracing::debug!("cannot read the last records of a source now: {error}");
         ends.poller.get_or_init(thread::current);
         while !ending.is_set() {
-            peers.poll(&self.client).unwrap_or_else(report);
+            while self.client.poll(Duration::ZERO).is_some() {}
+            peers.poll(&self.reader).unwrap_or_else(report);
             let requested = milliseconds(began.elapsed());
             let is_due = counted.is_none_or(|counted| counted.elapsed() >= METADATA_INTERVAL);
             if is_due {
@@ -81,7 +87,7 @@ impl Poller {
             if counted.is_some() && (ends.take_wanted() || is_due) {
                 let offsets = self.offsets();
                 let snapshot = history.push(offsets, [requested, milliseconds(began.elapsed())]);
-                peers.begin(&self.client, ends, &snapshot).unwrap_or_else(report);
+                peers.begin(&self.reader, ends, &snapshot).unwrap_or_else(report);
                 ends.publish(Snapshot { peers: peers.times.clone(), ..snapshot });
             }
             if peers.is_reading() {
