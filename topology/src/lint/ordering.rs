@@ -8,7 +8,8 @@ use std::time::Duration;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
-    Aggregate, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology, WindowShape,
+    Aggregate, EventTime, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology,
+    Watermark, WindowShape,
 };
 
 /// A manifest in which one processor copies clicks, and another counts the copies.
@@ -173,7 +174,25 @@ impl Writer<'_> {
         };
         let lag = self.processor.lags(Duration::ZERO)[self.sink.0];
         let delay = if delaying.all(is_nested) { lag.disorder } else { lag.delay.saturating_add(lag.disorder) };
+        let delay = delay.saturating_add(self.lead_of_joins());
         (delay > reader.operation.grace()?).then_some(Disorder::Delayed(delay))
+    }
+
+    /// How far the pairs of stream-stream joins can be ahead of later ones. If one side is repartitioned from the other, that one does not
+    /// wait for it, and a pair can take the time of any record in the join window.
+    fn lead_of_joins(&self) -> Duration {
+        let (upstream, EventTime { watermarks, waits, .. }) =
+            (self.processor.leading_to(self.sink), self.processor.event_time());
+        let lead = |watermark: &Watermark| {
+            let operation = &self.processor.stage(watermark.stage).operation;
+            let Operation::Join(Join { within: Some(within), .. }) = operation else { return None };
+            let inputs = &watermark.dependencies.inputs;
+            let mut waits = waits.iter().filter(|(input, _)| inputs.contains(input));
+            let is_merged = waits.all(|(_, awaited)| inputs.iter().all(|input| awaited.contains(input)));
+            (!is_merged).then(|| within.before.max(within.after))
+        };
+        let leads = watermarks.iter().filter(|watermark| upstream.contains(&watermark.stage)).filter_map(lead);
+        leads.fold(Duration::ZERO, Duration::saturating_add)
     }
 }
 

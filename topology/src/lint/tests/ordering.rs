@@ -60,6 +60,15 @@ fn delayed_results_need_a_grace_period_unless_their_windows_nest() {
 }
 
 #[test]
+fn the_pairs_of_a_join_in_a_loop_need_a_grace_period() {
+    let join =
+        |right: &str| format!("{right}, last: {{ from: a, join: k, within: 10s, map: event + other, into: long }}");
+    let (looped, merged) = (join("k: { from: a, key_by: event.to_string() }"), join("k: { source: b }"));
+    assert!(help(4, &looped, "tumbling: 1m").is_some_and(|help| help.contains("at least 10s")));
+    assert_eq!((help(4, &looped, "tumbling: 1m, grace: 10s"), help(4, &merged, "tumbling: 1m")), (None, None));
+}
+
+#[test]
 fn a_window_waits_for_the_grace_period_of_an_eager_window_upstream() {
     let delay = |grace: &str| {
         let loaded = load_section(&format!(

@@ -115,7 +115,12 @@ impl Pipeline {
     /// The grace period of the stages of a level. The second processor adds the delays of the first, as `flow::unordered-source` asks.
     pub(super) fn grace(&self, level: usize) -> i64 {
         let upstream = self.levels[..self.processor_of(level).start].iter().flatten();
-        self.grace + upstream.filter_map(|operator| self.delay(0, *operator)).sum::<i64>()
+        // In a loop one side runs ahead of the other, and so does the time of a pair, by up to the join window.
+        let lead = |operator: Operator| match operator {
+            Operator::Join { before, after, .. } if self.side == Some((0, Side::Loop)) => before.max(after),
+            _ => 0,
+        };
+        self.grace + upstream.map(|operator| self.delay(0, *operator).unwrap_or(0) + lead(*operator)).sum::<i64>()
     }
 
     /// For how long an operator of a level delays records, if it does.
