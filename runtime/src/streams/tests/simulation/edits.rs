@@ -10,6 +10,7 @@ mod engine;
 mod flow;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::arrivals::{Arrivals, Retries};
 use super::driver::Simulation;
@@ -21,8 +22,8 @@ use flow::{Edit, Flow, Kind, Record, Results, reference};
 
 /// How many edits are simulated.
 const EDITS: u64 = 40;
-/// How many steps each version takes with faults, at most.
-const STORM: usize = 800;
+/// How many steps each phase takes with faults, at most.
+const STORM: usize = 600;
 
 /// How the second version replaces the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,15 +87,14 @@ fn simulate(seed: u64) -> bool {
     engine::install([&old, &new], medium);
 
     let mut before = input(&dice, &world, &old);
-    let after =
-        before.split_off(if deployment == Deployment::Drained { 1 + dice.below(before.len()) } else { before.len() });
+    let after = before.split_off(if dice.below(6) == 0 { 0 } else { dice.below(before.len()) });
     let mut simulation = Simulation::without_input(&world, version::<0>, &[SOURCE.name(), BY_GROUP.name()]);
     (simulation.storm, simulation.arrivals) = (STORM, Arrivals::draw(&dice, &world, before, Retries::InTime));
-    if deployment == Deployment::Drained {
-        Simulation::finish(std::slice::from_mut(&mut simulation));
-        simulation.arrivals = Arrivals::draw(&dice, &world, after, Retries::InTime);
-    } else {
-        (0..dice.below(2 * STORM)).for_each(|_| simulation.step());
+    Simulation::finish(std::slice::from_mut(&mut simulation));
+    simulation.arrivals = Arrivals::draw(&dice, &world, after, Retries::InTime);
+    if deployment != Deployment::Drained {
+        world.is_calm.store(false, Ordering::Relaxed);
+        (0..dice.below(STORM)).for_each(|_| simulation.step());
     }
     assert_eq!(simulation.stopped, None, "the first version refuses its own state: {case}");
 
