@@ -73,6 +73,7 @@ processors:
     doc: Sums payments and counts the words in order notes.
     on_error: { then: skip }      # `billing` already dead-letters payments that cannot be deserialized
     idle: 30s                     # idle timeout: windows close even when no more payments arrive
+    max_producer_delay: 30s       # covers the failover of an instance of `revenue`, which writes the payments
     flow:
       payments:  { source: payments }
       by-region: { from: payments, key_by: region }

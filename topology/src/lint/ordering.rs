@@ -61,6 +61,8 @@ enum Disorder {
     Writers,
     /// Stages delay some records by up to this long.
     Delayed(Duration),
+    /// The reader merges partitions, and the task that writes one of them can be down for longer than the default producer delay.
+    Failover,
 }
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
@@ -76,11 +78,22 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, stage) in processor.flow.iter().enumerate().filter(|(_, stage)| drops_late(stage)) {
             // A stage behind another one that drops late records has the same remedy.
             let upstream = processor.walk_back(StageId(index), |other| other.name == stage.name || !drops_late(other));
-            let found = upstream.into_iter().map(|id| processor.stage(id)).find_map(|source| {
-                let Operation::Source { topic } = &source.operation else { return None };
+            let sources = upstream.iter().map(|id| processor.stage(*id));
+            let sources: Vec<&Stage> = sources.filter(|it| matches!(it.operation, Operation::Source { .. })).collect();
+            let is_repartitioned = processor.repartitions().values().flatten().any(|reader| upstream.contains(reader));
+            let found = sources.iter().find_map(|source| {
+                let topic = source.operation.source()?;
                 let kind = topology[topic.value].config.get("message.timestamp.type").filter(|_| source.time.is_none());
                 let is_ordered = kind.is_some_and(|kind| kind.value == "LogAppendTime");
-                if is_ordered { None } else { unordered(topology, &writers, stage, topic.value) }
+                if is_ordered {
+                    return None;
+                }
+                unordered(topology, &writers, stage, topic.value).or_else(|| {
+                    let (writer, topic) = (writers.get(&topic.value)?.first()?, &topology[topic.value]);
+                    let is_merged = sources.len() > 1 || (is_repartitioned && writer.tasks(topology) != Some(1));
+                    (is_merged && processor.max_producer_delay.is_none())
+                        .then(|| finding(stage, topic, *writer, &Disorder::Failover))
+                })
             });
             findings.extend(found);
         }
@@ -135,6 +148,12 @@ impl Writer<'_> {
         partitioned.filter_map(|stage| Some(stage.operation.source()?.value)).collect()
     }
 
+    /// How many tasks run the sink, if that is known.
+    fn tasks(&self, topology: &Topology) -> Option<u32> {
+        let counts = self.sources().into_iter().map(|source| topology[source].known_partitions().map(u32::from));
+        counts.collect::<Option<Vec<u32>>>()?.into_iter().max()
+    }
+
     /// Why more than one task writes a partition of `topic`, if that is so. `all` are the topic's writers.
     fn interleaving(&self, topology: &Topology, topic: &Topic, all: &[Self]) -> Option<Disorder> {
         let (processor, sources) = (self.processor, self.sources());
@@ -144,8 +163,7 @@ impl Writer<'_> {
         if !is_merged || all.iter().any(is_other) {
             return Some(Disorder::Writers);
         }
-        let counts = sources.iter().map(|source| topology[*source].known_partitions().map(u32::from));
-        let tasks = counts.collect::<Option<Vec<u32>>>().and_then(|counts| counts.into_iter().max());
+        let tasks = self.tasks(topology);
         if tasks == Some(1) {
             return None;
         }
@@ -212,6 +230,13 @@ fn finding(stage: &Stage, topic: &Topic, writer: Writer<'_>, disorder: &Disorder
         Disorder::Delayed(delay) => (
             format!("records are out of order by up to {delay:?} here"),
             format!("give stage `{}` a `grace` of at least {delay:?}, or {moved}", stage.name),
+        ),
+        Disorder::Failover => (
+            "a task can stop writing here while other partitions continue".to_owned(),
+            format!(
+                "{moved}; or set `max_producer_delay` next to its `flow` to the longest time for which a task of `{service}` \
+                 can be down, such as `1m`"
+            ),
         ),
     };
     UNORDERED

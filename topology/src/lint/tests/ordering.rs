@@ -53,6 +53,29 @@ processors:
 }
 
 #[test]
+fn a_reader_that_merges_partitions_declares_how_long_its_writer_can_be_down() {
+    let rekeyed = "k: { from: b, key_by: event.to_string() }, \
+                   last: { from: k, window: { tumbling: 1m }, aggregate: sum(event), into: long }";
+    let joined = "c: { source: c }, last: { from: b, join: c, within: 1m, map: event + other, into: long }";
+    for (partitions, stages, declared, is_reported) in [
+        (4, rekeyed, "", true),
+        (4, rekeyed, "max_producer_delay: 1m, ", false),
+        (1, rekeyed, "", false),
+        (1, joined, "", true),
+    ] {
+        let manifest = format!(
+            "defaults: {{ topics: {{ partitions: {partitions} }} }}\n\
+             topics: {{ a: &t {{ key: string, value: long }}, b: *t, c: *t, sums: *t }}\n\
+             processors:\n  first: {{ flow: {{ a: {{ source: a }}, out: {{ from: a, sink: b }} }} }}\n  \
+             second: {{ {declared}flow: {{ b: {{ source: b }}, {stages}, out: {{ from: last, sink: sums }} }} }}\n"
+        );
+        let finding = found(&manifest).into_iter().find(|finding| finding.code == "flow::unordered-source");
+        let asks = finding.map(|finding| format!("{:?}", finding.help).contains("`max_producer_delay`"));
+        assert_eq!(asks, is_reported.then_some(true), "{manifest}");
+    }
+}
+
+#[test]
 fn delayed_results_need_a_grace_period_unless_their_windows_nest() {
     let minutes = "last: { from: a, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }";
     assert_eq!((help(4, minutes, "tumbling: 1h"), help(4, minutes, "tumbling: 90s, grace: 1m")), (None, None));
