@@ -68,10 +68,6 @@ pub(crate) struct EventTimeLimit {
     known: i64,
 }
 
-/// The name that the simulation uses.
-#[cfg(test)]
-pub(crate) type MaxClockSkew = EventTimeLimit;
-
 impl EventTimeLimit {
     /// No limit: for flows that do not use event time, and for tests, which use arbitrary times.
     pub(crate) const UNLIMITED: Self = Self { known: i64::MAX };

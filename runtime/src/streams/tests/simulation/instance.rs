@@ -28,7 +28,7 @@ use crate::engine::worker::TaskContext;
 use crate::librdkafka::GroupMetadata;
 use crate::processor::Processor;
 use crate::processor::stateful::offline::OfflineConfig;
-use crate::record::time::{self, MaxClockSkew};
+use crate::record::time::{self, EventTimeLimit};
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::Shutdown;
 use crate::service::metrics::Metrics;
@@ -137,7 +137,7 @@ impl Instance {
             connect,
             OfflineConfig {
                 changelogs: Some(Changelogs::Cluster(Arc::new(changelogs))),
-                horizon: MaxClockSkew::ONE_DAY,
+                horizon: EventTimeLimit::ONE_DAY,
                 buffer: world.buffer,
             },
         );
