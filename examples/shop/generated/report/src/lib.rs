@@ -79,7 +79,9 @@ pub fn processor() -> Processor {
             ],
             is_timed: true,
         })
+        .max_producer_delay(Duration::from_secs(30))
         .replay_scope(&["note-words"], &[])
+        .holds_back(&[("revenue-per-minute", "a final window")])
         .stages(
             &[
                 "payments",

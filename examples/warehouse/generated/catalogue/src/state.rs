@@ -59,7 +59,7 @@ impl stream::State for SuppliersState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-catalogue-suppliers-changelog",
-                r#"{"stage":"suppliers","properties":{"its key type":"Long","its operation":"table schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"topic":{"kind":"topic","stage":"suppliers","digests":["suppliers"]}},"buffers":{"offers":[]}}"#,
+                r#"{"stage":"suppliers","properties":{"its key type":"Long","its operation":"table schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"topic":{"kind":"topic","stage":"suppliers","digests":["suppliers"]}}}"#,
             ),
         ])
     }
@@ -118,11 +118,11 @@ impl stream::State for ArticlesState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-catalogue-articles-changelog",
-                r#"{"stage":"articles","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"topic":{"kind":"topic","stage":"articles","digests":["articles"]}},"buffers":{"offers":[]}}"#,
+                r#"{"stage":"articles","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"topic":{"kind":"topic","stage":"articles","digests":["articles"]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-catalogue-offers-changelog",
-                r#"{"stage":"offers","properties":{"its key type":"String","its operation":"join schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"sink offers":{"kind":"deletions","stage":"out","digests":["852277ba7b2c11f4"],"steps":[["offers","852277ba7b2c11f4"]]}},"buffers":{"offers":[]}}"#,
+                r#"{"stage":"offers","properties":{"its key type":"String","its operation":"foreign-key join schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"sink offers":{"kind":"deletions","stage":"out","digests":["852277ba7b2c11f4"],"steps":[["offers","852277ba7b2c11f4"]]}}}"#,
             ),
         ])
     }

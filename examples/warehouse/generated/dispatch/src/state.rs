@@ -118,19 +118,19 @@ impl stream::State for PricesState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-dispatch-prices-changelog",
-                r#"{"stage":"prices","properties":{"its key type":"String","its operation":"table long"},"dependencies":{"sink owed":{"kind":"deletions","stage":"owed-out","digests":["7a2f36afa13e7564"],"steps":[["latest","3108d7d968f6376a"],["prices","ac4b99a37850ac67"],["owed","7a2f36afa13e7564"]]},"topic":{"kind":"topic","stage":"prices","digests":["prices"]}},"buffers":{"owed":[],"repricings":[]}}"#,
+                r#"{"stage":"prices","properties":{"its key type":"String","its operation":"table long"},"dependencies":{"sink owed":{"kind":"deletions","stage":"owed-out","digests":["7a2f36afa13e7564"],"steps":[["latest","3108d7d968f6376a"],["prices","ac4b99a37850ac67"],["owed","7a2f36afa13e7564"]]},"topic":{"kind":"topic","stage":"prices","digests":["prices"]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-dispatch-repricings-changelog",
-                r#"{"stage":"repricings","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"sink repricings":{"kind":"deletions","stage":"counted","digests":["943ba9f3e53293eb"],"steps":[["repricings","943ba9f3e53293eb"]]}},"buffers":{"repricings":[]}}"#,
+                r#"{"stage":"repricings","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"sink repricings":{"kind":"deletions","stage":"counted","digests":["943ba9f3e53293eb"],"steps":[["repricings","943ba9f3e53293eb"]]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-dispatch-moves-changelog",
-                r#"{"stage":"moves","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"sold","format":"787871d9b318620b","arguments":"29caa221f5ad890d"},{"name":"left","format":"787871d9b318620b","arguments":"c770fc8e84d94e76"},{"name":"town","format":"1637dd517881d4b2","arguments":"284f7b67f697fc3c"}],"dependencies":{"rows of latest":{"kind":"deletions","stage":"latest","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]},"sink moves":{"kind":"deletions","stage":"moves-out","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]}},"buffers":{"moves":[],"owed":[]}}"#,
+                r#"{"stage":"moves","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"sold","format":"787871d9b318620b","arguments":"20fd10368597c573"},{"name":"left","format":"787871d9b318620b","arguments":"145ae1e5141a7d9d"},{"name":"town","format":"1637dd517881d4b2","arguments":"80cee456f353c3c7"}],"dependencies":{"rows of latest":{"kind":"deletions","stage":"latest","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]},"sink moves":{"kind":"deletions","stage":"moves-out","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-dispatch-latest-changelog",
-                r#"{"stage":"latest","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"rows of latest":{"kind":"deletions","stage":"latest","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]},"sink owed":{"kind":"deletions","stage":"owed-out","digests":["7a2f36afa13e7564"],"steps":[["latest","3108d7d968f6376a"],["prices","ac4b99a37850ac67"],["owed","7a2f36afa13e7564"]]},"topic":{"kind":"topic","stage":"latest","digests":["deliveries","sales"]}},"buffers":{"owed":[]}}"#,
+                r#"{"stage":"latest","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"rows of latest":{"kind":"deletions","stage":"latest","digests":["00e88ab07a06eac4"],"steps":[["moves","00e88ab07a06eac4"]]},"sink owed":{"kind":"deletions","stage":"owed-out","digests":["7a2f36afa13e7564"],"steps":[["latest","3108d7d968f6376a"],["prices","ac4b99a37850ac67"],["owed","7a2f36afa13e7564"]]},"topic":{"kind":"topic","stage":"latest","digests":["deliveries","sales"]}}}"#,
             ),
         ])
     }

@@ -87,6 +87,7 @@ pub fn processor() -> Processor {
         })
         .standby()
         .replay_scope(&["stock", "places", "orders"], &[])
+        .holds_back(&[("orders", "stage `settled`"), ("reminders", "a `process`")])
         .stages(
             &[
                 "shelves",

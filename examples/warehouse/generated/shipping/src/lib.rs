@@ -134,6 +134,15 @@ pub fn processor(handler: impl Shipping) -> Processor {
         )
         .with_headers()
         .replay_scope(&[], &[])
+        .holds_back(
+            &[
+                ("days", "a final window"),
+                ("days", "stage `seldom`"),
+                ("loads", "a final window"),
+                ("warehouse-shipping-days-changelog", "a final window"),
+                ("warehouse-shipping-seldom-changelog", "a final window"),
+            ],
+        )
         .stages(
             &[
                 "deliveries",

@@ -20,6 +20,9 @@ pub(crate) fn stage_prices(
 ) -> Result<(), HandlerError> {
     let event = event.as_ref();
     output.count(0);
+    if event.is_some() && state.stage_prices.may_undo_deletion(key, output.time()) {
+        output.dropped("prices", topology_runtime::DropReason::ExpiredTombstone);
+    }
     let Some(change) = state.stage_prices.change(key, output.time(), event.copied())
     else {
         if state.stage_prices.has_expired(key, output.time()) {

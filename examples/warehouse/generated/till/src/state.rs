@@ -90,15 +90,15 @@ impl stream::State for UsualState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-till-usual-changelog",
-                r#"{"stage":"usual","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"f018814d5a56ba99","arguments":"f253472504b8d711"}],"dependencies":{"sink demand":{"kind":"deletions","stage":"demand","digests":["70f3c8a35800790c"],"steps":[["usual","70f3c8a35800790c"]]}},"buffers":{"demand":[]}}"#,
+                r#"{"stage":"usual","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"f018814d5a56ba99","arguments":"f253472504b8d711"}],"dependencies":{"sink demand":{"kind":"deletions","stage":"demand","digests":["70f3c8a35800790c"],"steps":[["usual","70f3c8a35800790c"]]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-till-prices-changelog",
-                r#"{"stage":"prices","properties":{"its key type":"String","its operation":"versioned table long"},"dependencies":{"topic":{"kind":"topic","stage":"prices","digests":["prices"]}},"buffers":{"takings":[]}}"#,
+                r#"{"stage":"prices","properties":{"its key type":"String","its operation":"versioned table long"},"dependencies":{"topic":{"kind":"topic","stage":"prices","digests":["prices"]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-till-rush-changelog",
-                r#"{"stage":"rush","properties":{"its `emit`":"false","its key type":"String","its operation":"aggregate","its window":"session 300000 + 0 ","whether its groups can become empty":"false"},"grace":300000,"fields":[{"name":"","format":"f7a970893226f941","arguments":"dc3a8d5d4a4ef0f2"}],"buffers":{"rushes":[]}}"#,
+                r#"{"stage":"rush","properties":{"its `emit`":"false","its key type":"String","its operation":"aggregate","its window":"session 300000 + 0 ","whether its groups can become empty":"false"},"grace":300000,"fields":[{"name":"","format":"f7a970893226f941","arguments":"dc3a8d5d4a4ef0f2"}]}"#,
             ),
         ])
     }
