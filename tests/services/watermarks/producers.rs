@@ -112,7 +112,10 @@ pub(crate) fn a_quiet_partition_follows_its_peers() {
     let aborting = producer_with(&cluster, ("transactional.id", "aborting"));
     aborting.init_transactions(WRITE_TIMEOUT).expect("it has a coordinator");
     aborting.begin_transaction().expect("a transaction begins");
-    send(&aborting, ("readings", 1), ("active", Some(100)), START + 30 * 24 * HOUR);
+    // There are more of them than a first look at the end of a partition covers.
+    for _ in 0..40 {
+        send(&aborting, ("readings", 1), ("active", Some(100)), START + 30 * 24 * HOUR);
+    }
     aborting.abort_transaction(WRITE_TIMEOUT).expect("the transaction is aborted");
     let service = fixture.start(&cluster, &DECLARED_DELAY);
     expect_values(&cluster, ("days", &[21, 20, 20]), &service, || {});

@@ -150,6 +150,8 @@ pub(crate) struct History {
     offsets: VecDeque<Received>,
     /// The partition counts whenever they changed, the oldest first.
     counts: VecDeque<(i64, HashMap<&'static str, usize>)>,
+    /// When the first request was sent that has failed since the last complete response.
+    failing_since: Option<i64>,
 }
 
 #[derive(Debug)]
@@ -166,15 +168,27 @@ impl History {
     /// After how long every producer knows a new partition, in milliseconds: three metadata refreshes. Writing to a partition that it
     /// does not know is fatal.
     const METADATA_AGE: i64 = 15_000;
+    /// For how many milliseconds requests may fail without an effect, unless that is more than a fifth of the delay.
+    const OUTAGE: i64 = 2000;
 
     pub(crate) fn new(ends: &Ends) -> Self {
-        Self { delay: ends.declared.limits.producer_delay, offsets: VecDeque::new(), counts: VecDeque::new() }
+        let delay = ends.declared.limits.producer_delay;
+        Self { delay, offsets: VecDeque::new(), counts: VecDeque::new(), failing_since: None }
     }
 
-    /// Lets `max_producer_delay` start over, because a broker has not responded. Producers cannot write during such an outage either,
-    /// and the election after a crash can take all of that time.
-    pub(super) fn restart(&mut self) {
-        self.offsets.clear();
+    /// Notes that a request, sent and given up at these times, got no complete response.
+    pub(super) fn fail(&mut self, [requested, received]: [i64; 2]) {
+        let since = *self.failing_since.get_or_insert(requested);
+        self.restart_after(received - since);
+    }
+
+    /// Lets `max_producer_delay` start over after an outage of this length. Producers could not write either, and the election after a
+    /// crash can take all of their time. A clean change of leaders is too short to count.
+    fn restart_after(&mut self, outage: i64) {
+        if outage >= Self::OUTAGE.min(self.delay / 5) && !self.offsets.is_empty() {
+            tracing::info!("an input partition is unavailable; `max_producer_delay` starts over once it is back");
+            self.offsets.clear();
+        }
     }
 
     /// Adds offsets that were requested and received at these times.
@@ -188,7 +202,9 @@ impl History {
         }
         let is_complete = latest.values().flatten().all(Option::is_some);
         if !is_complete {
-            self.restart();
+            self.fail([requested, received]);
+        } else if let Some(since) = self.failing_since.take() {
+            self.restart_after(requested - since);
         }
         let is_settled = |earlier: &Received| earlier.at.saturating_add(self.delay) <= requested;
         while self.offsets.get(1).is_some_and(is_settled) {

@@ -21,6 +21,8 @@ use crate::streams::state::restore::StandaloneConsumer;
 
 /// How many offsets are read at the end of each partition. Some of them can be transaction markers.
 const TAIL: i64 = 16;
+/// By which factor that grows after a round without a record, because all offsets were aborted or in an open transaction.
+const TAIL_GROWTH: i64 = 8;
 /// The shortest time between two rounds, and the longest that one takes.
 const ROUND: Duration = Duration::from_secs(2);
 
@@ -35,6 +37,8 @@ pub(super) struct PeerReader {
     pub(super) times: HashMap<&'static str, i64>,
     /// The end offset up to which each partition was read.
     read: HashMap<(&'static str, i32), i64>,
+    /// How many offsets are read of each partition for which [`TAIL`] was too few.
+    tails: HashMap<(&'static str, i32), i64>,
     /// The event time of a record that was ahead of the wall clock, unless its topic has had another kind since. It counts once it has
     /// passed, as it does for the task that processes it.
     ahead: HashMap<&'static str, i64>,
@@ -55,8 +59,8 @@ struct Round {
 
 impl PeerReader {
     pub(super) fn new(fetch_schema: FetchSchema) -> Self {
-        let (times, read, ahead, requested) = Default::default();
-        Self { times, read, ahead, round: None, began: None, fetch_schema, requested }
+        let (times, read, tails, ahead, requested) = Default::default();
+        Self { times, read, tails, ahead, round: None, began: None, fetch_schema, requested }
     }
 
     pub(super) fn is_reading(&self) -> bool {
@@ -77,7 +81,8 @@ impl PeerReader {
         for topic in sources.keys().copied() {
             for (partition, end) in (0..).zip(snapshot.settled.get(topic).into_iter().flatten()) {
                 if let Some(end) = end.filter(|end| *end > 0 && self.read.get(&(topic, partition)) != Some(end)) {
-                    assignment.add_partition_offset(topic, partition, Offset::Offset((end - TAIL).max(0)))?;
+                    let tail = self.tails.get(&(topic, partition)).copied().unwrap_or(TAIL);
+                    assignment.add_partition_offset(topic, partition, Offset::Offset((end - tail).max(0)))?;
                     moved.insert((topic, partition), end);
                 }
             }
@@ -104,7 +109,13 @@ impl PeerReader {
                 break;
             }
         }
-        if self.is_over() && self.round.take().is_some() { client.unassign() } else { Ok(()) }
+        let is_over = self.is_over();
+        let Some(round) = self.round.take_if(|_| is_over) else { return Ok(()) };
+        for (place, end) in round.ends.into_iter().filter(|(place, end)| self.read.get(place) != Some(end)) {
+            let tail = self.tails.entry(place).or_insert(TAIL);
+            *tail = tail.saturating_mul(TAIL_GROWTH).min(end.max(TAIL));
+        }
+        client.unassign()
     }
 
     fn is_over(&self) -> bool {
@@ -135,6 +146,9 @@ impl PeerReader {
         } else if let Some(time) = time {
             self.ahead.remove(topic);
             advance(&mut self.times, topic, time);
+        }
+        if message.offset() + 1 == end {
+            self.tails.remove(&place);
         }
         message.offset() + 1 >= end && round.ends.remove(&place).is_some()
     }

@@ -177,7 +177,7 @@ pub(super) struct InputPlan {
     pub(super) extractor: Option<Extractor>,
     /// Whether records look up a table that it updates.
     pub(super) is_table: bool,
-    /// The same, in this task or downstream.
+    /// The same, in this task or downstream. A stream that looks up a table itself does not count, because later rows must wait for it.
     pub(super) feeds_table: bool,
     /// Among records of the same event time, those of the lowest rank come first.
     pub(super) rank: usize,
@@ -264,6 +264,7 @@ impl Plan {
         };
         let outputs: Vec<OutputPlan> = declared.shuffles.iter().filter_map(output).collect();
         let stages: Vec<StagePlan> = watermarks.iter().map(stage).collect();
+        let has_lookups = topics.iter().any(|topic| declared.tables.contains(topic));
         let input = |(index, schemas): (usize, &TopicSchemas)| {
             let (topic, is_table) = (schemas.topic, declared.tables.contains(&schemas.topic));
             let fed = || outputs.iter().filter(|output| output.upstream.inputs.contains(&index));
@@ -274,7 +275,7 @@ impl Plan {
                 writers: declared.shuffle(topic).map(|shuffle| shuffle.writers),
                 extractor: declared.extractors.iter().find(|(of, _)| *of == topic).map(|(_, time)| Arc::clone(time)),
                 is_table,
-                feeds_table: declared.feeds_table(topic),
+                feeds_table: is_table || (!has_lookups && declared.feeds_table(topic)),
                 rank: declared.tables.iter().position(|table| *table == topic).unwrap_or(usize::MAX),
                 waits: positions(waits, &topics),
                 is_reported: fed().next().is_some(),

@@ -80,7 +80,7 @@ impl Poller {
                     Ok(()) => counted = Some(Instant::now()),
                     Err(error) => {
                         tracing::debug!("cannot fetch partition counts now: {error}");
-                        history.restart();
+                        history.fail([requested, milliseconds(began.elapsed())]);
                     }
                 }
             }
