@@ -92,6 +92,17 @@ impl Operation for ReplayRequest {
     type Output = ReplayOutput;
 }
 
+/// A line of a replay with all its fields. A reader of [`ReplayOutput`] ignores the others.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReplayMessage {
+    /// The result.
+    #[serde(flatten)]
+    pub output: ReplayOutput,
+    /// After the comparison: why this build would refuse the stored state, even if no row differs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refusals: Vec<String>,
+}
+
 /// The results of a replay, in the order in which they are sent.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(untagged)]
@@ -103,9 +114,6 @@ pub enum ReplayOutput {
         /// The number of failed records that were skipped.
         #[serde(rename = "left_out")]
         skipped: u64,
-        /// Why this build would refuse the stored state, even if no row differs.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        refusals: Vec<String>,
     },
     /// The binary waits for a line on stdin, which confirms that all instances have stopped. It exits when stdin closes.
     Ready {

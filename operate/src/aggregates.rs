@@ -179,7 +179,7 @@ fn execute(
     mut each: impl FnMut(HistoryOutput),
 ) -> Result<(), Failure> {
     let process = program.admin_process(&context.connection, request);
-    let outcome = interrupt::block_on(program.wait::<HistoryRequest>(process, |reply| match reply {
+    let outcome = interrupt::block_on(program.wait::<HistoryOutput>(process, |reply| match reply {
         Reply::Progress(current) => progress(Some(current)),
         Reply::Output(output) => each(output),
     }));

@@ -75,11 +75,11 @@ impl ServiceProgram<'_> {
             .env("TOPOLOGY_LOG", "warn")
     }
 
-    /// Runs the admin process of operation `O` until it exits, and calls `each` with every reply.
-    pub(crate) async fn wait<O: Operation>(
+    /// Runs the admin process until it exits, and calls `each` with every reply.
+    pub(crate) async fn wait<Output: serde::de::DeserializeOwned>(
         &self,
         process: Helper,
-        mut each: impl FnMut(Reply<O::Output>),
+        mut each: impl FnMut(Reply<Output>),
     ) -> Result<(), Failure> {
         let mut output = ErrorOutput::default();
         let ended = process.run(|stream, line| match serde_json::from_str(line) {

@@ -10,7 +10,7 @@ use std::panic::resume_unwind;
 use std::sync::mpsc;
 use std::thread;
 
-use codec::admin::{ReplayOutput, ReplayRequest, Reply, TopicDiff};
+use codec::admin::{ReplayMessage, ReplayOutput, ReplayRequest, Reply, TopicDiff};
 use launch::folder::Project as StateFolder;
 use serde::Serialize;
 use tokio::sync::mpsc::unbounded_channel;
@@ -104,7 +104,7 @@ impl<'a> Rebuild<'a> {
             ..RebuildReport::default()
         };
         thread::scope(|threads| {
-            let run = program.wait::<ReplayRequest>(process, move |reply| drop(sender.send(reply)));
+            let run = program.wait::<ReplayMessage>(process, move |reply| drop(sender.send(reply)));
             let running = threads.spawn(|| runtime.block_on(handshake.supervise(run)));
             let report = &mut report;
             let mut receive = move || {
@@ -136,11 +136,11 @@ impl<'a> Rebuild<'a> {
 
 impl RebuildReport {
     /// Applies a result, and returns whether the process now waits for the instances to stop.
-    fn update(&mut self, output: ReplayOutput, program: &ServiceProgram<'_>) -> bool {
+    fn update(&mut self, ReplayMessage { output, refusals }: ReplayMessage, program: &ServiceProgram<'_>) -> bool {
         match output {
             ReplayOutput::Ready { ready } => return ready,
             ReplayOutput::Replaced { replaced } => self.replaced = Some(replaced),
-            ReplayOutput::Compared { topics, skipped, refusals } => {
+            ReplayOutput::Compared { topics, skipped } => {
                 self.refusals = refusals;
                 let describe = |diff: TopicDiff| {
                     let (stage, role) = writer(program.topology, program.service, &diff.topic).unwrap_or(("", "table"));

@@ -79,7 +79,7 @@ impl Entity<'_> {
             TimelineRequest { key: BASE64.encode(&self.key), version: None, time: None, limit: Some(MAX_EVENTS) };
         let process = program.admin_process(&context.connection, HistoryRequest::Timeline(request));
         let mut history = EntityHistory::default();
-        let replay = program.wait::<HistoryRequest>(process, |reply| match reply {
+        let replay = program.wait::<HistoryOutput>(process, |reply| match reply {
             Reply::Output(HistoryOutput::Event(event)) => history.events.push(replayed(event)),
             Reply::Output(HistoryOutput::Hidden { hidden }) => history.omitted = hidden,
             Reply::Output(_) | Reply::Progress(_) => {}

@@ -60,7 +60,7 @@ impl<'a> Repartition<'a> {
         let mut execute = || {
             let process = program.admin_process(&context.connection, RepartitionRequest { dry_run, no_move });
             let mut topics = Vec::new();
-            let outcome = interrupt::block_on(program.wait::<RepartitionRequest>(process, |reply| match reply {
+            let outcome = interrupt::block_on(program.wait::<MovedState>(process, |reply| match reply {
                 Reply::Progress(current) => progress(Some(current)),
                 Reply::Output(moved) => topics.push(moved),
             }));

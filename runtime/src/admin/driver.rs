@@ -172,7 +172,15 @@ impl<O: Operation> Driver<O> {
     where
         O::Output: Printable,
     {
-        let json = serde_json::to_string(output);
+        self.send_serialised(output, serde_json::to_string(output))
+    }
+
+    /// The same for a message of another type, with its JSON.
+    pub(super) fn send_serialised(
+        &self,
+        output: &impl Printable,
+        json: serde_json::Result<String>,
+    ) -> Result<(), ServiceError> {
         match &self.terminal {
             Some(terminal) => terminal.print(output, json),
             None => send_line(json),

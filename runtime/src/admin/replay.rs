@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::KafkaResult;
 use tokio::task::block_in_place;
-use topology_codec::admin::{ReplayOutput, ReplayRequest};
+use topology_codec::admin::{ReplayMessage, ReplayOutput, ReplayRequest};
 
 use super::driver::{Driver, Phase, ProcessError, RECORDS_PER_BATCH, blocking, error};
 use super::reader::MergingReader;
@@ -167,7 +167,9 @@ impl<'d> Replay<'d> {
             if total.moving == 0 || is_last {
                 let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
                 let refusals = self.identities.refusals().into_iter().chain(self.stranded.clone()).collect();
-                self.driver.send(&ReplayOutput::Compared { topics, skipped: self.flow.skipped, refusals })?;
+                let output = ReplayOutput::Compared { topics, skipped: self.flow.skipped };
+                let message = ReplayMessage { output, refusals };
+                self.driver.send_serialised(&message, serde_json::to_string(&message))?;
                 return Ok(total);
             }
             self.rows.next_round();

@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use topology_codec::admin::{
-    AggregateDiff, EventMetadata, HistoryOutput, MovedState, Progress, ReplayOutput, TimelineEvent, TopicDiff,
-    VersionedState,
+    AggregateDiff, EventMetadata, HistoryOutput, MovedState, Progress, ReplayMessage, ReplayOutput, TimelineEvent,
+    TopicDiff, VersionedState,
 };
 
 use super::driver::send_line;
@@ -92,21 +92,25 @@ impl Printable for MovedState {
 impl Printable for ReplayOutput {
     fn text(&self) -> String {
         match self {
-            Self::Compared { topics, skipped, refusals } => {
+            Self::Compared { topics, skipped } => {
                 let line = |TopicDiff { topic, rows, changed, added, removed, moving }: &TopicDiff| {
                     let moving =
                         if *moving > 0 { format!(", {moving} changing too often to compare") } else { String::new() };
                     format!("{topic}: {rows} rows, {changed} changed, {added} added, {removed} removed{moving}\n")
                 };
                 let skipped = (*skipped > 0).then(|| format!("skipped {skipped} failed records"));
-                let refusals = refusals
-                    .iter()
-                    .map(|refusal| format!("the processor will not start without a replay: {refusal}\n"));
-                topics.iter().map(line).chain(refusals).chain(skipped).collect()
+                topics.iter().map(line).chain(skipped).collect()
             }
             Self::Ready { .. } => String::new(),
             Self::Replaced { replaced } => format!("replaced {replaced} rows"),
         }
+    }
+}
+
+impl Printable for ReplayMessage {
+    fn text(&self) -> String {
+        let refusal = |refusal: &String| format!("the processor will not start without a replay: {refusal}\n");
+        self.refusals.iter().map(refusal).chain([self.output.text()]).collect()
     }
 }
 
