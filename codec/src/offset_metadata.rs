@@ -12,6 +12,8 @@ use std::collections::BTreeSet;
 pub const CHANGELOGS_LABEL: &str = " changelogs1=";
 /// Precedes the list. The number is the version of the format. Earlier releases skip it, because it is not hexadecimal.
 const PENDING_LABEL: &str = " pending1=";
+/// Ends a list that is incomplete.
+const TRUNCATED: &str = "...";
 /// Brokers accept 4096 bytes by default, and the address needs the rest.
 const MAX_LENGTH: usize = 3500;
 
@@ -28,17 +30,23 @@ pub struct PendingResults {
     pub outputs: BTreeSet<String>,
     /// Each output, with the description of a stage that holds back results for it. Descriptions are stored, so they never change.
     pub holders: BTreeSet<(String, String)>,
+    /// Whether the holders are not known, because an earlier release has generated the code.
+    pub is_unknown: bool,
 }
 
 impl PendingResults {
-    /// Appends the list to the ids of the changelogs, as far as it fits.
+    /// Appends the list to the ids of the changelogs, as far as it is known and fits.
     pub fn to_metadata(&self, changelog_ids: &str) -> String {
+        if self.is_unknown {
+            return changelog_ids.to_owned();
+        }
         let mut metadata = format!("{changelog_ids}{PENDING_LABEL}");
         for (topic, holder) in &self.holders {
             let entry = format!("{topic}:{holder},");
-            if metadata.len() + entry.len() <= MAX_LENGTH {
-                metadata.push_str(&entry);
+            if metadata.len() + entry.len() + TRUNCATED.len() > MAX_LENGTH {
+                return metadata + TRUNCATED;
             }
+            metadata.push_str(&entry);
         }
         metadata
     }
@@ -48,12 +56,13 @@ impl PendingResults {
         if !self.inputs.contains(topic) {
             return None;
         }
-        let Some((_, list)) = metadata.split_once(PENDING_LABEL) else {
-            let reason = "an earlier release has committed its offsets with a state store that the flow no longer has, and has not \
-                          recorded whether that store holds back results";
-            return self.lacks_changelog(metadata).then(|| reason.to_owned());
-        };
-        self.stranded_among(list.split(',').filter_map(|entry| entry.split_once(':')))
+        let (ids, list) = metadata.split_once(PENDING_LABEL).unwrap_or((metadata, TRUNCATED));
+        let listed = list.split(',').filter_map(|entry| entry.split_once(':')).filter(|_| !self.is_unknown);
+        self.stranded_among(listed).or_else(|| {
+            let reason = "its offsets were committed with a state store that the flow no longer has, and do not record whether that \
+                          store holds back results";
+            (list.ends_with(TRUNCATED) && self.lacks_changelog(ids)).then(|| reason.to_owned())
+        })
     }
 
     /// The same after a flow with these holders.
@@ -128,8 +137,21 @@ mod tests {
     }
 
     #[test]
-    fn the_metadata_fits_the_limit_of_a_broker() {
+    fn code_of_an_earlier_release_records_no_list_and_accepts_any() {
+        let (old, regenerated) = (
+            PendingResults { is_unknown: true, ..flow(&["a", "sums"], &[]) },
+            flow(&["a", "sums"], &[("sums", "a `process`")]),
+        );
+        assert_eq!(old.to_metadata(EARLIER_RELEASE), EARLIER_RELEASE);
+        assert_eq!(old.stranded("orders", &regenerated.to_metadata(EARLIER_RELEASE)), None);
+    }
+
+    #[test]
+    fn a_list_that_exceeds_the_limit_of_a_broker_needs_all_its_changelogs() {
         let holders = (0..1000).map(|number| (format!("topic-{number}"), "a final window".to_owned())).collect();
-        assert!(PendingResults { holders, ..PendingResults::default() }.to_metadata("").len() <= MAX_LENGTH);
+        let metadata = PendingResults { holders, ..PendingResults::default() }.to_metadata(EARLIER_RELEASE);
+        assert!(metadata.len() <= MAX_LENGTH);
+        assert_eq!(flow(&["a"], &[]).stranded("orders", &metadata), None);
+        assert!(flow(&["b"], &[]).stranded("orders", &metadata).is_some());
     }
 }

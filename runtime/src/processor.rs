@@ -63,11 +63,18 @@ impl Processor {
     /// Creates a processor in the consumer group `group`.
     pub fn new(info: ServiceInfo, group: &'static str) -> Self {
         let mut application = Application::new(info, group);
-        application.holders = Some(&[]);
+        application.pending.get_or_insert_default();
         Self { application, streams: variant::Definition::default(), settings: None }
     }
 
     common_settings!();
+
+    /// Declares the earlier names of renamed sinks, so that the results which an earlier version has held back for them are not lost.
+    #[must_use]
+    pub fn former_sinks(mut self, names: &'static [&'static str]) -> Self {
+        self.application.pending.get_or_insert_default().former_sinks = names;
+        self
+    }
 
     /// Subscribes to `topic` and applies `flow` to its records.
     ///

@@ -270,7 +270,7 @@ processors: { counter: { group: counters, flow: { orders: { source: orders }, ou
     };
     expect_refusal(STRANDED);
     commit(&cluster, &counter.offsets(), "host - changelogs1=0123456789abcdef");
-    expect_refusal("an earlier release has committed its offsets");
+    expect_refusal("a state store that the flow no longer has");
 
     run(&["processors", "reset", "counter", "--to", "+0"]).expect_code(0);
     run(&["plan"]).expect_code(0);

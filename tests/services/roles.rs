@@ -46,7 +46,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "stubborn" => fragile(info("stubborn"), Duration::from_hours(1)).run(),
         "billing once" => billing(info("billing")).run(),
         "hasty" => hasty(info("hasty")).run(),
-        "counter" => counts::counter(info("counter")).run(),
+        "counter" => counts::counter(info("counter")).holds_back(&[]).run(),
         "meter" => crate::added_partitions::meter(info("meter")).run(),
         "census" => crate::budget::census(info("census")).run(),
         "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),

@@ -157,11 +157,15 @@ fn replay_scope(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
     Some(quote!(.replay_scope(&[#(#tables),*], &[#(#warnings),*])))
 }
 
-/// The builder call with the stages that hold back results, if there are any.
+/// The builder calls with the stages that hold back results, and with the earlier names of sinks.
 fn holds_back(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
-    let holders = names.topology.pending_results(service, service.processor()?).holders;
-    let pairs = holders.iter().map(|(topic, holder)| quote!((#topic, #holder)));
-    (!holders.is_empty()).then(|| quote!(.holds_back(&[#(#pairs),*])))
+    let pending = names.topology.pending_results(service, service.processor()?);
+    let pairs = pending.holders.iter().map(|(topic, holder)| quote!((#topic, #holder)));
+    let holders = pending.has_state.then(|| quote!(.holds_back(&[#(#pairs),*])));
+    let former: Vec<&str> =
+        service.writes().filter_map(|topic| Some(names.topology[topic.value].was.as_ref()?.value.as_str())).collect();
+    let former = (!former.is_empty()).then(|| quote!(.former_sinks(&[#(#former),*])));
+    Some(quote!(#holders #former))
 }
 
 /// The code for a service that takes a handler: the trait, the parameter, the argument, and the `Arc` that shares it.

@@ -101,6 +101,16 @@ pub(crate) use common_settings;
 /// Builds the route of a topic once its resources exist.
 type RouteFactory<R> = Box<dyn FnOnce(R) -> Arc<dyn Route> + Send>;
 
+/// The part of [`PendingResults`] that the topics of a processor do not show.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DeclaredPending {
+    pub(crate) has_state: bool,
+    /// Its outputs, each with a stage that holds back results for it. Code that an earlier release has generated does not declare them.
+    pub(crate) holders: Option<&'static [(&'static str, &'static str)]>,
+    /// The earlier names of renamed sinks.
+    pub(crate) former_sinks: &'static [&'static str],
+}
+
 /// A service that reads topics as a member of a group. Its tasks are built with resources of type `R`.
 pub(crate) struct Application<R = TaskResources> {
     pub(crate) info: ServiceInfo,
@@ -111,9 +121,8 @@ pub(crate) struct Application<R = TaskResources> {
     pub(crate) deadline: Option<Duration>,
     pub(crate) concurrency: Option<NonZeroUsize>,
     pub(crate) exactly_once: bool,
-    pub(crate) has_state: bool,
-    /// The outputs of a processor, each with a stage that holds back results for it. `None` for a consumer.
-    pub(crate) holders: Option<&'static [(&'static str, &'static str)]>,
+    /// What a processor declares about the results that it holds back. `None` for a consumer.
+    pub(crate) pending: Option<DeclaredPending>,
     pub(crate) stages: &'static [&'static str],
     pub(crate) enrich_config: EnrichConfig,
     /// Its repartition topics, which no other service reads.
@@ -149,8 +158,7 @@ impl<R: Clone> Application<R> {
             deadline: None,
             concurrency: None,
             exactly_once: false,
-            has_state: false,
-            holders: None,
+            pending: None,
             stages: &[],
             enrich_config: EnrichConfig::default(),
             own_topics: Vec::new(),
@@ -178,14 +186,18 @@ impl<R: Clone> Application<R> {
 
     /// What the metadata of its offsets records, and is checked against.
     pub(crate) fn pending_results(&self) -> PendingResults {
-        let Some(holders) = self.holders else { return PendingResults::default() };
-        let names = |all: &[TopicSchemas]| all.iter().map(|schemas| schemas.topic.to_owned()).collect();
+        let Some(DeclaredPending { has_state, holders, former_sinks }) = self.pending else {
+            return PendingResults::default();
+        };
+        let names = |all: &[TopicSchemas]| all.iter().map(|schemas| schemas.topic).collect::<Vec<_>>();
+        let owned = |&(topic, holder): &(&str, &str)| (topic.to_owned(), holder.to_owned());
         PendingResults {
             service: self.info.name.to_owned(),
-            has_state: self.has_state,
-            inputs: names(&self.inputs),
-            outputs: names(&self.sinks),
-            holders: holders.iter().map(|&(topic, holder)| (topic.to_owned(), holder.to_owned())).collect(),
+            has_state,
+            inputs: names(&self.inputs).into_iter().map(str::to_owned).collect(),
+            outputs: names(&self.sinks).iter().chain(former_sinks).map(ToString::to_string).collect(),
+            holders: holders.unwrap_or_default().iter().map(owned).collect(),
+            is_unknown: has_state && holders.is_none(),
         }
     }
 

@@ -84,7 +84,8 @@ impl Processor {
         let event_log = part.past.take().and_then(|log| log.downcast::<EventLog>().ok());
         let settings = self.application.enrich_config.settings.clone();
         self.streams.past = event_log.map(|log| log.with_settings(settings)).or(self.streams.past);
-        (self.application.exactly_once, self.application.has_state) = (true, true);
+        self.application.exactly_once = true;
+        self.application.pending.get_or_insert_default().has_state = true;
         self.streams.schemas.extend(state_type.schemas());
         self.streams.identities.extend(state_type.identities());
         state_type.create().each(&mut |changelog, store| {
@@ -124,7 +125,7 @@ impl Processor {
     /// pairs, and a later version that still writes such a topic without that stage refuses to start.
     #[must_use]
     pub fn holds_back(mut self, holders: &'static [(&'static str, &'static str)]) -> Self {
-        self.application.holders = Some(holders);
+        self.application.pending.get_or_insert_default().holders = Some(holders);
         self
     }
 

@@ -10,15 +10,21 @@ use codec::offset_metadata::PendingResults;
 use super::identity::predecessor;
 use super::state::STATE_CHANGED;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Topology};
+use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, TopicId, Topology};
+use crate::source::Spanned;
 
 impl Topology {
     /// Where a processor holds back results, as the metadata of its offsets records it.
     pub fn pending_results(&self, service: &Service, processor: &Processor) -> PendingResults {
         let internal = self.flow_topics(service);
+        // Offsets can still have the earlier name of a renamed topic.
+        let names = |topic: &Spanned<TopicId>| {
+            let topic = &self[topic.value];
+            [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
+        };
         let mut holders = BTreeSet::new();
         for (id, stage) in processor.flow.iter().enumerate().map(|(index, stage)| (StageId(index), stage)) {
-            let sinks = stage.operation.sinks().iter().map(|topic| &self[topic.value].name);
+            let sinks = stage.operation.sinks().iter().flat_map(names);
             let changelog = internal.iter().filter(|topic| topic.role == FlowRole::Changelog(id));
             for topic in sinks.chain(changelog.map(|topic| &topic.name)) {
                 let upstream = processor.leading_to(id).into_iter().filter(|upstream| *upstream != id);
@@ -27,14 +33,15 @@ impl Topology {
             }
         }
         let name = |topic: &FlowTopic| topic.name.to_string();
-        let sources = service.reads_as_group().map(|topic| self[topic.value].name.to_string());
-        let sinks = service.writes().map(|topic| self[topic.value].name.to_string());
+        let sources = service.reads_as_group().flat_map(names).map(ToString::to_string);
+        let sinks = service.writes().flat_map(names).map(ToString::to_string);
         PendingResults {
             service: service.name.to_string(),
             has_state: processor.has_state(),
             inputs: sources.chain(internal.iter().filter(|topic| !topic.role.is_changelog()).map(name)).collect(),
             outputs: sinks.chain(internal.iter().map(name)).collect(),
             holders,
+            is_unknown: false,
         }
     }
 }

@@ -195,6 +195,10 @@ fn poll_until_shutdown(
         if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
             member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
         }
+        // A rebalance may have refused the committed offsets, whose metadata nothing may replace then.
+        if ending.is_set() {
+            break;
+        }
         if stored.elapsed() >= STORE_INTERVAL {
             stored = Instant::now();
             member.store_progress(client);

@@ -264,6 +264,20 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
 }
 
 #[test]
+fn a_renamed_sink_is_still_owed_its_pending_results() {
+    let rename = |text: &str| {
+        text.replace("late: *t", "later: { key: string, value: long, was: late }").replace("sink: late", "sink: later")
+    };
+    let original = load(PENDING, &str::to_owned);
+    assert_eq!(stored_refusals(&load(PENDING, &rename), &original), [""; 0]);
+    let edited = load(PENDING, &|text| rename(text).replace("suppress: 4m", "filter: event > 0"));
+    assert_eq!(
+        stored_refusals(&edited, &original),
+        ["the results that stage `only` has held back would never reach topic `late`"]
+    );
+}
+
+#[test]
 fn a_stage_that_holds_back_results_can_change_or_leave_with_its_sink() {
     let edits: [&[(&str, &str)]; 5] = [
         &[("kind: left, ", ""), ("suppress: 1m", "suppress: 5s"), ("within: 1m", "within: 2m")],

@@ -60,6 +60,7 @@ pub fn processor() -> Processor {
                 ),
         )
         .commands(topics::ACCOUNT_COMMANDS)
+        .holds_back(&[])
         .stages(&["commands", "state", "history"])
         .sink(topics::ACCOUNT_EVENTS)
 }

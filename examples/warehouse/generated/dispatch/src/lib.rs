@@ -53,6 +53,7 @@ pub fn processor() -> Processor {
                 .input(topics::DELIVERIES, flow::stage_deliveries),
         )
         .replay_scope(&["moves", "owed", "repricings"], &[])
+        .holds_back(&[])
         .stages(
             &[
                 "sales",

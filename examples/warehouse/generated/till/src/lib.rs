@@ -69,6 +69,7 @@ pub fn processor() -> Processor {
                 "`articles` is a global table: lookups use its current rows, not the historical ones",
             ],
         )
+        .holds_back(&[])
         .stages(
             &[
                 "prices",
