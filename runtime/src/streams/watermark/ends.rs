@@ -176,7 +176,7 @@ impl History {
         Self { delay, offsets: VecDeque::new(), counts: VecDeque::new(), failing_since: None }
     }
 
-    /// Notes that a request, sent and given up at these times, got no complete response.
+    /// Notes that a request, which started and ended at these times, got no complete response.
     pub(super) fn fail(&mut self, [requested, received]: [i64; 2]) {
         let since = *self.failing_since.get_or_insert(requested);
         self.restart_after(received - since);
