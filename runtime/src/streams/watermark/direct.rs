@@ -17,8 +17,8 @@ use crate::record::time::EventTimeLimit;
 
 /// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
-/// How many consecutive tombstones are buffered to find the row after them.
-const MAX_TOMBSTONES: usize = 1 << 16;
+/// How many consecutive records are deferred to find the time of the one after them.
+const MAX_DEFERRED: usize = 1 << 16;
 
 #[derive(Debug)]
 pub(super) struct Direct {
@@ -27,9 +27,10 @@ pub(super) struct Direct {
     input: usize,
     records: Arc<Records>,
     index: usize,
-    /// The tombstones before `head`, in a table with a `time` expression. They have only a Kafka timestamp, which can be much later than
-    /// the event times around it, so each takes effect no later than the next row, unless that is out of order.
-    tombstones: VecDeque<(Head, Payload)>,
+    /// The records before `head` whose time is only an upper bound: the tombstones of a table with a `time` expression, which have only a
+    /// Kafka timestamp, and the first records of a stream of lookups, if their clock is ahead. That time can be much later than the
+    /// event times around it, so each takes effect no later than the next record, unless that is out of order.
+    deferred: VecDeque<(Head, Payload)>,
     has_overflowed: bool,
     head: Option<Head>,
     /// Whether the next record has been a probe.
@@ -40,7 +41,7 @@ pub(super) struct Direct {
     position: Option<i64>,
     /// Where the partition last reported its end.
     end: Option<i64>,
-    /// The latest event time of its items, and of those that are not buffered tombstones.
+    /// The latest event time of its items, and of those that are not deferred.
     latest: i64,
     latest_row: i64,
     pub(super) recency: Recency,
@@ -69,7 +70,7 @@ impl Direct {
             input,
             records: Arc::new(Records::none()),
             index: 0,
-            tombstones: VecDeque::new(),
+            deferred: VecDeque::new(),
             has_overflowed: false,
             head: None,
             is_probed: false,
@@ -100,26 +101,31 @@ impl Direct {
     /// The next item, if its time is known.
     #[inline]
     pub(super) fn head(&self) -> Option<Head> {
-        let Some((tombstone, _)) = self.tombstones.front() else { return self.head };
+        let Some((first, _)) = self.deferred.front() else { return self.head };
         match self.head {
-            // A probe or an error has to be handled before the row is known.
+            // A probe or an error has to be handled before the next time is known.
             Some(head) if head.kind == Kind::Probe || head.offset < 0 => Some(head),
-            Some(row) if row.time == UNKNOWN => Some(*tombstone),
-            Some(row) => Some(Head { time: tombstone.time.min(row.time.max(self.latest_row)), ..*tombstone }),
-            None => (self.is_at_end || !self.needs_records()).then_some(*tombstone),
+            Some(next) => Some(Head { time: first.time.min(next.time.max(self.latest_row)), ..*first }),
+            None => (!self.needs_records() || (self.is_at_end && !self.awaits_producers(first))).then_some(*first),
         }
+    }
+
+    /// Whether a record that gives this deferred lookup its time can still arrive within `max_producer_delay`.
+    fn awaits_producers(&self, deferred: &Head) -> bool {
+        let is_settled = |settled: &Settled| settled.covers(self.input, deferred.offset + 1);
+        self.skew.needs_time && self.settled.is_some() && !self.catch_up.reached().is_some_and(is_settled)
     }
 
     /// The time of the next item. While it [needs records](Self::needs_records), one that is still to come can make that earlier.
     #[inline]
     pub(super) fn next_time(&self) -> Option<i64> {
-        self.head().or_else(|| self.tombstones.front().map(|(tombstone, _)| *tombstone)).map(|head| head.time)
+        self.head().or_else(|| self.deferred.front().map(|(first, _)| *first)).map(|head| head.time)
     }
 
     /// Whether it has to read on to know what comes next.
     #[inline]
     pub(super) fn needs_records(&self) -> bool {
-        self.head.is_none() && self.tombstones.len() < MAX_TOMBSTONES
+        self.head.is_none() && self.deferred.len() < MAX_DEFERRED
     }
 
     /// The offset of the first record that has reached the event time of an item.
@@ -178,14 +184,19 @@ impl Direct {
         let time = found.ok().flatten().filter(|time| self.horizon.allows(*time));
         let written_by = self.settled.as_ref().and_then(|settled| settled.written_by(self.input, offset));
         let time = time.map_or(UNKNOWN, |time| self.skew.admit(time, written_by));
-        let head = Head { time, offset, kind: Kind::Direct };
-        if is_tombstone && time != UNKNOWN {
-            self.tombstones.push_back((head, Payload::Fetched(Arc::clone(&self.records), self.index)));
+        // A record without a time stays behind those that are deferred.
+        let bound = match time {
+            UNKNOWN => self.deferred.back().map(|(last, _)| last.time),
+            _ => Some(time).filter(|_| is_tombstone || self.skew.needs_time),
+        };
+        let head = Head { time: bound.unwrap_or(time), offset, kind: Kind::Direct };
+        if bound.is_some() {
+            self.deferred.push_back((head, Payload::Fetched(Arc::clone(&self.records), self.index)));
             self.index += 1;
-            if !self.needs_records() && !std::mem::replace(&mut self.has_overflowed, true) {
+            if is_tombstone && !self.needs_records() && !std::mem::replace(&mut self.has_overflowed, true) {
                 tracing::warn!(
                     offset,
-                    "a table has {MAX_TOMBSTONES} consecutive tombstones, so the first take effect at their Kafka timestamps, and \
+                    "a table has {MAX_DEFERRED} consecutive tombstones, so the first take effect at their Kafka timestamps, and \
                      lookups before that time do not find the rows after them"
                 );
             }
@@ -207,14 +218,14 @@ impl Direct {
     fn reach_end(&mut self, end: Option<i64>, plan: &InputPlan) {
         end.into_iter().for_each(|end| self.note_offset(end));
         (self.is_at_end, self.end) = (true, end);
-        let end = end.filter(|end| plan.is_reported && self.tombstones.is_empty() && self.position != Some(*end));
+        let end = end.filter(|end| plan.is_reported && self.deferred.is_empty() && self.position != Some(*end));
         self.head = end.map(|offset| Head { time: UNKNOWN, offset, kind: Kind::End });
     }
 
     /// Compares what was read with the snapshots. The client reports an end once, and is silent while it fetches the next record or
     /// cannot fetch at all, so only they prove that nothing is missing.
     fn note_progress(&mut self) {
-        let buffered = self.tombstones.back().map(|(tombstone, _)| tombstone.offset + 1);
+        let buffered = self.deferred.back().map(|(last, _)| last.offset + 1);
         // The queue of a test has no offset for its end.
         let read = if self.is_at_end { self.end.or(Some(i64::MAX)) } else { self.end };
         if let Some((read, end)) = read.max(self.position).max(buffered).zip(self.catch_up.end()) {
@@ -227,11 +238,11 @@ impl Direct {
     pub(super) fn pop(&mut self, plan: &InputPlan) -> Option<Item> {
         let Head { time, offset, kind } = self.head()?;
         let mut resume = offset + i64::from(kind == Kind::Direct);
-        let payload = if let Some((_, payload)) = self.tombstones.pop_front_if(|(first, _)| first.offset == offset) {
+        let payload = if let Some((_, payload)) = self.deferred.pop_front_if(|(first, _)| first.offset == offset) {
             payload
         } else {
-            // A probe goes ahead of the tombstones, which must not be committed with it.
-            resume = self.tombstones.front().map_or(resume, |(first, _)| resume.min(first.offset));
+            // A probe goes ahead of the deferred records, which must not be committed with it.
+            resume = self.deferred.front().map_or(resume, |(first, _)| resume.min(first.offset));
             let payload = match kind {
                 Kind::End => Payload::None,
                 _ => Payload::Fetched(Arc::clone(&self.records), self.index),
@@ -267,6 +278,6 @@ impl Direct {
 
     /// The offset that may be committed once all its items so far are processed.
     pub(super) fn position(&self) -> Option<i64> {
-        self.position.or(self.tombstones.front().map(|(tombstone, _)| tombstone.offset)).or(self.end)
+        self.position.or(self.deferred.front().map(|(first, _)| first.offset)).or(self.end)
     }
 }

@@ -21,9 +21,9 @@ pub(super) struct SkewGuard {
     limit: i64,
     /// A recent reading of the wall clock.
     now: i64,
-    /// Whether a record that is ahead keeps its time. A stream that only looks up tables needs one to find their rows, unless an
-    /// earlier record has given it a place.
-    keeps_time: bool,
+    /// Whether a record that is ahead gets the time of the wall clock. A stream that only looks up tables needs a time to find their
+    /// rows, unless an earlier record has given it one.
+    pub(super) needs_time: bool,
     /// The records that were ahead since the last one that was not.
     run: Option<Run>,
     /// How many records of its topic were ahead.
@@ -40,8 +40,8 @@ struct Run {
 
 impl SkewGuard {
     pub(super) fn new(plan: &InputPlan, partition: i32, limit: i64, metrics: &Metrics) -> Self {
-        let (topic, keeps_time) = (plan.schemas.topic, !plan.has_clock && !plan.feeds_table);
-        Self { topic, partition, limit, now: 0, keeps_time, run: None, count: metrics.ahead(topic) }
+        let (topic, needs_time) = (plan.schemas.topic, !plan.has_clock && !plan.feeds_table);
+        Self { topic, partition, limit, now: 0, needs_time, run: None, count: metrics.ahead(topic) }
     }
 
     /// The time by which a record advances event time; unknown if it does not. `written_by` is a wall-clock time at which the record
@@ -55,7 +55,7 @@ impl SkewGuard {
         if time > now.saturating_add(self.limit) {
             return self.ahead(time, now);
         }
-        (self.keeps_time, self.run) = (false, None);
+        (self.needs_time, self.run) = (false, None);
         time
     }
 
@@ -74,8 +74,8 @@ impl SkewGuard {
         }
         let run = self.run.get_or_insert(Run { first: time, lead });
         run.lead = run.lead.max(lead);
-        if self.keeps_time {
-            time
+        if self.needs_time {
+            now
         } else if run.first <= now {
             time - run.lead
         } else {
@@ -89,9 +89,9 @@ mod tests {
     use super::*;
 
     /// What a guard with a limit of 10 makes of records, each with its event time and the time when it is written.
-    fn admitted<const N: usize>(records: [(i64, i64); N], keeps_time: bool) -> [i64; N] {
+    fn admitted<const N: usize>(records: [(i64, i64); N], needs_time: bool) -> [i64; N] {
         let count = Arc::default();
-        let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, keeps_time, run: None, count };
+        let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, needs_time, run: None, count };
         records.map(|(time, now)| guard.admit(time, Some(now)))
     }
 
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_keeps_its_time_unless_an_earlier_record_gives_it_a_place() {
-        assert_eq!(admitted([(200, 100), (101, 101), (202, 102)], true), [200, 101, UNKNOWN]);
+    fn a_lookup_gets_the_wall_clock_unless_an_earlier_record_gives_it_a_time() {
+        assert_eq!(admitted([(200, 100), (101, 101), (202, 102)], true), [100, 101, UNKNOWN]);
     }
 }

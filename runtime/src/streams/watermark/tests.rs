@@ -204,6 +204,32 @@ fn a_first_row_that_is_ahead_does_not_advance_the_time_of_a_repartitioned_table(
 }
 
 #[test]
+fn a_first_lookup_that_is_ahead_gets_the_time_of_the_next_one() {
+    let mut flow = Flow::new(ONE_HOP);
+    flow.write("orders", 0, time::now() + 3_600_000);
+    for round in 0..5 * DELAY {
+        if round == DELAY - 2 {
+            flow.write("orders", 0, 1000);
+        }
+        flow.take_snapshot();
+        flow.run(0..flow.tasks.len());
+    }
+    assert_eq!(flow.processed, [("orders", 1000); 2]);
+}
+
+#[test]
+fn a_lookup_that_is_ahead_and_alone_gets_the_time_of_the_wall_clock() {
+    let (mut flow, start) = (Flow::new(ONE_HOP), time::now());
+    flow.write("orders", 0, start + 3_600_000);
+    for _ in 0..5 * DELAY {
+        flow.take_snapshot();
+        flow.run(0..flow.tasks.len());
+    }
+    let [("orders", time)] = flow.processed[..] else { panic!("{:?}", flow.processed) };
+    assert!((start..=time::now()).contains(&time));
+}
+
+#[test]
 fn producers_get_their_whole_delay_after_an_outage() {
     for outage in 1..3 * DELAY {
         let mut flow = Flow::new(ONE_HOP);
