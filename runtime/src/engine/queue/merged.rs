@@ -90,7 +90,7 @@ pub(crate) enum Kind {
     Marker(Marker),
     /// A control record of a shuffle that is skipped.
     Skipped,
-    /// The end of a direct input. It has an event time if the input follows its peers.
+    /// The end of an input. It has an event time if the input follows its peers.
     End,
     /// A record whose schema must be fetched before its event time is known. It is delivered again afterwards.
     Probe,

@@ -4,7 +4,7 @@
 //! within `max_producer_delay`.
 //!
 //! * `completion`: up to where the task has processed all its sources, for its markers.
-//! * `idle`: whether the task is idle, and how it then follows the other partitions.
+//! * `idle`: whether the task is idle, and how its watermarks then advance.
 //! * `waits`: reports what the task waits for.
 
 mod completion;
@@ -48,6 +48,8 @@ pub(crate) struct Sequencer {
     waiting: Vec<Waiting>,
     /// Whether items are released without waiting. Watermarks still wait.
     is_forced: bool,
+    /// How far the last item let all watermarks advance.
+    reached: i64,
 }
 
 #[derive(Debug)]
@@ -96,7 +98,18 @@ impl Sequencer {
         };
         let inputs = record_queues.into_iter().zip(&plan.inputs).enumerate().map(input).collect();
         let (snapshots, report, partition) = (ends.subscribe(), Arc::clone(&tracker.report), tracker.partition);
-        Self { plan, partition, inputs, ends, snapshots, snapshot: None, report, waiting: Vec::new(), is_forced: false }
+        Self {
+            plan,
+            partition,
+            inputs,
+            ends,
+            snapshots,
+            snapshot: None,
+            report,
+            waiting: Vec::new(),
+            is_forced: false,
+            reached: UNKNOWN,
+        }
     }
 
     /// Takes the latest snapshot. Returns whether it is a new one.
@@ -330,6 +343,9 @@ impl MergedInputs for Sequencer {
             if let Reader::Direct(direct) = &mut self.inputs[next.input].reader {
                 direct.refill(&self.plan.inputs[next.input]);
             }
+        }
+        if is_tracked {
+            self.advance_when_idle(&mut batch);
         }
         if batch.len() < limit && self.snapshot.is_some() && self.has_items() {
             self.ends.want();

@@ -48,7 +48,7 @@ pub(super) struct Shuffled {
     /// Whether the upstream tasks are known.
     has_snapshot: bool,
     /// The latest event time of any channel.
-    newest: i64,
+    pub(super) newest: i64,
     pub(super) summary: Summary,
     /// Whether reading stopped although more may have arrived.
     pub(super) has_more: bool,
@@ -374,6 +374,13 @@ impl Shuffled {
             self.summarize()
         }
         Some(Item { input, payload: record.map_or(Payload::None, Payload::Buffered), kind, offset, time, resume })
+    }
+
+    /// An item without a record, at the end of what was released.
+    pub(super) fn end(&mut self) -> Option<Item> {
+        let offset = self.position()?;
+        self.cursor.committed = offset;
+        Some(Item { input: self.input, payload: Payload::None, kind: Kind::End, offset, time: UNKNOWN, resume: offset })
     }
 
     /// The offset of the oldest record that has not been released.

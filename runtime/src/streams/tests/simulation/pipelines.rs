@@ -163,6 +163,16 @@ fn any_pipeline_beyond_the_limits_counts_all_its_losses() {
     });
 }
 
+/// In these seeds, upstream tasks become idle only after the last marker, and no record follows that would advance the watermark.
+#[test]
+fn the_last_results_do_not_wait_for_a_repeated_marker() {
+    for (seed, limits) in
+        [(3988, Limits::Kept), (4844, Limits::Kept), (2514, Limits::Exceeded), (3783, Limits::Exceeded)]
+    {
+        simulate(seed, limits, |_| {}).assert_results();
+    }
+}
+
 /// There are losses to count, also where every source partition is in order.
 #[test]
 fn overdue_records_are_dropped() {

@@ -1,11 +1,13 @@
-//! Decides whether a task is idle, and lets an idle partition with pending results follow the event time of its peers.
+//! Decides whether a task is idle, and advances it then: to its own latest event time, and with pending results to that of its peers.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::{Input, Reader, Sequencer};
+use crate::engine::queue::merged::{Bound, MergedBatch};
 use crate::streams::watermark::UNBOUNDED;
 use crate::streams::watermark::catch_up::Settled;
+use crate::streams::watermark::plan::InputPlan;
 
 /// How old end offsets may be for the idle timeout to run.
 const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
@@ -40,6 +42,30 @@ impl Sequencer {
             }
             Reader::Shuffled(shuffled) => is_current && shuffled.is_drained(),
         })
+    }
+
+    /// Notes how far a batch advances the watermarks, or adds an item to an empty one that brings them to the latest event time.
+    ///
+    /// Watermarks move only with items, and the last item of a shuffle can be bounded by channels that become idle after it.
+    pub(super) fn advance_when_idle(&mut self, batch: &mut MergedBatch) {
+        if let Some(last) = batch.items.last() {
+            let bounds = batch.bounds[batch.bounds.len() - self.inputs.len()..].iter().zip(&self.plan.inputs);
+            let bounds = bounds.filter(|(_, plan)| plan.advances_time);
+            self.reached = bounds.fold(last.time, |reached, (bound, _)| reached.min(bound.active).min(bound.hold));
+            return;
+        }
+        let is_ahead = |(input, plan): (&Input, &InputPlan)| {
+            plan.advances_time && matches!(&input.reader, Reader::Shuffled(shuffled) if shuffled.newest > self.reached)
+        };
+        let ahead = self.inputs.iter().zip(&self.plan.inputs).position(is_ahead).filter(|_| self.is_idle());
+        let Some(Reader::Shuffled(shuffled)) = ahead.map(|input| &mut self.inputs[input].reader) else { return };
+        let Some(item) = shuffled.end() else { return };
+        batch.items.push(item);
+        batch.bounds.extend(self.inputs.iter().map(|input| match &input.reader {
+            Reader::Direct(_) => Bound::NONE,
+            Reader::Shuffled(shuffled) => shuffled.summary.bound[1],
+        }));
+        self.reached = UNBOUNDED;
     }
 
     /// Finds the time that an idle input advances to: that of its peers minus the idle timeout, once it has had no record for as long,
