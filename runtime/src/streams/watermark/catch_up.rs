@@ -27,7 +27,7 @@ pub(super) struct Settled {
     pub(super) earlier: Option<Arc<Offsets>>,
     /// The wall-clock time by which the settled records were written.
     written_by: Option<i64>,
-    is_fixed: bool,
+    pub(super) is_fixed: bool,
 }
 
 impl Settled {

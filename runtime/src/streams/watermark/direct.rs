@@ -42,7 +42,7 @@ pub(super) struct Direct {
     /// Where the partition last reported its end.
     end: Option<i64>,
     /// The latest event time of its items, and of those that are not deferred.
-    latest: i64,
+    pub(super) latest: i64,
     latest_row: i64,
     pub(super) recency: Recency,
     /// The snapshots up to which it is read, and those up to which its items are released.
@@ -106,14 +106,18 @@ impl Direct {
             // A probe or an error has to be handled before the next time is known.
             Some(head) if head.kind == Kind::Probe || head.offset < 0 => Some(head),
             Some(next) => Some(Head { time: first.time.min(next.time.max(self.latest_row)), ..*first }),
-            None => (!self.needs_records() || (self.is_at_end && !self.awaits_producers(first))).then_some(*first),
+            None => (!self.needs_records() || self.is_last(first)).then_some(*first),
         }
     }
 
-    /// Whether a record that gives this deferred lookup its time can still arrive within `max_producer_delay`.
-    fn awaits_producers(&self, deferred: &Head) -> bool {
-        let is_settled = |settled: &Settled| settled.covers(self.input, deferred.offset + 1);
-        self.skew.needs_time && self.settled.is_some() && !self.catch_up.reached().is_some_and(is_settled)
+    /// Whether no record has followed that could give a deferred one its time. A lookup waits `max_producer_delay` for it, because a
+    /// busy partition never reports its end.
+    fn is_last(&self, deferred: &Head) -> bool {
+        if self.skew.needs_time && self.settled.as_ref().is_some_and(|settled| !settled.is_fixed) {
+            self.catch_up.reached().is_some_and(|settled| settled.covers(self.input, deferred.offset + 1))
+        } else {
+            self.is_at_end
+        }
     }
 
     /// The time of the next item. While it [needs records](Self::needs_records), one that is still to come can make that earlier.

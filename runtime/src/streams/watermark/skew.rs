@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::UNKNOWN;
-use super::plan::InputPlan;
+use super::plan::Plan;
 use crate::record::time;
 use crate::service::metrics::Metrics;
 
@@ -39,8 +39,9 @@ struct Run {
 }
 
 impl SkewGuard {
-    pub(super) fn new(plan: &InputPlan, partition: i32, limit: i64, metrics: &Metrics) -> Self {
-        let (topic, needs_time) = (plan.schemas.topic, !plan.has_clock && !plan.feeds_table);
+    pub(super) fn new((plan, input): (&Plan, usize), partition: i32, limit: i64, metrics: &Metrics) -> Self {
+        let (input, is_merged) = (&plan.inputs[input], plan.needs_snapshots());
+        let (topic, needs_time) = (input.schemas.topic, is_merged && !input.has_clock && !input.feeds_table);
         Self { topic, partition, limit, now: 0, needs_time, run: None, count: metrics.ahead(topic) }
     }
 

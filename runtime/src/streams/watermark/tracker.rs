@@ -123,7 +123,7 @@ impl Tracker {
 
     /// A new guard for an input.
     pub(super) fn skew_guard(&self, input: usize) -> SkewGuard {
-        SkewGuard::new(&self.plan.inputs[input], self.partition, self.max_clock_skew(), &self.metrics)
+        SkewGuard::new((&self.plan, input), self.partition, self.max_clock_skew(), &self.metrics)
     }
 
     /// The time by which a record advances the watermarks of a task without a sequencer.

@@ -7,7 +7,6 @@ use super::{Input, Reader, Sequencer};
 use crate::engine::queue::merged::{Bound, MergedBatch};
 use crate::streams::watermark::UNBOUNDED;
 use crate::streams::watermark::catch_up::Settled;
-use crate::streams::watermark::plan::InputPlan;
 
 /// How old end offsets may be for the idle timeout to run.
 const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
@@ -54,12 +53,17 @@ impl Sequencer {
             self.reached = bounds.fold(last.time, |reached, (bound, _)| reached.min(bound.active).min(bound.hold));
             return;
         }
-        let is_ahead = |(input, plan): (&Input, &InputPlan)| {
-            plan.advances_time && matches!(&input.reader, Reader::Shuffled(shuffled) if shuffled.newest > self.reached)
+        // A replay must not pass the watermarks of the service, which has yet to emit what is due after them.
+        let is_live = self.snapshot.as_ref().is_some_and(|snapshot| !snapshot.is_fixed);
+        let inputs = self.inputs.iter().zip(&self.plan.inputs).filter(|(_, plan)| plan.advances_time);
+        if !is_live || inputs.map(|(input, _)| input.latest()).max() <= Some(self.reached) || !self.is_idle() {
+            return;
+        }
+        let end = |input: &mut Input| match &mut input.reader {
+            Reader::Direct(_) => None,
+            Reader::Shuffled(shuffled) => shuffled.end(),
         };
-        let ahead = self.inputs.iter().zip(&self.plan.inputs).position(is_ahead).filter(|_| self.is_idle());
-        let Some(Reader::Shuffled(shuffled)) = ahead.map(|input| &mut self.inputs[input].reader) else { return };
-        let Some(item) = shuffled.end() else { return };
+        let Some(item) = self.inputs.iter_mut().find_map(end) else { return };
         batch.items.push(item);
         batch.bounds.extend(self.inputs.iter().map(|input| match &input.reader {
             Reader::Direct(_) => Bound::NONE,
@@ -89,6 +93,13 @@ impl Sequencer {
 }
 
 impl Input {
+    fn latest(&self) -> i64 {
+        match &self.reader {
+            Reader::Direct(direct) => direct.latest,
+            Reader::Shuffled(shuffled) => shuffled.newest,
+        }
+    }
+
     fn active_until(&self) -> i64 {
         match &self.reader {
             Reader::Direct(direct) => direct.recency.active_until,
