@@ -31,7 +31,7 @@ use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
 use crate::engine::transactions::{ProcessedOffset, Transactions};
 use crate::engine::worker::TaskContext;
-use crate::librdkafka::{GroupMetadata, PartitionQueue, TopicId};
+use crate::librdkafka::{GroupMetadata, PartitionQueue, TopicId, TopicIds};
 use crate::service::group_protocol::GroupProtocol;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::{Need, Readiness, Stuck};
@@ -237,6 +237,15 @@ fn commit_final(client: &Client, progress: &TopicPartitionList) -> KafkaResult<(
     client.commit(progress, CommitMode::Sync)
 }
 
+/// Keeps the client from committing the offset that is stored for a partition.
+fn discard_stored_offset(client: &Client, topic: &str, partition: i32) {
+    let mut without_offset = TopicPartitionList::new();
+    without_offset.add_partition(topic, partition);
+    if let Err(error) = client.store_offsets(&without_offset) {
+        tracing::debug!(topic, partition, "cannot discard the stored offset: {error}");
+    }
+}
+
 /// A partition of the member's client.
 struct OwnedPartition {
     client: Weak<Authenticated<Client>>,
@@ -438,9 +447,17 @@ impl Member {
         if partitions.is_empty() || client.assignment_lost() {
             return offsets;
         }
-        let ids = RecreationWatch::fetch(client, &self.routes.keys().copied().collect::<Vec<_>>(), REQUEST_TIMEOUT);
+        let ids = TopicIds::fetch(client.client(), &self.routes.keys().copied().collect::<Vec<_>>(), REQUEST_TIMEOUT);
         for (topic, partition, owned) in partitions {
-            ids.get(*topic).into_iter().for_each(|id| owned.partition_state.topic.observe(*id));
+            match ids.get(*topic) {
+                Some(Some(id)) => owned.partition_state.topic.observe(*id),
+                // The topic is deleted, and can exist again by the time a commit arrives.
+                Some(None) => {
+                    discard_stored_offset(client, topic, *partition);
+                    continue;
+                }
+                None => {}
+            }
             let uncommitted = owned.partition_state.next().filter(|_| self.transactions.is_none());
             if let Some(offset) = if owned.partition_state.topic.is_outdated() { Some(0) } else { uncommitted } {
                 assignment::add_offset(&mut offsets, topic, *partition, offset);
