@@ -1,7 +1,8 @@
-//! Checks that a stage which drops late records does not read a topic that another processor writes out of event-time order.
+//! Checks that a stage which depends on event-time order does not read a topic that another processor writes out of event-time order.
 //!
 //! Watermarks cross only the internal topics of one processor. In a declared topic, the order of a partition is all that a reader has.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
     Aggregate, EventTime, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology,
-    Watermark, WindowShape,
+    Watermark, WindowShape, written_duration,
 };
 
 /// A manifest in which one processor copies clicks, and another counts the copies.
@@ -34,14 +35,23 @@ macro_rules! copies {
 const UNORDERED: Rule = Rule {
     code: "flow::unordered-source",
     severity: Severity::Warning,
-    summary: "A window or stream-stream join over a topic that a processor writes out of event-time order.",
+    summary: "A window, join or `dedupe` over a topic that a processor writes out of event-time order.",
     why: "Watermarks do not cross declared topics. If several tasks write one partition, each at its own pace, a backlog \
-          is out of order by as much as they are apart, and most of its records are dropped as late.",
+          is out of order by as much as they are apart, and most of its records are dropped as late, or meet the wrong rows.",
     example: copies!("2"),
     fix: copies!("4"),
 };
 
 pub(super) const RULES: &[Rule] = &[UNORDERED];
+
+/// The default of `max_producer_delay`. A failover takes longer, because the session of a member lasts as long.
+const DEFAULT_PRODUCER_DELAY: Duration = Duration::from_secs(10);
+const MAX_PRODUCER_DELAY: Duration = Duration::from_hours(1);
+/// What the help suggests for a failover, and as an idle timeout.
+const SUGGESTED_WAIT: Duration = Duration::from_mins(1);
+
+/// The writers of each topic.
+type Writers<'t> = BTreeMap<TopicId, Vec<Writer<'t>>>;
 
 /// A sink of a processor.
 #[derive(Clone, Copy)]
@@ -51,22 +61,70 @@ struct Writer<'t> {
     sink: StageId,
 }
 
-/// Why the partitions of a topic are out of order.
+/// A stage whose result depends on the order of its input.
+struct Reader<'t> {
+    processor: &'t Processor,
+    stage: &'t Stage,
+    /// The stage, and those upstream of it up to another such stage, which has the same remedy.
+    upstream: BTreeSet<StageId>,
+    grace: Duration,
+}
+
+/// Why the partitions of a topic are out of order. A later variant, or a longer time, makes the stronger demand.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Disorder {
-    /// The sink chooses partitions by new keys or by an expression, or follows an internal topic without watermarks.
-    Repartitioned,
+    /// The reader merges partitions, and a task that writes one of them can be down, and otherwise trails the others by this long.
+    Failover(Duration),
+    /// The reader merges partitions, and a task without records holds back its last results.
+    Quiet,
+    /// Stages delay some records by up to this long.
+    Delayed(Duration),
     /// The topic's partition count is not a multiple of this one.
     Partitions(u32),
     /// Several tasks write the same partition from different inputs.
     Writers,
-    /// Stages delay some records by up to this long.
-    Delayed(Duration),
-    /// The reader merges partitions, and the task that writes one of them can be down for longer than the default producer delay.
-    Failover,
+    /// The sink chooses partitions by new keys or by an expression, or follows an internal topic without watermarks.
+    Repartitioned,
+    /// The sink writes the late records of a window.
+    Late,
+}
+
+/// A disorder in a topic that a reader depends on.
+struct Cause<'t> {
+    disorder: Disorder,
+    topic: &'t Topic,
+    writer: Writer<'t>,
 }
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    let mut writers: BTreeMap<TopicId, Vec<Writer<'_>>> = BTreeMap::new();
+    let writers = writers(topology);
+    for (service, processor) in topology.processors() {
+        if !service.reads().any(|topic| writers.contains_key(&topic.value)) {
+            continue;
+        }
+        let lookups = processor.event_time().lookups;
+        let needs_order = |stage: &Stage| {
+            drops_late(stage)
+                || matches!(stage.operation, Operation::Dedupe { .. })
+                || lookups.iter().any(|lookup| processor.stage(*lookup).name == stage.name)
+        };
+        for (index, stage) in processor.flow.iter().enumerate().filter(|(_, stage)| needs_order(stage)) {
+            let is_alike: &dyn Fn(&Stage) -> bool = if drops_late(stage) { &drops_late } else { &needs_order };
+            let reader = Reader::new(processor, StageId(index), is_alike);
+            findings.extend(finding(stage, reader.causes(topology, &writers)));
+        }
+    }
+}
+
+/// The grace period that a window needs because other processors delay its input.
+pub(super) fn required_grace(topology: &Topology, processor: &Processor, window: StageId) -> Duration {
+    let reader = Reader { grace: Duration::ZERO, ..Reader::new(processor, window, &drops_late) };
+    let delay = |cause: Cause<'_>| if let Disorder::Delayed(delay) = cause.disorder { Some(delay) } else { None };
+    reader.causes(topology, &writers(topology)).into_iter().filter_map(delay).max().unwrap_or_default()
+}
+
+fn writers(topology: &Topology) -> Writers<'_> {
+    let mut writers = Writers::new();
     for (service, processor) in topology.processors() {
         for (index, stage) in processor.flow.iter().enumerate() {
             for topic in stage.operation.sinks() {
@@ -74,53 +132,69 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             }
         }
     }
-    for (_, processor) in topology.processors() {
-        for (index, stage) in processor.flow.iter().enumerate().filter(|(_, stage)| drops_late(stage)) {
-            // A stage behind another one that drops late records has the same remedy.
-            let upstream = processor.walk_back(StageId(index), |other| other.name == stage.name || !drops_late(other));
-            let sources = upstream.iter().map(|id| processor.stage(*id));
-            let sources: Vec<&Stage> = sources.filter(|it| matches!(it.operation, Operation::Source { .. })).collect();
-            let is_repartitioned = processor.repartitions().values().flatten().any(|reader| upstream.contains(reader));
-            let found = sources.iter().find_map(|source| {
-                let topic = source.operation.source()?;
-                let kind = topology[topic.value].config.get("message.timestamp.type").filter(|_| source.time.is_none());
-                let is_ordered = kind.is_some_and(|kind| kind.value == "LogAppendTime");
-                if is_ordered {
-                    return None;
-                }
-                unordered(topology, &writers, stage, topic.value).or_else(|| {
-                    let (writer, topic) = (writers.get(&topic.value)?.first()?, &topology[topic.value]);
-                    let is_merged = sources.len() > 1 || (is_repartitioned && writer.tasks(topology) != Some(1));
-                    (is_merged && processor.max_producer_delay.is_none())
-                        .then(|| finding(stage, topic, *writer, &Disorder::Failover))
-                })
-            });
-            findings.extend(found);
-        }
-    }
+    writers
 }
 
-/// The first writer of a topic, or of the topics that it is derived from, whose records are too far out of order for `reader`.
-fn unordered(
-    topology: &Topology,
-    writers: &BTreeMap<TopicId, Vec<Writer<'_>>>,
-    reader: &Stage,
-    topic: TopicId,
-) -> Option<Diagnostic> {
-    let (mut seen, mut open) = (BTreeSet::from([topic]), vec![topic]);
-    while let Some(id) = open.pop() {
-        let all = writers.get(&id).map(Vec::as_slice).unwrap_or_default();
-        for writer in all {
-            if let Some(disorder) = writer.interleaving(topology, &topology[id], all).or_else(|| writer.delay(reader)) {
-                return Some(finding(reader, &topology[id], *writer, &disorder));
-            }
-            // Such a stage has a finding of its own.
-            if !writer.upstream().any(drops_late) {
-                open.extend(writer.sources().into_iter().filter(|source| seen.insert(*source)));
+impl<'t> Reader<'t> {
+    fn new(processor: &'t Processor, id: StageId, is_alike: &dyn Fn(&Stage) -> bool) -> Self {
+        let stage = processor.stage(id);
+        let upstream = processor.walk_back(id, |other| other.name == stage.name || !is_alike(other));
+        Self { processor, stage, upstream, grace: stage.operation.grace().unwrap_or_default() }
+    }
+
+    /// Every disorder in its source topics, and in the topics that those are derived from.
+    fn causes(&self, topology: &'t Topology, writers: &Writers<'t>) -> Vec<Cause<'t>> {
+        let stages = self.upstream.iter().map(|id| self.processor.stage(*id));
+        let sources: Vec<&Stage> = stages.filter(|it| matches!(it.operation, Operation::Source { .. })).collect();
+        let is_repartitioned = self.processor.repartitions().values().flatten().any(|id| self.upstream.contains(id));
+        let unordered = |source: &&Stage| {
+            let topic = source.operation.source()?.value;
+            let kind = topology[topic].config.get("message.timestamp.type").filter(|_| source.time.is_none());
+            kind.is_none_or(|kind| kind.value != "LogAppendTime").then_some(topic)
+        };
+        let mut seen: BTreeSet<TopicId> = sources.iter().filter_map(unordered).collect();
+        let (mut open, mut causes) = (seen.iter().copied().collect::<Vec<_>>(), Vec::new());
+        while let Some(id) = open.pop() {
+            let (topic, all) = (&topology[id], writers.get(&id).map(Vec::as_slice).unwrap_or_default());
+            for &writer in all {
+                let mut disorders = Vec::from_iter(writer.interleaving(topology, topic, all));
+                if drops_late(self.stage) {
+                    // The remedy for several writers is a `merge`.
+                    let is_merged = sources.len() > 1
+                        || disorders.contains(&Disorder::Writers)
+                        || (is_repartitioned && writer.tasks(topology) != Some(1));
+                    disorders.extend(self.delays(writer, is_merged));
+                }
+                causes.extend(disorders.into_iter().map(|disorder| Cause { disorder, topic, writer }));
+                // Such a stage has a finding of its own.
+                if !writer.upstream().any(drops_late) {
+                    open.extend(writer.sources().into_iter().filter(|source| seen.insert(*source)));
+                }
             }
         }
+        causes
     }
-    None
+
+    /// The delays of a writer that this stage does not wait for.
+    fn delays(&self, writer: Writer<'_>, is_merged: bool) -> Vec<Disorder> {
+        let (mut delay, mut trail) = writer.delay(self.stage);
+        let mut found = Vec::from_iter(writer.has_late_records().then_some(Disorder::Late));
+        if is_merged {
+            if writer.upstream().any(|stage| stage.operation.holds_back().is_some_and(|time| !time.is_zero())) {
+                let idle = writer.processor.idle.as_ref().map(|idle| idle.value);
+                found.extend(idle.is_none().then_some(Disorder::Quiet));
+                trail = trail.saturating_add(idle.unwrap_or(SUGGESTED_WAIT));
+            }
+            if trail.saturating_add(SUGGESTED_WAIT) > MAX_PRODUCER_DELAY {
+                (delay, trail) = (delay.saturating_add(trail), Duration::ZERO);
+            }
+            let trail = trail.saturating_sub(self.grace.saturating_sub(delay));
+            let declared = self.processor.max_producer_delay.unwrap_or(DEFAULT_PRODUCER_DELAY);
+            found.extend((declared <= DEFAULT_PRODUCER_DELAY + trail).then_some(Disorder::Failover(trail)));
+        }
+        found.extend((delay > self.grace).then_some(Disorder::Delayed(delay)));
+        found
+    }
 }
 
 fn drops_late(stage: &Stage) -> bool {
@@ -183,17 +257,26 @@ impl Writer<'_> {
         tasks.filter(|tasks| !partitions.is_multiple_of(*tasks)).map(Disorder::Partitions)
     }
 
-    /// By how much the sink's records are out of order, if that is more than `reader` waits for.
-    fn delay(&self, reader: &Stage) -> Option<Disorder> {
-        let mut delaying = self.upstream().filter(|stage| stage.operation.holds_back().is_some());
+    /// Whether late records reach the sink without another window or join on the way.
+    fn has_late_records(&self) -> bool {
+        let upstream = self.processor.walk_back(self.sink, |stage| !drops_late(stage));
+        upstream.into_iter().any(|id| matches!(self.processor.stage(id).operation, Operation::Late))
+    }
+
+    /// By how much the sink's records are out of order for `reader`, and by how much more they trail those of other topics.
+    fn delay(&self, reader: &Stage) -> (Duration, Duration) {
+        let delaying = || self.upstream().filter(|stage| stage.operation.holds_back().is_some());
         // Final windows are emitted in the order of their ends, so none is late for a window that consists of whole ones.
         let is_nested = |stage: &Stage| {
             tumbling(stage).zip(tumbling(reader)).is_some_and(|(inner, outer)| outer.is_multiple_of(inner))
         };
         let lag = self.processor.lags(Duration::ZERO)[self.sink.0];
-        let delay = if delaying.all(is_nested) { lag.disorder } else { lag.delay.saturating_add(lag.disorder) };
-        let delay = delay.saturating_add(self.lead_of_joins());
-        (delay > reader.operation.grace()?).then_some(Disorder::Delayed(delay))
+        let disorder = lag.disorder.saturating_add(self.lead_of_joins());
+        if delaying().all(is_nested) {
+            let graces = delaying().filter_map(|stage| stage.operation.grace());
+            return (disorder, graces.fold(Duration::ZERO, Duration::saturating_add));
+        }
+        (disorder.saturating_add(lag.delay), Duration::ZERO)
     }
 
     /// How far the pairs of stream-stream joins can be ahead of later ones. If one side is repartitioned from the other, that one does not
@@ -214,38 +297,83 @@ impl Writer<'_> {
     }
 }
 
-fn finding(stage: &Stage, topic: &Topic, writer: Writer<'_>, disorder: &Disorder) -> Diagnostic {
+/// One finding, whose help has every step that the stage needs.
+fn finding(stage: &Stage, mut causes: Vec<Cause<'_>>) -> Option<Diagnostic> {
+    causes.sort_by_key(|cause| Reverse(cause.disorder));
+    // The longest time covers the others.
+    causes.dedup_by(|shorter, longer| {
+        matches!(
+            (shorter.disorder, longer.disorder),
+            (Disorder::Delayed(_), Disorder::Delayed(_)) | (Disorder::Failover(_), Disorder::Failover(_))
+        )
+    });
+    let Cause { disorder, topic, writer } = causes.first()?;
     let (name, service) = (&topic.name, &writer.service.name);
+    let mut steps: Vec<String> = causes.iter().filter_map(|cause| cause.remedy(stage)).collect();
+    steps.dedup();
     let moved = format!("move stage `{}` into processor `{service}`, where watermarks reach it", stage.name);
-    let (label, help) = match disorder {
-        Disorder::Repartitioned => ("records of several partitions are interleaved here".to_owned(), moved),
-        Disorder::Partitions(tasks) => (
-            format!("{tasks} tasks write the {} partitions", topic.partitions.value),
-            format!("give topic `{name}` {tasks} partitions or a multiple of that, or {moved}"),
+    let help = match disorder {
+        Disorder::Late => format!(
+            "no `grace` covers late records: aggregate them without a window, or give the window in `{service}` a longer `grace`"
         ),
-        Disorder::Writers => (
-            "tasks with other inputs write the same partitions".to_owned(),
-            format!("write each input to a separate topic, and `merge` those ahead of stage `{}`", stage.name),
-        ),
-        Disorder::Delayed(delay) => (
-            format!("records are out of order by up to {delay:?} here"),
-            format!("give stage `{}` a `grace` of at least {delay:?}, or {moved}", stage.name),
-        ),
-        Disorder::Failover => (
-            "a task can stop writing here while other partitions continue".to_owned(),
-            format!(
-                "{moved}; or set `max_producer_delay` next to its `flow` to the longest time for which a task of `{service}` \
-                 can be down, such as `1m`"
-            ),
-        ),
+        Disorder::Repartitioned => moved,
+        Disorder::Writers => steps.join(", and "),
+        _ => format!("{}; or {moved}", steps.join(", and ")),
     };
-    UNORDERED
-        .finding(format!(
-            "stage `{}` depends on topic `{name}`, which processor `{service}` writes out of event-time order",
-            stage.name
-        ))
-        .label(stage.declared, "this stage drops late records")
-        .label(writer.processor.stage(writer.sink).declared, label)
-        .note("Watermarks do not cross declared topics, so records are dropped as late, most of all on a backlog.")
-        .help(help)
+    let (effect, note) = if drops_late(stage) {
+        ("this stage drops late records", "are dropped as late")
+    } else {
+        ("this stage depends on the order of its records", "meet the state of another time")
+    };
+    Some(
+        UNORDERED
+            .finding(format!(
+                "stage `{}` depends on topic `{name}`, which processor `{service}` writes out of event-time order",
+                stage.name
+            ))
+            .label(stage.declared, effect)
+            .label(writer.processor.stage(writer.sink).declared, causes[0].label())
+            .note(format!("Watermarks do not cross declared topics, so records {note}, most of all on a backlog."))
+            .help(help),
+    )
+}
+
+impl Cause<'_> {
+    fn label(&self) -> String {
+        match self.disorder {
+            Disorder::Late => "late records are written here".to_owned(),
+            Disorder::Repartitioned => "records of several partitions are interleaved here".to_owned(),
+            Disorder::Writers => "tasks with other inputs write the same partitions".to_owned(),
+            Disorder::Partitions(tasks) => {
+                format!("{tasks} tasks write the {} partitions", self.topic.partitions.value)
+            }
+            Disorder::Delayed(delay) => format!("records are out of order by up to {delay:?} here"),
+            Disorder::Quiet => "a task without records holds back its last results here".to_owned(),
+            Disorder::Failover(_) => "a task can stop writing here while other partitions continue".to_owned(),
+        }
+    }
+
+    /// What removes it while the reader stays in its processor.
+    fn remedy(&self, reader: &Stage) -> Option<String> {
+        let (stage, topic, service) = (&reader.name, &self.topic.name, &self.writer.service.name);
+        Some(match self.disorder {
+            Disorder::Late | Disorder::Repartitioned => return None,
+            Disorder::Writers => {
+                format!("write each input to a separate topic, and `merge` those ahead of stage `{stage}`")
+            }
+            Disorder::Partitions(tasks) => format!("give topic `{topic}` {tasks} partitions or a multiple of that"),
+            Disorder::Delayed(delay) => {
+                let rebuild =
+                    if reader.window().is_some() { " (existing state then needs a `topology replay`)" } else { "" };
+                format!("give stage `{stage}` a `grace` of at least {delay:?}{rebuild}")
+            }
+            Disorder::Quiet => format!("add `idle: {}` to processor `{service}`", written_duration(SUGGESTED_WAIT)),
+            Disorder::Failover(trail) => format!(
+                "set `max_producer_delay` next to the `flow` of stage `{stage}` to the longest time for which a task of `{service}` \
+                 can be down{}, such as `{}`",
+                if trail.is_zero() { String::new() } else { format!(" plus {}", written_duration(trail)) },
+                written_duration(trail + SUGGESTED_WAIT)
+            ),
+        })
+    }
 }

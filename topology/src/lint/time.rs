@@ -148,7 +148,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, stage) in processor.flow.iter().enumerate() {
             if let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &stage.operation {
                 findings.extend(uneven(stage, window));
-                findings.extend(long_grace(stage, window));
+                let is_required =
+                    || super::ordering::required_grace(topology, processor, StageId(index)) > window.length();
+                findings.extend(long_grace(stage, window).filter(|_| !is_required()));
                 findings.extend(no_letters(processor, stage, window));
             }
             let Some(span) = span(stage) else { continue };

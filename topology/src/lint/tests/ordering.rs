@@ -60,6 +60,7 @@ fn a_reader_that_merges_partitions_declares_how_long_its_writer_can_be_down() {
     for (partitions, stages, declared, is_reported) in [
         (4, rekeyed, "", true),
         (4, rekeyed, "max_producer_delay: 1m, ", false),
+        (4, rekeyed, "max_producer_delay: 1ms, ", true),
         (1, rekeyed, "", false),
         (1, joined, "", true),
     ] {
@@ -73,6 +74,54 @@ fn a_reader_that_merges_partitions_declares_how_long_its_writer_can_be_down() {
         let asks = finding.map(|finding| format!("{:?}", finding.help).contains("`max_producer_delay`"));
         assert_eq!(asks, is_reported.then_some(true), "{manifest}");
     }
+}
+
+/// The help of each finding about order and grace periods, if `second` reads the topic `b` that `first` writes.
+fn chained((writer_keys, writer): (&str, &str), (reader_keys, reader): (&str, &str)) -> Vec<String> {
+    let manifest = format!(
+        "defaults: {{ topics: {{ partitions: 4 }} }}\n\
+         topics: {{ a: &t {{ key: string, value: long }}, b: *t, c: *t, sums: *t }}\nprocessors:\n  \
+         first: {{ {writer_keys}flow: {{ a: {{ source: a }}, {writer}, out: {{ from: last, sink: b }} }} }}\n  \
+         second: {{ {reader_keys}flow: {{ b: {{ source: b }}, {reader}, out: {{ from: last, sink: sums }} }} }}\n"
+    );
+    let codes = ["flow::unordered-source", "flow::grace-longer-than-window"];
+    let findings = found(&manifest).into_iter().filter(|finding| codes.contains(&finding.code));
+    findings.map(|finding| finding.help.unwrap_or_default()).collect()
+}
+
+#[test]
+fn one_finding_has_every_step_and_none_remains_after_them() {
+    let minutes = "last: { from: a, window: { tumbling: 1m, grace: 5s, emit: final }, aggregate: count(), into: long }";
+    let reader = |window: &str| {
+        let stage = format!("last: {{ from: k, window: {{ {window} }}, aggregate: count(), into: long }}");
+        format!("k: {{ from: b, key_by: event.to_string() }}, {stage}")
+    };
+    let (plain, patient, nested) =
+        (reader("tumbling: 10s"), reader("tumbling: 10s, grace: 65s"), reader("tumbling: 1h"));
+    let (idle, delay) = ("idle: 1m, ", "max_producer_delay: 2m, ");
+    let expect = |found: Vec<String>, steps: &[&str]| {
+        assert!(matches!(&found[..], [help] if steps.iter().all(|step| help.contains(step))), "{found:?}");
+    };
+    expect(chained(("", minutes), ("", &plain)), &["at least 65s", "`topology replay`", "`idle: 1m`", "such as `2m`"]);
+    assert_eq!(chained((idle, minutes), (delay, &patient)), [""; 0]);
+    expect(chained(("", minutes), (delay, &patient)), &["`idle: 1m`"]);
+    expect(chained((idle, minutes), ("max_producer_delay: 1m, ", &nested)), &["plus 65s"]);
+    expect(chained(("idle: 2h, ", minutes), (delay, &nested)), &["at least 7205s"]);
+}
+
+#[test]
+fn dedupe_and_lookups_need_order_and_late_records_have_none() {
+    let (rekeyed, copied) = ("last: { from: a, key_by: event.to_string() }", "last: { from: a, filter: event > 0 }");
+    for reader in
+        ["last: { from: b, dedupe: 1m }", "c: { table: c }, last: { from: b, join: c, map: other, into: long }"]
+    {
+        assert_eq!([rekeyed, copied].map(|writer| chained(("", writer), ("", reader)).len()), [1, 0], "{reader}");
+    }
+    let window =
+        |input: &str| format!("{{ from: {input}, window: {{ tumbling: 1m }}, aggregate: count(), into: long }}");
+    let found =
+        chained(("", &format!("w: {}, last: {{ late: w }}", window("a"))), ("", &format!("last: {}", window("b"))));
+    assert!(matches!(&found[..], [help] if help.contains("no `grace` covers late records")), "{found:?}");
 }
 
 #[test]
