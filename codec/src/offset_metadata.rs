@@ -1,8 +1,8 @@
 //! What a stateful processor says about its flow in the metadata of each committed offset.
 //!
-//! Nothing reads the changelog of a stage that was removed, so its identity cannot protect the results that the stage has yet to emit.
-//! The offsets outlast every stage. `lint --against`, `plan` and the service, even a stateless one, all decide with
-//! [`PendingResults::stranded`] whether a flow can continue from them.
+//! Nothing reads the changelog of a stage that was removed, so its identity cannot protect the results that the stage has yet to emit,
+//! or the rows that it has yet to update and delete. The offsets outlast every stage. `lint --against`, `plan` and the service, even a
+//! stateless one, all decide with [`PendingResults::stranded`] whether a flow can continue from them.
 //!
 //! The metadata has three parts: the address of the instance, the ids of the changelogs, and the list that this module writes.
 
@@ -11,7 +11,11 @@ use std::collections::BTreeSet;
 /// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
 pub const CHANGELOGS_LABEL: &str = " changelogs1=";
 /// Precedes the list. The number is the version of the format. Earlier releases skip it, because it is not hexadecimal.
-const PENDING_LABEL: &str = " pending1=";
+const PENDING_LABEL: &str = " pending2=";
+/// The list of format 1 has no rows, and describes some stages only by their kind, which starts their description in format 2.
+const FORMAT_1_LABEL: &str = " pending1=";
+/// Starts the description of a store whose rows an output has.
+const ROWS: &str = "the rows of ";
 /// Ends a list that is incomplete.
 const TRUNCATED: &str = "...";
 /// Brokers accept 4096 bytes by default, and the address needs the rest.
@@ -28,7 +32,8 @@ pub struct PendingResults {
     pub inputs: BTreeSet<String>,
     /// The topics that it writes, including its changelogs.
     pub outputs: BTreeSet<String>,
-    /// Each output, with the description of a stage that holds back results for it. Descriptions are stored, so they never change.
+    /// Each output, with the description of a stage that holds back results for it, or [whose rows it has](rows_of). Descriptions are
+    /// stored, so they never change.
     pub holders: BTreeSet<(String, String)>,
     /// Whether the holders are not known, because an earlier release has generated the code.
     pub is_unknown: bool,
@@ -56,7 +61,8 @@ impl PendingResults {
         if !self.inputs.contains(topic) {
             return None;
         }
-        let (ids, list) = metadata.split_once(PENDING_LABEL).unwrap_or((metadata, TRUNCATED));
+        let parts = metadata.split_once(PENDING_LABEL).or_else(|| metadata.split_once(FORMAT_1_LABEL));
+        let (ids, list) = parts.unwrap_or((metadata, TRUNCATED));
         let listed = list.split(',').filter_map(|entry| entry.split_once(':')).filter(|_| !self.is_unknown);
         self.stranded_among(listed).or_else(|| {
             let reason = "its offsets were committed with a state store that the flow no longer has, and do not record whether that \
@@ -68,20 +74,27 @@ impl PendingResults {
     /// The same after a flow with these holders.
     pub fn stranded_among<'h>(&self, mut holders: impl Iterator<Item = (&'h str, &'h str)>) -> Option<String> {
         let (topic, holder) = holders.find(|&(topic, holder)| {
-            self.outputs.contains(topic) && !self.holders.contains(&(topic.to_owned(), holder.to_owned()))
+            self.outputs.contains(topic) && !self.holders.iter().any(|own| own.0 == topic && own.1.starts_with(holder))
         })?;
-        Some(format!("the results that {holder} has held back would never reach topic `{topic}`"))
+        Some(if holder.starts_with(ROWS) {
+            format!("{holder} would stay in topic `{topic}` without their updates and deletions")
+        } else {
+            format!("the results that {holder} has held back would never reach topic `{topic}`")
+        })
     }
 
     /// The step after which the flow can start. Both commands replace the metadata.
     pub fn remedy(&self) -> String {
         let service = &self.service;
         if self.has_state {
-            return format!("run `topology replay {service}` with the new flow (add `--restart` under `topology up`)");
+            return format!(
+                "run `topology replay {service}` with the new flow (add `--restart` under `topology up`). A topic that is not compacted \
+                 then loses the pending results of a removed stage; `topology processors reset {service}` writes all results again"
+            );
         }
         format!(
-            "stop the processor, and run `topology processors reset {service} --to TIME` with a time before those results, such as \
-             `1h`; `--to +0` discards them"
+            "stop the processor, and run `topology processors reset {service} --to TIME` with a time before the oldest record of those \
+             results; `--to +0` discards them. Neither deletes rows from a compacted topic"
         )
     }
 
@@ -91,6 +104,11 @@ impl PendingResults {
             (0..ids.len() / 16).filter_map(|at| u32::from_str_radix(ids.get(at * 16..at * 16 + 8)?, 16).ok());
         names.any(|name| self.outputs.iter().all(|output| hash(output.as_bytes()) != name))
     }
+}
+
+/// The description of a store whose rows a compacted topic or a table has.
+pub fn rows_of(store: &str) -> String {
+    format!("{ROWS}{store}")
 }
 
 /// FNV-1a. It is stored, so it never changes.
@@ -116,8 +134,7 @@ mod tests {
     #[test]
     fn format_1_protects_a_topic_while_the_flow_writes_it() {
         let before = flow(&["a", "sums"], &[("sums", "stage `seldom`")]);
-        let metadata = before.to_metadata(EARLIER_RELEASE);
-        assert_eq!(metadata, "host - changelogs1=e40c292c462054ec pending1=sums:stage `seldom`,");
+        let metadata = format!("{EARLIER_RELEASE} pending1=sums:stage `seldom`,");
         assert_eq!(
             flow(&["sums"], &[]).stranded("orders", &metadata).as_deref(),
             Some("the results that stage `seldom` has held back would never reach topic `sums`")
@@ -125,6 +142,20 @@ mod tests {
         assert_eq!(before.stranded("orders", &metadata), None);
         assert_eq!(flow(&["other"], &[]).stranded("orders", &metadata), None);
         assert_eq!(flow(&["sums"], &[]).stranded("no-longer-read", &metadata), None);
+    }
+
+    #[test]
+    fn format_2_names_every_stage_and_continues_from_format_1() {
+        let window = |stage| format!("a final window (stage `{stage}`)");
+        let before = flow(&["sums"], &[("sums", &window("hours")), ("sums", &rows_of("stage `totals`"))]);
+        let metadata = before.to_metadata("");
+        assert_eq!(metadata, " pending2=sums:a final window (stage `hours`),sums:the rows of stage `totals`,");
+        assert_eq!(before.stranded("orders", &metadata), None);
+        assert_eq!(before.stranded("orders", " pending1=sums:a final window,"), None);
+        assert!(flow(&["sums"], &[]).stranded("orders", " pending1=sums:a final window,").is_some());
+        let reason = |stage| flow(&["sums"], &[("sums", &window(stage))]).stranded("orders", &metadata);
+        assert!(reason("hours-2").is_some_and(|reason| reason.contains("(stage `hours`) has held back")));
+        assert!(reason("hours").is_some_and(|reason| reason.starts_with("the rows of stage `totals` would stay")));
     }
 
     #[test]

@@ -155,7 +155,7 @@ impl StateIdentity {
                 let used = settings.iter().filter(|setting| is_used(setting.name.trim_start_matches("r#")));
                 dependency.properties.extend(used.flat_map(SettingValue::properties));
             }
-            dependency.properties.extend(reachable.properties());
+            dependency.properties.extend(reachable.properties().into_iter().chain(functions.glob_imports()));
         }
         self
     }
@@ -247,7 +247,9 @@ impl Dependency {
             changed(&self.properties, &recorded.properties)?.to_owned()
         } else {
             let is_new = |(_, own): &&(String, String)| recorded.steps.iter().all(|(_, digest)| digest != own);
-            match self.steps.iter().find(is_new) {
+            // An added stage can change the digest of the store upstream of it too, by reading its values.
+            let is_added = |(own, _): &&(String, String)| recorded.steps.iter().all(|(stage, _)| stage != own);
+            match self.steps.iter().filter(is_new).find(is_added).or_else(|| self.steps.iter().find(is_new)) {
                 Some((stage, _)) if *stage != self.stage => format!("stage `{stage}` or its input"),
                 _ => "its definition or its input".to_owned(),
             }

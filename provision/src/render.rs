@@ -448,7 +448,7 @@ impl Display for Notice {
         Notice::StageOutdated { processor, stage } => format!(
             "Processor {processor} will not start: the state of stage {stage} was built with a different schema, \
              function or window. Run `topology replay {processor}` to rebuild the state (add `--restart` under \
-             `topology up`), or rename the stage to start with empty state"
+             `topology up`)"
         ),
         Notice::RebuildRequired { processor, stage, reason } => format!(
             "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \

@@ -10,6 +10,7 @@ mod audience;
 mod declared;
 mod formats;
 mod identity;
+mod inherited;
 mod partitioning;
 mod pending;
 mod progress;

@@ -11,6 +11,8 @@ use super::{Properties, digest};
 #[derive(Debug, Default)]
 pub struct FunctionIndex<'s> {
     items: Vec<Item<'s>>,
+    /// The digests of the glob imports, which can provide any name.
+    globs: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -56,6 +58,17 @@ impl<'s> FunctionIndex<'s> {
     /// Whether an item has this name.
     pub fn defines(&self, name: &str) -> bool {
         self.items.iter().any(|item| item.names.contains(&name))
+    }
+
+    /// Whether a glob import can provide names that no item has.
+    pub fn has_glob_imports(&self) -> bool {
+        !self.globs.is_empty()
+    }
+
+    /// A digest of the glob imports, if there are any. Only their replacement is a difference, because code that needs none of them
+    /// compiles without them.
+    pub(super) fn glob_imports(&self) -> Option<(String, String)> {
+        self.has_glob_imports().then(|| ("a glob import in `functions`".to_owned(), digest(&self.globs)))
     }
 
     /// The items that these names reach, directly or through other items.
@@ -126,7 +139,10 @@ impl<'s> FunctionIndex<'s> {
                     let is_generated = matches!(path.first(), Some(&("crate" | "topology_runtime")));
                     let is_leaf = path.len() > prefixes.last().copied().unwrap_or_default();
                     if is_leaf && (!is_generated || path.contains(&"as") || path.contains(&"functions")) {
-                        self.push(Vec::from_iter(path.iter().copied().rfind(|word| *word != "self")), path.clone());
+                        match path.iter().copied().rfind(|word| *word != "self") {
+                            Some("*") => drop(self.globs.insert(digest(&path))),
+                            name => self.push(Vec::from_iter(name), path.clone()),
+                        }
                     }
                     prefixes.pop_if(|_| token == "}");
                     path.truncate(prefixes.last().copied().unwrap_or_default());

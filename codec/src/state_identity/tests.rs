@@ -94,6 +94,7 @@ fn a_default_is_compared_only_if_it_was_in_effect() {
 
 const FUNCTIONS: &str = r##"
 use std::{f64::consts::{PI, TAU}, fmt};
+use std::i32::*;
 const SIZE: Size = Size { width: 100 };
 struct Size { width: i64 }
 impl Size { fn get(&self) -> i64 { self.width } fn unused(&self) {} }
@@ -124,6 +125,7 @@ fn an_edit_of_a_reachable_item_is_refused_by_its_name() {
         ("// c", "// d", "`Size`"),
         ("PI as", "PI as u8 as", "`zero`"),
         ("f64::", "f32::", "`PI`"),
+        ("i32::*", "i16::*", "a glob import"),
         ("mod inner", "impl Neg for Order {} mod inner", "the code"),
     ] {
         assert!(refusal(old, new).is_some_and(|reason| reason.starts_with(name)), "{new}: {:?}", refusal(old, new));
@@ -139,6 +141,8 @@ fn comments_formatting_and_other_items_make_no_difference() {
         ("inner::zero('\"'),", "{ inner::zero('\"') }"),
         ("{PI, TAU}, fmt};", "PI, fmt, str::FromStr};\nuse crate::events::Order;"),
         ("fn unused(&self) {}", "fn unused(&self) { panic!() }"),
+        ("use std::i32::*;", "use crate::events::*;"),
+        ("mod tests {", "mod tests { use super::*;"),
         ("one + 1", "one + 2"),
         ("fn zero() {}", "fn zero() { assert!(true) }"),
     ] {

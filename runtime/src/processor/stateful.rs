@@ -121,8 +121,8 @@ impl Processor {
         self
     }
 
-    /// Declares each sink or changelog with the description of a stage that holds back results for it. Committed offsets record these
-    /// pairs, and a later version that still writes such a topic without that stage refuses to start.
+    /// Declares each sink or changelog with the description of a stage that holds back results for it, or whose rows it has. Committed
+    /// offsets record these pairs, and a later version that still writes such a topic without that stage refuses to start.
     #[must_use]
     pub fn holds_back(mut self, holders: &'static [(&'static str, &'static str)]) -> Self {
         self.application.pending.get_or_insert_default().holders = Some(holders);

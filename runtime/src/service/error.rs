@@ -47,7 +47,7 @@ pub(crate) enum ServiceError {
     Panicked { message: String },
     #[error(
         "topic `{topic}` holds the state of another version of this flow\n  help: the stage's state has changed \
-         incompatibly. Rename the stage to start with empty state beside the old state; rebuild the state with \
+         incompatibly. Rebuild the state with \
          `topology replay`, or that of an aggregate with `topology aggregates rebuild`; delete all state with \
          `topology processors reset`; or roll back to the version that wrote the state"
     )]

@@ -62,7 +62,8 @@ pub fn against(
     found.extend(state_changes(new, old));
     found.extend(super::abandoned::topics(new, old));
     found.extend(super::partitioning::changes(new, old));
-    allowance::settle(new, found, |code| CODES.contains(&code))
+    let hidden = super::inherited::hidden_errors(new, old, &found);
+    [allowance::settle(new, found, |code| CODES.contains(&code)), hidden].concat()
 }
 
 /// The changes that invalidate state. They include partition counts, so each environment is compared with its earlier self.

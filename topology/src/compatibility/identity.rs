@@ -3,6 +3,7 @@
 //! A store that only adds records depends on nothing upstream: an edit applies to the records that follow it. A retraction or a deletion
 //! computes an old row again, so it depends on every stage between the store that has that row and the one that loses it. All stores
 //! on that path record the dependency, because each can run in another instance, and none may process a record with the edited flow.
+//! That the same stores stay at the start of such a path is recorded with the offsets, by [`pending`](super::pending).
 //!
 //! * `lineage`: the digests of those stages.
 //! * `properties`: the details of schemas that a store or an expression relies on.
@@ -12,6 +13,7 @@ mod properties;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use codec::offset_metadata::rows_of;
 use codec::state_identity::{
     AccumulatorField, Dependency, DependencyKind, FunctionIndex, IncompatibleEdit, Properties, SettingValue,
     StateIdentity, digest, reordered, tokens,
@@ -20,8 +22,9 @@ use schema::avro::NamedKind;
 
 use crate::ir::{
     Aggregate, Environment, FlowRole, Input, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind,
-    Setting, SettingKind, Stage, StageId, Topology,
+    Setting, SettingKind, Stage, StageId, Topic, Topology,
 };
+use crate::name::TopicName;
 use crate::rust::ident::snake_case;
 use crate::source::Spanned;
 use lineage::{Lineage, Need};
@@ -101,6 +104,24 @@ pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(
         );
     }
     found
+}
+
+/// Each compacted sink and `to_table`, with the descriptions of the nearest stores whose rows it receives.
+pub(super) fn row_holders(topology: &Topology, service: &Service) -> BTreeMap<StageId, Vec<String>> {
+    let Some(analysis) = Analysis::of(topology, service) else { return BTreeMap::new() };
+    let holders = |(id, _): (StageId, &Stage)| {
+        let current = Renames::new();
+        let mut lineage = Lineage::new(&analysis, &current);
+        let keys = if lineage.new_keys(id).is_some() { "re-keyed " } else { "" };
+        let stores = lineage.stores.iter().map(|store| analysis.processor.stage(*store));
+        let stores = stores.filter(|store| lineage::has_rows(&store.operation));
+        (id, stores.map(|store| rows_of(&format!("{keys}stage `{}`", store.origin()))).collect())
+    };
+    let stores_rows = |(_, stage): &(StageId, &Stage)| {
+        matches!(stage.operation, Operation::Table { topic: None, .. })
+            || stage.operation.sinks().iter().any(|topic| topology[topic.value].tombstones)
+    };
+    analysis.stages().filter(stores_rows).map(holders).collect()
 }
 
 /// An earlier revision in which the functions of each aggregation have the order that they have now.
@@ -231,17 +252,16 @@ impl<'t> Analysis<'t> {
         match &stage.operation {
             Operation::Table { topic: None, .. } => {
                 add(format!("rows of {origin}"), DependencyKind::Deletions, &|lineage| lineage.inputs(id, Need::Keys));
+                add(format!("keys of {origin}"), DependencyKind::Deletions, &|lineage| lineage.new_keys(id));
             }
             operation if operation.refers() => {
                 add(format!("rows of {origin}"), DependencyKind::Deletions, &|lineage| lineage.foreign_key_join(id));
             }
             Operation::Sink(sink) => {
-                for topic in
-                    sink.topics.iter().map(|topic| &self.topology[topic.value]).filter(|topic| topic.tombstones)
-                {
-                    add(format!("sink {}", topic.name), DependencyKind::Deletions, &|lineage| {
-                        lineage.inputs(id, Need::Keys)
-                    });
+                let topics = sink.topics.iter().map(|topic| &self.topology[topic.value]);
+                for topic in topics.filter(|topic| topic.tombstones).flat_map(topic_names) {
+                    add(format!("sink {topic}"), DependencyKind::Deletions, &|lineage| lineage.inputs(id, Need::Keys));
+                    add(format!("keys in {topic}"), DependencyKind::Deletions, &|lineage| lineage.new_keys(id));
                 }
             }
             Operation::Aggregate(aggregate) => {
@@ -264,7 +284,7 @@ impl<'t> Analysis<'t> {
     fn source_topics(&self, id: StageId, stage: &Stage) -> Dependency {
         let upstream = self.processor.leading_to(id).into_iter().map(|id| self.processor.stage(id));
         let topics = upstream.filter_map(|stage| Some(&self.topology[stage.operation.source()?.value]));
-        let names = topics.flat_map(|topic| [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value)));
+        let names = topics.flat_map(topic_names);
         let digests = names.map(ToString::to_string).collect::<BTreeSet<_>>().into_iter().collect();
         let (kind, stage) = (DependencyKind::Topic, stage.name.to_string());
         Dependency { kind, stage, digests, steps: Vec::new(), properties: Properties::new(), names: None }
@@ -289,6 +309,11 @@ impl<'t> Analysis<'t> {
         let Lineage { steps, stores, .. } = lineage;
         Some((Dependency { kind, stage: stage.name.to_string(), digests, steps, properties, names }, stores))
     }
+}
+
+/// The name of a topic, and its earlier one, which changelogs and offsets can still have.
+pub(super) fn topic_names(topic: &Topic) -> impl Iterator<Item = &TopicName> {
+    [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
 }
 
 /// Adds the dependency of a second sink of the same topic. The order of the sinks makes no difference.

@@ -1,13 +1,12 @@
-//! Finds the edits that would strand results which a stage has held back.
+//! Finds the edits that would strand results which a stage has held back, or rows which a store has written to a compacted topic.
 //!
-//! A stage that only delays records is identified by its name. The others are identified by their kind, so that renaming one still
-//! starts it with empty state.
+//! Each such stage must keep its name, and keep writing that topic for as long as the processor does.
 
 use std::collections::BTreeSet;
 
 use codec::offset_metadata::PendingResults;
 
-use super::identity::predecessor;
+use super::identity::{predecessor, row_holders, topic_names};
 use super::state::STATE_CHANGED;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, TopicId, Topology};
@@ -17,19 +16,17 @@ impl Topology {
     /// Where a processor holds back results, as the metadata of its offsets records it.
     pub fn pending_results(&self, service: &Service, processor: &Processor) -> PendingResults {
         let internal = self.flow_topics(service);
-        // Offsets can still have the earlier name of a renamed topic.
-        let names = |topic: &Spanned<TopicId>| {
-            let topic = &self[topic.value];
-            [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
-        };
-        let mut holders = BTreeSet::new();
+        let names = |topic: &Spanned<TopicId>| topic_names(&self[topic.value]);
+        let (mut holders, rows) = (BTreeSet::new(), row_holders(self, service));
         for (id, stage) in processor.flow.iter().enumerate().map(|(index, stage)| (StageId(index), stage)) {
-            let sinks = stage.operation.sinks().iter().flat_map(names);
+            let sinks = stage.operation.sinks().iter().map(|topic| &self[topic.value]);
+            let sinks = sinks.flat_map(|topic| topic_names(topic).map(|name| (name, topic.tombstones)));
             let changelog = internal.iter().filter(|topic| topic.role == FlowRole::Changelog(id));
-            for topic in sinks.chain(changelog.map(|topic| &topic.name)) {
+            for (topic, is_compacted) in sinks.chain(changelog.map(|topic| (&topic.name, true))) {
                 let upstream = processor.leading_to(id).into_iter().filter(|upstream| *upstream != id);
                 let upstream = upstream.filter_map(|upstream| holder(processor.stage(upstream)));
-                holders.extend(upstream.map(|holder| (topic.to_string(), holder)));
+                let rows = rows.get(&id).filter(|_| is_compacted).into_iter().flatten().cloned();
+                holders.extend(upstream.chain(rows).map(|holder| (topic.to_string(), holder)));
             }
         }
         let name = |topic: &FlowTopic| topic.name.to_string();
@@ -46,29 +43,57 @@ impl Topology {
     }
 }
 
-/// A finding for each processor that would refuse the offsets of its earlier revision.
+/// A finding for each processor that would refuse the offsets of its earlier revision, or whose sink has moved to another processor.
 pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let with_new_writer = topics_with_new_writer(new, old);
     let finding = |(service, processor): (&Service, &Processor)| {
         let (earlier, before) = predecessor(old, processor).filter(|(_, before)| before.has_state())?;
-        let (own, recorded) = (new.pending_results(service, processor), old.pending_results(earlier, before).holders);
-        let reason = own.stranded_among(recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str())))?;
-        Some(
-            Diagnostic::error(STATE_CHANGED, format!("processor `{}` would lose results: {reason}", service.name))
-                .label(service.declared, "this flow has changed")
-                .note("Their source offsets are already committed, so the service refuses to continue from them.")
-                .help(format!("revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}`, and {}", own.remedy())),
-        )
+        let (mut own, recorded) =
+            (new.pending_results(service, processor), old.pending_results(earlier, before).holders);
+        let recorded = || recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()));
+        let (name, allow) = (&service.name, format!("add `allow: {{ {STATE_CHANGED}: REASON }}`"));
+        let (reason, note, help) = if let Some(reason) = own.stranded_among(recorded()) {
+            let help = format!(
+                "revert the edit, or write `was` on a renamed stage; or {allow}, run `topology apply`, and {}",
+                own.remedy()
+            );
+            (reason, "Their source offsets are already committed, so the service refuses to continue from them.", help)
+        } else {
+            own.outputs.clone_from(&with_new_writer);
+            let help = format!(
+                "revert the edit; or {allow}, and have their records processed again: `topology processors reset {name}` rewinds this \
+                 processor, and `topology replay` of the other one corrects a compacted topic"
+            );
+            let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
+            (own.stranded_among(recorded())?, note, help)
+        };
+        let finding = Diagnostic::error(STATE_CHANGED, format!("processor `{name}` would lose results: {reason}"));
+        Some(finding.label(service.declared, "this flow has changed").note(note).help(help))
     };
     new.processors().filter_map(finding).collect()
 }
 
+/// The names of the topics that a processor writes, and did not write at the earlier revision.
+fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
+    let written = |topology: &Topology| {
+        let mut all = BTreeSet::new();
+        for (service, processor) in topology.processors() {
+            let names = service.writes().flat_map(|topic| topic_names(&topology[topic.value]));
+            all.extend(names.map(|name| (name.to_string(), processor.reading.group.clone())));
+        }
+        all
+    };
+    written(new).difference(&written(old)).map(|(topic, _)| topic.clone()).collect()
+}
+
 /// The stored description of a stage that holds back results. An inner join is one too, so that its `kind` can change.
 fn holder(stage: &Stage) -> Option<String> {
-    Some(match &stage.operation {
-        Operation::Join(Join { within: Some(_), .. }) => "a stream-stream join".to_owned(),
+    let kind = match &stage.operation {
+        Operation::Join(Join { within: Some(_), .. }) => "a stream-stream join",
         operation if operation.holds_back().is_none() => return None,
-        Operation::Aggregate(_) => "a final window".to_owned(),
-        Operation::Process { .. } => "a `process`".to_owned(),
-        _ => format!("stage `{}`", stage.origin()),
-    })
+        Operation::Aggregate(_) => "a final window",
+        Operation::Process { .. } => "a `process`",
+        _ => return Some(format!("stage `{}`", stage.origin())),
+    };
+    Some(format!("{kind} (stage `{}`)", stage.origin()))
 }

@@ -92,8 +92,8 @@ fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason:
         .label(stage.declared, "the results of this stage would be wrong")
         .note(STOPS)
         .help(format!(
-            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology replay {service}` when you deploy it \
-             (add `--restart` under `topology up`)"
+            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply` and \
+             `topology replay {service}` when you deploy it (add `--restart` under `topology up`)"
         ))
 }
 
@@ -244,8 +244,7 @@ impl Keeper<'_> {
             );
         }
         format!(
-            "run `topology replay {service}` when you deploy this change (add `--restart` under `topology up`), \
-             or rename the stage to start with empty state"
+            "run `topology apply` and `topology replay {service}` when you deploy this change (add `--restart` under `topology up`)"
         )
     }
 

@@ -142,12 +142,13 @@ topics: { areas: { value: order } }
     },
     Rule {
         code: crate::compatibility::STATE_CHANGED,
-        severity: Severity::Warning,
+        severity: Severity::Error,
         summary: "A stateful stage whose schema, key type, functions, windows, partition count or retracted \
-                  expressions differ from an earlier revision.",
+                  expressions differ from an earlier revision, or a removed stage whose results a sink still needs.",
         why: "The existing state was written by the earlier flow. An edit that would make results wrong is an error, \
-              and the service refuses to start until `topology replay` has rebuilt the state. An edit that applies only to later \
-              records is a warning. A compatible change of a stored schema needs no rebuild.",
+              and the service refuses to start until `topology replay` has rebuilt the state. That includes removing, bypassing or \
+              renaming a stage that holds back results, or whose rows a compacted topic has. `allow` can suppress this error. An edit \
+              that applies only to later records is a warning. A compatible change of a stored schema needs no rebuild.",
         example: "",
         fix: "",
     },

@@ -24,6 +24,10 @@ pub(super) struct Lineage<'a, 't> {
     analysis: &'a Analysis<'t>,
     renames: &'a Renames,
     known: BTreeMap<(StageId, Need), Option<String>>,
+    /// Whether a stage that gives rows new keys counts even if no deletion passes it.
+    follows_new_keys: bool,
+    /// Whether it has such a stage.
+    pub(super) is_rekeyed: bool,
     /// The name and the digest of each stage that it has, after those of its inputs.
     pub(super) steps: Vec<(String, String)>,
     pub(super) stores: BTreeSet<StageId>,
@@ -33,8 +37,15 @@ pub(super) struct Lineage<'a, 't> {
 
 impl<'a, 't> Lineage<'a, 't> {
     pub(super) fn new(analysis: &'a Analysis<'t>, renames: &'a Renames) -> Self {
-        let (known, stores) = (BTreeMap::new(), BTreeSet::new());
-        Self { analysis, renames, known, steps: Vec::new(), stores, expressions: Vec::new() }
+        let (known, steps, stores, expressions) = (BTreeMap::new(), Vec::new(), BTreeSet::new(), Vec::new());
+        Self { analysis, renames, known, follows_new_keys: false, is_rekeyed: false, steps, stores, expressions }
+    }
+
+    /// The digest of what decides the keys that reach a stage, if rows get new keys on the way without their deletions.
+    pub(super) fn new_keys(&mut self, id: StageId) -> Option<String> {
+        self.follows_new_keys = true;
+        let inputs = self.inputs(id, Need::Keys);
+        inputs.filter(|_| self.is_rekeyed)
     }
 
     /// The digest of the inputs of a stage; `None` if they are append-only.
@@ -95,8 +106,13 @@ impl<'a, 't> Lineage<'a, 't> {
             self.stores.insert(id);
         }
         let deletion = self.analysis.retractions.modes[id.0].retractable().map(|updates| updates.deletion);
-        let only_forwards = need == Need::Keys && deletion != Some(Deletion::Tombstone);
-        let keeps_key = |key: &Expression| key.words() == "key" && self.stage(stage.inputs[0].value).key == stage.key;
+        let keeps_key = matches!(&stage.operation, Operation::KeyBy { key: Mapping::Expression(key), .. }
+            if key.words() == "key" && self.stage(stage.inputs[0].value).key == stage.key);
+        let makes_keys = !keeps_key && matches!(stage.operation, Operation::KeyBy { .. } | Operation::FlatMap { .. });
+        let mut only_forwards = need == Need::Keys && deletion != Some(Deletion::Tombstone);
+        if only_forwards && makes_keys && self.follows_new_keys {
+            (only_forwards, self.is_rekeyed) = (false, true);
+        }
         let (definition, input_need) = match (&stage.operation, need) {
             // A store retracts the rows that it has, however they were computed.
             (Operation::Aggregate(aggregate), Need::Values) => {
@@ -106,22 +122,18 @@ impl<'a, 't> Lineage<'a, 't> {
                 });
                 return Some(self.step(id, [stage.origin().to_string(), results.unwrap_or_default()]));
             }
-            (operation, _)
-                if matches!(operation, Operation::Aggregate(_) | Operation::Table { .. }) || operation.refers() =>
-            {
+            (operation, _) if has_rows(operation) => {
                 return Some(self.step(id, [stage.origin().to_string()]));
             }
             (Operation::Global { .. }, _) => return None,
             // No tombstone leaves such a stage.
-            _ if only_forwards && deletion == Some(Deletion::Hidden) => return None,
+            _ if only_forwards && deletion == Some(Deletion::Hidden) && !self.follows_new_keys => return None,
             // Such a stage deletes no row itself.
             (Operation::Join(_), _) if only_forwards => {
                 return self.rows(stage.inputs.first()?.value, need);
             }
             _ if only_forwards => return self.inputs(id, need),
-            (Operation::KeyBy { key: Mapping::Expression(key), .. }, _) if keeps_key(key) => {
-                return self.inputs(id, need);
-            }
+            _ if keeps_key => return self.inputs(id, need),
             (Operation::Suppress { .. }, Need::Values) => (stage.origin().to_string(), need),
             (Operation::Map { mapping, into }, Need::Values) | (Operation::KeyBy { key: mapping, into }, _) => {
                 (self.mapping(id, mapping, into.value), Need::Values)
@@ -190,6 +202,11 @@ impl<'a, 't> Lineage<'a, 't> {
     fn stage(&self, id: StageId) -> &'t Stage {
         self.analysis.processor.stage(id)
     }
+}
+
+/// Whether a stage stores the current rows of its output.
+pub(super) fn has_rows(operation: &Operation) -> bool {
+    matches!(operation, Operation::Aggregate(_) | Operation::Table { .. }) || operation.refers()
 }
 
 /// The expressions that a function can have, always in the same positions.

@@ -132,7 +132,9 @@ pub(super) fn of_expressions(
         // A field hides a function of the same name, unless that is called.
         for (name, is_called) in references(&tokens) {
             words.insert(name);
-            names.extend((functions.defines(name) && (is_called || !fields.contains(name))).then(|| name.to_owned()));
+            let is_imported = functions.has_glob_imports() && (is_called || name.starts_with(char::is_uppercase));
+            let is_defined = functions.defines(name) && (is_called || !fields.contains(name));
+            names.extend((is_defined || is_imported).then(|| name.to_owned()));
         }
         uses_row |=
             (0..tokens.len()).any(|at| matches!(tokens[at], "event" | "other") && tokens.get(at + 1) != Some(&"."));

@@ -1,6 +1,7 @@
 //! Which edits of a project are refused, and with which reason.
 
 mod random;
+mod sinks;
 
 use std::io;
 
@@ -249,8 +250,8 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
         ("suppress: 3m", stateless, "would never reach topic `shop-report-counted-changelog`", false),
         ("suppress: 4m", stateless, "`only` has held back would never reach topic `late`", false),
         ("only", "sole", "`only` has held back", true),
-        ("from: minutes, sink", "from: left, sink", "a final window has held back", false),
-        ("from: pairs, sink", "from: left, sink", "a stream-stream join has held back", false),
+        ("from: minutes, sink", "from: left, sink", "a final window (stage `minutes`) has held back", false),
+        ("from: pairs, sink", "from: left, sink", "a stream-stream join (stage `pairs`) has held back", false),
         ("event + 1, into: long", "event.to_string(), into: string", "the repartition topic of `keyed`", true),
     ] {
         let edited = load(PENDING, &|text| text.replace(old, new));
@@ -282,7 +283,7 @@ fn a_stage_that_holds_back_results_can_change_or_leave_with_its_sink() {
     let edits: [&[(&str, &str)]; 5] = [
         &[("kind: left, ", ""), ("suppress: 1m", "suppress: 5s"), ("within: 1m", "within: 2m")],
         &[("only:    {", "sole: { was: only,"), ("from: only", "from: sole")],
-        &[("minutes: { from", "fresh: { from"), ("from: minutes", "from: fresh")],
+        &[("minutes: { from", "fresh: { was: minutes, from"), ("from: minutes", "from: fresh")],
         &[("      alone:   { from: right, suppress: 2m }\n      slow:    { from: alone, sink: slow }\n", "")],
         &[("dedupe: 1m", "filter: event > 0")],
     ];

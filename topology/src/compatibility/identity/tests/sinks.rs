@@ -1,0 +1,134 @@
+//! Edits that remove, add or replace the stages between a store and a sink.
+
+use super::*;
+
+const TOPICS: &str = "topology: shop\nversion: 1\ntopics:
+  a: &c { key: string, value: long, cleanup: compact }
+  b: *c
+  rows: *c
+  spare: *c
+  events: &s { key: string, value: long }
+  middle: *s\n";
+
+/// A processor with the tables `a` and `b`, in which the last of these stages writes a topic.
+fn flow(stages: &str, topic: &str) -> String {
+    let last = stages.lines().last().and_then(|line| line.split(':').next()).unwrap_or("a");
+    let stages = format!("a: {{ table: a }}\nb: {{ table: b }}\n{stages}\nout: {{ from: {last}, sink: {topic} }}");
+    format!(
+        "{TOPICS}processors:\n  report:\n    functions: rules.rs\n    flow:\n      {}\n",
+        stages.replace('\n', "\n      ")
+    )
+}
+
+fn loaded(manifest: &str) -> Topology {
+    load(manifest, &str::to_owned)
+}
+
+/// Checks that `lint --against`, and also `plan` and the service, refuse an edit for this cause, and accept both flows unedited.
+#[track_caller]
+fn expect_refusal(old: &str, new: &str, cause: &str) {
+    let (before, after) = (loaded(old), loaded(new));
+    for found in [findings(&after, &before, &[Severity::Error]), stored_refusals(&after, &before)] {
+        assert!(found.iter().any(|finding| finding.contains(cause)), "{old}{new}{found:?}");
+    }
+    for same in [&before, &after] {
+        assert_eq!([findings(same, same, &[Severity::Error]), stored_refusals(same, same)].concat(), [""; 0]);
+    }
+}
+
+#[test]
+fn the_stores_whose_rows_a_compacted_topic_has_must_stay() {
+    let foreign = "j: { from: a, join: b, on: event.to_string(), map: other, into: long }";
+    let (stored, rekeyed) =
+        ("f: { from: a, filter: event > 5 }\nt: { to_table: f }", "k: { from: a, key_by: key.to_uppercase() }");
+    let counted = |name: &str| format!("s: {{ to_stream: a }}\n{name}: {{ from: s, aggregate: count(), into: long }}");
+    for (one, other) in [
+        ("f: { from: a, filter: event > 1 }", stored),
+        (stored, &stored.replace("\nt:", "\nu:")),
+        (foreign, &foreign.replace("on: event.to_string(), ", "")),
+        (foreign, ""),
+        (rekeyed, ""),
+        ("", "p: { from: b, peek: event }"),
+        (&counted("g"), &counted("h")),
+    ] {
+        expect_refusal(&flow(one, "rows"), &flow(other, "rows"), "would stay in topic `rows`");
+        expect_refusal(&flow(other, "rows"), &flow(one, "rows"), "would stay in topic `rows`");
+        for (before, after) in [("rows", "spare"), ("events", "events")] {
+            let refusals = stored_refusals(&loaded(&flow(other, after)), &loaded(&flow(one, before)));
+            assert!(refusals.iter().all(|reason| !reason.contains("would stay")), "{refusals:?}");
+        }
+    }
+}
+
+#[test]
+fn an_edit_between_a_store_and_a_compacted_topic_names_its_stage() {
+    let counted = "s: { to_stream: a }\ng: { from: s, aggregate: count(), into: long }";
+    let filtered = format!("{counted}\nf: {{ from: g, filter: event > 2 }}");
+    expect_refusal(&flow(counted, "rows"), &flow(&filtered, "rows"), "stage `f` or its input");
+    let renamed = flow(&filtered.replace("> 2", "> 3"), "newer").replace("rows: *c", "newer: { <<: *c, was: rows }");
+    expect_refusal(&flow(&filtered, "rows"), &renamed, "stage `f` or its input");
+    for (stages, topic) in [
+        ("k: { from: a, key_by: key.to_uppercase() }", "rows"),
+        ("k: { from: a, key_by: key.to_uppercase() }\nt: { to_table: k }", "events"),
+        (&format!("{counted}\nk: {{ from: g, key_by: key.to_uppercase() }}"), "rows"),
+    ] {
+        expect_refusal(&flow(stages, topic), &flow(&stages.replace("upper", "lower"), topic), "stage `k` or its input");
+    }
+}
+
+#[test]
+fn every_stage_that_holds_back_results_must_stay() {
+    let window = "window: { tumbling: 1m, emit: final }, aggregate: sum(event), into: long";
+    for operation in [window, "process: (), state: long, into: long", "join: s, within: 1m, map: event, into: long"] {
+        let one = format!("s: {{ source: middle }}\nz: {{ to_stream: a }}\nfirst: {{ from: z, {operation} }}");
+        let two = format!("{one}\nsecond: {{ from: first, {operation} }}");
+        expect_refusal(&flow(&two, "events"), &flow(&one, "events"), "(stage `second`) has held back");
+        let renamed = one.replace("first", "fresh").replace("1m", "2m");
+        expect_refusal(&flow(&one, "events"), &flow(&renamed, "events"), "(stage `first`) has held back");
+    }
+}
+
+#[test]
+fn the_offsets_of_format_1_are_accepted() {
+    let topology = loaded(PENDING);
+    let (service, processor) = topology.processors().next().expect("it has a processor");
+    let metadata =
+        " pending1=minutes:a final window,pairs:a stream-stream join,priced:stage `priced`,sums:stage `seldom`,";
+    assert_eq!(topology.pending_results(service, processor).stranded("a", metadata), None);
+}
+
+#[test]
+fn lint_finds_a_sink_that_moves_to_another_processor() {
+    let old = loaded(&flow("s: { to_stream: a }\nheld: { from: s, suppress: 1m }", "events"));
+    let rest = flow("s: { to_stream: a }", "middle");
+    assert_eq!(findings(&loaded(&rest), &old, &[Severity::Error]), [""; 0]);
+    let other = "  other: { flow: { s: { source: middle }, out: { from: s, sink: events } } }\n";
+    let found = findings(&loaded(&(rest + other)), &old, &[Severity::Error]);
+    assert!(
+        matches!(&found[..], [error] if error.contains("`held`") && error.contains("Another processor")),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn a_glob_import_is_compared_if_an_expression_can_use_it() {
+    for (predicate, is_refused) in [("event < MAX as i64", true), ("event < 5", false)] {
+        let manifest = flow(&format!("f: {{ from: a, filter: {predicate} }}"), "rows");
+        let with = |import: &str| load(&manifest, &|text| text.replace("mod scale;", import));
+        let found = findings(&with("pub use std::i16::*;"), &with("pub use std::i32::*;"), &[Severity::Error]);
+        assert_eq!(found.iter().any(|error| error.contains("a glob import")), is_refused, "{found:?}");
+    }
+}
+
+#[test]
+fn an_allow_entry_from_the_earlier_revision_leaves_a_warning() {
+    let version = |limit: i64, reason: &str| {
+        let manifest = flow(&format!("f: {{ from: a, filter: event > {limit} }}"), "rows");
+        loaded(&format!("{manifest}    allow: {{ flow::state-changed: {reason} }}\n"))
+    };
+    let counts = |reason| {
+        [Severity::Error, Severity::Warning]
+            .map(|severity| findings(&version(2, reason), &version(1, "old"), &[severity]).len())
+    };
+    assert_eq!(["old", "new"].map(counts), [[0, 1], [0, 0]]);
+}

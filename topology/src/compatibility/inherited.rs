@@ -1,0 +1,28 @@
+//! Finds the errors about state that only an `allow` entry of the earlier revision suppresses.
+//!
+//! Such an entry announces one rebuild. If it stays in the manifest, it would hide every later edit that needs another.
+
+use super::state::STATE_CHANGED;
+use crate::allowance::settle;
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::ir::{Allowance, Topology};
+
+/// Those of the findings, as warnings.
+pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
+    let is_inherited = |own: &Allowance| {
+        own.code.value == STATE_CHANGED
+            && old.allowances.iter().any(|earlier| earlier.code.value == STATE_CHANGED && earlier.reason == own.reason)
+    };
+    if !new.allowances.iter().any(is_inherited) {
+        return Vec::new();
+    }
+    let mut without = new.clone();
+    without.allowances.retain(|allowance| !is_inherited(allowance));
+    let errors = findings.iter().filter(|finding| finding.code == STATE_CHANGED && finding.severity == Severity::Error);
+    let mut hidden = settle(&without, errors.cloned().collect(), |_| false);
+    hidden.retain(|error| settle(new, vec![error.clone()], |_| false).is_empty());
+    let help = format!(
+        "the `allow` entry for `{STATE_CHANGED}` is older than this edit: remove it to see the remedy, or give it a new reason"
+    );
+    hidden.into_iter().map(|error| Diagnostic { severity: Severity::Warning, ..error }.help(help.clone())).collect()
+}
