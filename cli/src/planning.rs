@@ -4,6 +4,7 @@
 //! * [`state`]: state stores that must be rebuilt.
 //! * [`partitioning`]: join inputs that are not co-partitioned.
 //! * [`growth`], [`history`]: partitions that are added under state, or were added before it.
+//! * [`internal_partitions`]: the partition count of an internal topic that joins existing ones.
 //! * [`abandoned`]: unread records in internal topics that a flow no longer uses.
 //! * [`wire_format`]: external topics that have a schema but are declared without one.
 //! * [`latest`]: the sample of recent records that these checks inspect.
@@ -14,6 +15,7 @@ mod abandoned;
 mod backlog;
 mod growth;
 mod history;
+mod internal_partitions;
 mod latest;
 mod origin;
 mod partitioning;
@@ -83,11 +85,14 @@ async fn observe_and_plan(
     connection: &Connection,
 ) -> Result<(Plan, Observed), provision::Error> {
     let (observed, claims) = provision::observe_with_claims(connection, desired).await?;
-    let mut plan = provision::plan_with_claims(desired, &observed, &claims);
+    let (aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
+    let mut plan = provision::plan_with_claims(&aligned, &observed, &claims);
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
     if !plan.destroys {
         plan.notices.extend(state::outdated((topology, environment), &observed, connection).await);
+        let hidden = state::hidden_by_rename(topology, &plan);
+        plan.problems.extend(hidden.into_iter().chain(mismatches));
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;

@@ -11,6 +11,7 @@ mod commands;
 mod composition;
 mod cost;
 mod editor;
+mod edits;
 mod export;
 mod external;
 mod formats;

@@ -13,6 +13,7 @@ use topology::Topology;
 use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
 use topology::ir::Environment;
 
+pub(super) use self::pending::hidden_by_rename;
 use super::latest::{self, CHECKPOINT};
 use crate::failure::Failure;
 
@@ -90,7 +91,7 @@ pub(crate) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Res
                 .any(|own| own.name.as_str() == processor && !allows_stranded_results(topology, own))
         {
             return Err(Failure::findings(format!("processor `{processor}` would lose results")).help(format!(
-                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, and {remedy}"
+                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, run `topology apply`, and {remedy}"
             )));
         }
         let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };

@@ -1,8 +1,9 @@
 //! Checks the flow of each processor against the metadata of its committed offsets, as the service does when it gets a partition.
 
-use provision::Connection;
-use provision::plan::Notice;
+use provision::plan::{Change, Notice, Problem};
+use provision::{Connection, Plan};
 use topology::Topology;
+use topology::compatibility::allows_stranded_results;
 
 /// A notice for each processor that would strand results. Offsets that this principal cannot read are left to the service.
 ///
@@ -17,8 +18,36 @@ pub(super) async fn stranded(topology: &Topology, changelogs: &[&str], connectio
     let notices = topology.processors().filter_map(|(service, processor)| {
         let offsets = committed.get(processor.reading.group.as_str()).filter(|offsets| !offsets.is_empty())?;
         let own = topology.pending_results(service, processor);
-        let reason = offsets.iter().find_map(|(topic, metadata)| own.stranded(topic, metadata))?;
+        // The offsets of a renamed topic's earlier name are never replaced.
+        let is_superseded = |name: &str| {
+            let mut sources = service.reads_as_group().map(|topic| &topology[topic.value]);
+            let renamed = sources.find(|topic| topic.was.as_ref().is_some_and(|was| was.value.as_str() == name));
+            renamed.is_some_and(|renamed| offsets.iter().any(|(topic, _)| topic == renamed.name.as_str()))
+        };
+        let reason = offsets
+            .iter()
+            .filter(|(topic, _)| !is_superseded(topic))
+            .find_map(|(topic, metadata)| own.stranded(topic, metadata))?;
         Some(Notice::ResultsStranded { remedy: own.remedy(), processor: own.service, reason })
     });
     notices.collect()
+}
+
+/// A problem for each such processor whose source this plan renames. The copied offsets have no metadata, so the service would start.
+pub(in crate::planning) fn hidden_by_rename(topology: &Topology, plan: &Plan) -> Vec<Problem> {
+    let problem = |notice: &Notice| {
+        let Notice::ResultsStranded { processor, reason, .. } = notice else { return None };
+        let service = topology.services.iter().find(|service| service.name.as_str() == processor)?;
+        let topic = service.reads_as_group().map(|topic| &topology[topic.value].name).find(|topic| {
+            plan.steps.iter().any(|step| matches!(&step.change, Change::CopyRecords(copy) if copy.topic == **topic))
+        })?;
+        (!allows_stranded_results(topology, service)).then(|| Problem {
+            about: format!("topic/{topic}"),
+            what: format!("topic `{topic}` is renamed together with an edit of `{processor}` after which {reason}"),
+            why: "The offsets of the new topic do not record the earlier flow, so the service could not refuse this edit.".into(),
+            help: format!("rename the topic first, and edit the flow once `{processor}` has processed records of the new topic"),
+            details: Vec::new(),
+        })
+    };
+    plan.notices.iter().filter_map(problem).collect()
 }
