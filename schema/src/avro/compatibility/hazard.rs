@@ -215,14 +215,28 @@ impl<'a> Walk<'a> {
                 && (*other == position || likeness.has_a_name_like(old))
                 && node.says_the_same(*was)
         };
-        let Some((_, (_, old, _))) = unread.iter().find(is_old) else { return };
+        // Only the reader's aliases are used, so an old reader misses the value even of a field that declares its rename.
+        let has_alias = |(_, (_, written, _)): &&(Likeness, Written<'a>)| {
+            self.direction == Direction::Forward && written.aliases.iter().any(|alias| **alias == *field.name)
+        };
+        let aliased = unread.iter().find(has_alias);
+        let Some((_, (_, old, _))) = aliased.or_else(|| unread.iter().find(is_old)) else { return };
         let at = self.locations.below(at, Step::Position(position));
         let [new, was] = self.direction.by_age(&field.name, &old.name);
-        let what = format!("field `{new}` may be the old field `{was}` under a new name");
-        let help = Some(match self.direction {
-            Direction::Backward => format!("if it is, add `\"aliases\": [\"{was}\"]` to `{new}`"),
-            Direction::Forward => format!("if it is, keep the name `{was}`, which the old schema uses to find it"),
-        });
+        let (what, help) = if aliased.is_some() {
+            (
+                format!("field `{was}` is renamed to `{new}`, so the old schema reads its default from new data"),
+                "deploy the new schema to every consumer before any producer".to_owned(),
+            )
+        } else {
+            (
+                format!("field `{new}` may be the old field `{was}` under a new name"),
+                format!(
+                    "if it is, add `\"aliases\": [\"{was}\"]` to `{new}`, and deploy the consumers before the producers"
+                ),
+            )
+        };
+        let help = Some(help);
         self.tell(&rules::FIELD_RENAMED, at, Hazard { what, help, reader: field.place, writer: old.place });
     }
 

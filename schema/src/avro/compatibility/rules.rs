@@ -166,10 +166,12 @@ pub(super) const FIELD_RENAMED: Rule = Rule {
     name: "FIELD_RENAMED",
     format: Format::Avro,
     effect: Effect::Risky,
-    what: "A field appears to be renamed without an alias.",
+    what: "A field appears to be renamed, and the reader's schema has no alias for the writer's name.",
     why: "The reader uses the default of its own field and silently drops the value of the writer's field.",
     fix: "List the old name in the `aliases` of the field, if it is the same one.",
-    forward_fix: Some("If it is the same field, keep its name: the old schema finds it by name."),
+    forward_fix: Some(
+        "If it is the same field, list the old name in its `aliases`, and deploy the consumers before the producers.",
+    ),
 };
 
 pub(super) const DEFAULT_CHANGED: Rule = Rule {
