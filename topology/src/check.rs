@@ -2,7 +2,7 @@
 
 use crate::allowance;
 use crate::compatibility;
-use crate::diagnostic::{Diagnostic, Severity};
+use crate::diagnostic::Diagnostic;
 use crate::ir::Date;
 use crate::lint::{depends_on_grants, lint_on};
 use crate::load::Loaded;
@@ -17,14 +17,15 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let mut findings = loaded.diagnostics.clone();
     let Some(topology) = &loaded.topology else { return findings };
     let is_whole = loaded.is_whole();
-    // What a broken manifest lacks may be what could not be read: only certain mistakes are added then.
-    let is_worth_saying = |found: &Diagnostic| is_whole || found.severity == Severity::Error;
-    findings.extend(lint_on(topology, today).into_iter().filter(is_worth_saying));
+    findings.extend(lint_on(topology, today).into_iter().filter(|found| !topology.damage.withholds(found)));
     // What a manifest allows may be for the part that could not be read, or for a comparison.
     // Manifests that predate grants counting as readers and writers have both a grant and an `allow` entry.
     let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
     let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
     findings = allowance::settle(topology, findings, was_looked_for);
+    for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
+        finding.fix = crate::fix::suggested(finding, &loaded.sources);
+    }
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings
 }

@@ -15,6 +15,7 @@ mod pending;
 mod progress;
 mod state;
 mod stored;
+mod topics;
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -26,7 +27,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::{FileId, Location};
 
 pub use abandoned::TOPIC_ABANDONED;
-pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against};
+pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, deployment_order};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
 pub use formats::PRIMITIVE_CHANGED;
@@ -35,10 +36,12 @@ pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
 pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
 pub use stored::{RowSchemas, Unreadable};
+pub(crate) use topics::RULES as TOPIC_RULES;
+pub use topics::{FEWER_PARTITIONS, RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
-pub(crate) const CODES: [&str; 9] = [
+pub(crate) const CODES: [&str; 12] = [
     PRIMITIVE_CHANGED,
     ROLL_OUT,
     SUBJECT_REMOVED,
@@ -48,10 +51,16 @@ pub(crate) const CODES: [&str; 9] = [
     AGGREGATES_MOVED,
     TOPIC_ABANDONED,
     KEYS_MOVE,
+    FEWER_PARTITIONS,
+    SHORTER_RETENTION,
+    RENAMED_WITHOUT_WAS,
 ];
 
 /// The code for two schemas with different formats.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";
+
+/// The rule for an Avro field whose value a reader misses, because it has another name.
+const FIELD_RENAMED: &str = "FIELD_RENAMED";
 
 /// The source files of a comparison. In each list, file 0 is the schema and the others are its references.
 #[derive(Clone, Copy, Debug)]
@@ -91,7 +100,12 @@ fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
         let (direction, version) = (failure.direction, failure.version);
         let foreign = failure.differences.is_empty().then_some(None);
         for difference in failure.differences.iter().map(Some).chain(foreign) {
-            let key = difference.map(|told| (told.rule.name, &*told.path, &*told.what, told.suggestion(direction)));
+            let key = difference.map(|told| {
+                // The path is that of the reader, so a renamed field that has also moved has one for each direction.
+                let new = if direction == Direction::Backward { told.reader } else { told.writer };
+                let place = if told.rule.name == FIELD_RENAMED { ("", new) } else { (&*told.path, None) };
+                (told.rule.name, place, &*told.what, told.suggestion(direction))
+            });
             let position = *known.entry(key).or_insert_with(|| {
                 groups.push(Group { direction, difference, versions: BTreeMap::new() });
                 groups.len() - 1

@@ -54,6 +54,7 @@ impl Rule {
 pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
     severity != Severity::Error
         || [crate::compatibility::PRIMITIVE_CHANGED, crate::compatibility::STATE_CHANGED].contains(&code)
+        || code == crate::compatibility::FEWER_PARTITIONS
 }
 
 /// The rule of a code, or of an old name of that code.
@@ -70,6 +71,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(composition::RULES)
         .chain(wiring::RULES)
         .chain(schema::RULES)
+        .chain(crate::compatibility::TOPIC_RULES)
         .chain(references::RULES)
         .chain(protobuf::RULES)
         .chain(json_schema::RULES)

@@ -6,7 +6,7 @@
 use indexmap::IndexSet;
 use schema::near::Search;
 
-use crate::diagnostic::Diagnostic;
+use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::Location;
 use crate::syntax::limit;
 
@@ -60,6 +60,16 @@ impl Findings {
     /// Whether nothing is wrong so far.
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()
+    }
+
+    /// The errors so far.
+    pub(crate) fn errors(&self) -> impl Iterator<Item = &Diagnostic> {
+        self.list.iter().filter(|finding| finding.severity == Severity::Error)
+    }
+
+    /// Whether errors may have been suppressed, or dropped because there are too many.
+    pub(crate) fn may_lack_errors(&self) -> bool {
+        !self.is_complete || self.uncounted > 0
     }
 
     /// Adds a finding about a missing declaration, unless a syntax error has cut the manifest short.

@@ -9,6 +9,7 @@
 //! expressions and fields are never applied, because a similar name may be another field.
 
 mod spelling;
+mod suggested;
 #[cfg(test)]
 mod tests;
 
@@ -23,6 +24,7 @@ use crate::load::ProjectFiles;
 use crate::source::Location;
 use crate::syntax::{Kind, Tree, Value};
 use spelling::{Vocabulary, is_near, is_same};
+pub(crate) use suggested::suggested;
 
 /// A fix can reveal others, as that of a section's key does for the keys in it. The limit ensures termination.
 const MOST_ROUNDS: usize = 1000;

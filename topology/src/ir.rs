@@ -128,6 +128,8 @@ pub struct Topology {
     pub services: Vec<Service>,
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
+    /// The parts that the errors of the manifest have affected.
+    pub(crate) damage: Arc<crate::damage::Damage>,
     /// The position of the environment whose overrides the topics and services have.
     pub(crate) selected: Option<usize>,
 }

@@ -12,7 +12,7 @@
 //! * [`ir`]: the resolved topology, which everything downstream reads.
 //! * [`grammar`]: the keys of the manifest, with their types and descriptions.
 //! * `encoding`: UTF-8 decoding.
-//! * `findings`: collects the findings of a run.
+//! * `findings`: collects the findings of a run; `damage`: the parts of a topology that its errors affect.
 //! * `syntax`: parses YAML to a tree with source locations.
 //! * `resolve`: resolves that tree to a topology, and reports errors.
 //! * [`mod@load`]: the entry point, from the bytes of a manifest to findings and a topology.
@@ -49,6 +49,7 @@ pub mod ir;
 pub mod grammar;
 mod encoding;
 mod findings;
+mod damage;
 mod syntax;
 mod resolve;
 pub mod load;

@@ -141,7 +141,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
 }
 
 /// Topics that have one finding in common, as the subject of a sentence.
-fn subject(topics: &[&Topic]) -> String {
+pub(crate) fn subject(topics: &[&Topic]) -> String {
     match topics {
         [one] => format!("topic `{}`", one.name),
         [first, second] => format!("topics `{}` and `{}`", first.name, second.name),

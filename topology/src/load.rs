@@ -97,7 +97,10 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     let root = syntax::parse(manifest, &text, &mut findings);
     let mut project = Project { sources: &mut sources, files };
     let included = resolve::included(&root, &texts, &mut project, &mut findings);
-    let topology = resolve::resolve(&root, &included, &mut project, &mut findings);
+    let topology = resolve::resolve(&root, &included, &mut project, &mut findings).map(|topology| {
+        let damage = resolve::assess((&root, &included), &topology, &findings).into();
+        Topology { damage, ..topology }
+    });
     findings.concealed().iter().for_each(|place| sources.conceal(*place));
     Loaded { sources, topology, diagnostics: findings.finish() }
 }

@@ -63,7 +63,7 @@ pub(crate) enum Lack {
     OddReplicas,
     /// Clients log in with one of these mechanisms; why, where it is none that a manifest has.
     Logins(&'static [SaslMechanism], &'static str),
-    /// Kafka ACLs are ignored or removed. The string names the alternative.
+    /// Kafka ACLs are ignored. The string names the alternative.
     NoRights(&'static str),
     /// Users are not made by Kafka's own requests; what makes them instead.
     NoUsers(&'static str),
@@ -240,14 +240,5 @@ pub(crate) static FACTS: &[Fact] = &[
         Lack::OneMechanism,
         "https://docs.redpanda.com/streaming/current/develop/kafka-clients/",
         "2026-12-25",
-    ),
-    fact(
-        Platform::Strimzi,
-        Lack::NoRights(
-            "run `topology export kubernetes`, which puts the ACLs into KafkaUser resources, or list the users in the \
-             operator's STRIMZI_IGNORED_USERS_PATTERN",
-        ),
-        "https://strimzi.io/docs/operators/latest/deploying",
-        "2026-08-22",
     ),
 ];

@@ -19,6 +19,7 @@
 //! * [`access`]: grants, ACLs, users and quotas.
 //! * [`budget`]: the cost budget.
 //! * [`price`]: price files, which are not part of a manifest but are read in the same way.
+//! * [`damage`]: the declarations that the errors have affected.
 
 mod fields;
 pub(crate) mod word;
@@ -41,6 +42,7 @@ mod policy;
 mod access;
 mod budget;
 mod price;
+mod damage;
 #[cfg(test)]
 mod tests;
 
@@ -48,6 +50,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 pub(crate) use contract::{PAYLOAD_WORDS, Project};
+pub(crate) use damage::assess;
 pub(crate) use include::included;
 pub(crate) use price::prices;
 
@@ -125,6 +128,7 @@ pub(crate) fn resolve(
         services: services.list,
         layers: Arc::new(Layers { defaults, topics: settings, services: services.settings }),
         selected: None,
+        damage: Arc::default(),
     })
 }
 

@@ -80,6 +80,8 @@ pub(crate) struct Scalar<'t> {
 pub(crate) struct Value<'t> {
     tree: &'t Tree<'t>,
     link: Link,
+    /// The key that a misspelt key is read as.
+    meant: Option<&'static str>,
 }
 
 /// What a [`Value`] is.
@@ -116,16 +118,25 @@ pub(crate) struct Items<'t> {
 impl<'t> Tree<'t> {
     /// The root of the document, unless there is none.
     pub(crate) fn root(&'t self) -> Option<Value<'t>> {
-        self.root.map(|link| Value { tree: self, link })
+        self.root.map(|link| Value::new(self, link))
     }
 
     /// The root of each document, where several were allowed.
     pub(crate) fn documents(&'t self) -> impl Iterator<Item = Value<'t>> {
-        self.earlier.iter().copied().chain(self.root).map(|link| Value { tree: self, link })
+        self.earlier.iter().copied().chain(self.root).map(|link| Value::new(self, link))
     }
 }
 
 impl<'t> Value<'t> {
+    fn new(tree: &'t Tree<'t>, link: Link) -> Self {
+        Self { tree, link, meant: None }
+    }
+
+    /// This misspelt key, with the valid key as its [`text`](Self::text).
+    pub(crate) fn read_as(self, meant: &'static str) -> Self {
+        Self { meant: Some(meant), ..self }
+    }
+
     /// Where the value itself is written; for an aliased value, at its anchor.
     pub(crate) fn location(self) -> Location {
         Location { file: self.tree.file, span: self.node().span }
@@ -138,7 +149,7 @@ impl<'t> Value<'t> {
 
     /// What it is.
     pub(crate) fn kind(self) -> Kind<'t> {
-        let Self { tree, link: Link { alias, .. } } = self;
+        let Self { tree, link: Link { alias, .. }, .. } = self;
         match &self.node().content {
             Content::Scalar(scalar) if scalar.is_null() => Kind::Null,
             Content::Scalar(scalar) => Kind::Scalar(scalar),
@@ -151,7 +162,7 @@ impl<'t> Value<'t> {
     /// The content of a scalar as written, even if it is `null`; empty for other values.
     pub(crate) fn text(self) -> &'t str {
         match &self.node().content {
-            Content::Scalar(scalar) => &scalar.text,
+            Content::Scalar(scalar) => self.meant.unwrap_or(&scalar.text),
             _ => "",
         }
     }
@@ -174,7 +185,7 @@ impl<'t> Entries<'t> {
     }
 
     fn follow(self, link: Link) -> Value<'t> {
-        Value { tree: self.tree, link: Link { alias: link.alias.or(self.alias), ..link } }
+        Value::new(self.tree, Link { alias: link.alias.or(self.alias), ..link })
     }
 }
 
@@ -187,6 +198,6 @@ impl<'t> Items<'t> {
     /// Each item.
     pub(crate) fn iter(self) -> impl Iterator<Item = Value<'t>> {
         let Self { tree, alias, links } = self;
-        links.iter().map(move |link| Value { tree, link: Link { alias: link.alias.or(alias), ..*link } })
+        links.iter().map(move |link| Value::new(tree, Link { alias: link.alias.or(alias), ..*link }))
     }
 }

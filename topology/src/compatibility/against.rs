@@ -4,11 +4,11 @@
 use std::fmt;
 
 use schema::Document;
-use schema::compatibility::{Direction, Effect, Level, Older, Policy, check, compare};
+use schema::compatibility::{Difference, Direction, Effect, Level, Older, Policy, check, differences};
 
 use super::declared::{Compared, Declared};
 use super::progress::left_behind;
-use super::{Audience, CODES, Texts, audiences, findings};
+use super::{Audience, CODES, FIELD_RENAMED, Texts, audiences, findings};
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{Schema, Subject, Topology};
@@ -32,7 +32,8 @@ pub struct Promise {
     pub policy: Option<Policy>,
 }
 
-/// Compares every subject and every consuming service with the earlier revision.
+/// Compares every subject, topic and consuming service with the earlier revision. If `new` has errors, the findings that depend on
+/// the broken declarations are withheld.
 ///
 /// `old_file` adds a source of the old topology to the new one's sources, so that findings can show it. It is called
 /// only for files that findings point into. Transitive levels see only the version in `old`; the registry has the
@@ -47,7 +48,8 @@ pub fn against(
     let audiences = audiences(new);
     let mut found = Vec::new();
     for subject in now.iter() {
-        let Some(then) = before.get(&subject.name) else { continue };
+        let is_broken = now.schema(subject).is_some_and(|schema| new.damage.covers(schema.declared));
+        let Some(then) = before.get(&subject.name).filter(|_| !is_broken) else { continue };
         if now.is_same(subject, &before, then) || are_of_two_groups(now.schema(subject), before.schema(then)) {
             continue;
         }
@@ -56,13 +58,26 @@ pub fn against(
         let audience = audiences.get(&subject.name).cloned().unwrap_or_default();
         found.extend(changed(&new, &old, promised, &audience, old_file));
     }
-    found.extend(removed(new, &now, &Declared::of(old)));
+    let intact = |findings: Vec<Diagnostic>| findings.into_iter().filter(|finding| !new.damage.affects(finding));
+    found.extend(intact(removed(new, &now, &Declared::of(old))));
     found.extend(super::formats::changes(new, old));
-    found.extend(left_behind(new, old));
-    found.extend(state_changes(new, old));
-    found.extend(super::abandoned::topics(new, old));
-    found.extend(super::partitioning::changes(new, old));
-    allowance::settle(new, found, |code| CODES.contains(&code))
+    found.extend(super::topics::changes(new, old));
+    found.extend(intact(left_behind(new, old)));
+    found.extend(intact(state_changes(new, old)));
+    found.extend(intact(super::abandoned::topics(new, old)));
+    found.extend(intact(super::partitioning::changes(new, old)));
+    allowance::settle(new, found, |code| new.damage.is_empty() && CODES.contains(&code))
+}
+
+/// The order in which services must be deployed to go from `old` to a compatible schema; `None` if any order works, or if the manifest
+/// allows the finding.
+pub fn deployment_order(
+    topology: &Topology,
+    (new, old): (&Compared<'_>, &Document),
+    policy: Policy,
+    audience: &Audience,
+) -> Option<Diagnostic> {
+    allowance::settle(topology, vec![located_order(new, old, policy, audience)?], |_| false).pop()
 }
 
 /// The changes that invalidate state. They include partition counts, so each environment is compared with its earlier self.
@@ -118,41 +133,52 @@ fn changed(
         found.extend(findings(&report, texts, audience));
     }
     if report.is_compatible() {
-        let order = order(&new.document, &old.document, policy, audience);
-        let label = super::start(&new.files);
-        found.extend(order.map(|finding| Diagnostic { labels: label.into_iter().collect(), ..finding }));
+        found.extend(located_order(new, &old.document, policy, audience));
     }
     found
 }
 
+fn located_order(new: &Compared<'_>, old: &Document, policy: Policy, audience: &Audience) -> Option<Diagnostic> {
+    let labels = super::start(&new.files).into_iter().collect();
+    order(&new.document, old, policy, audience).map(|finding| Diagnostic { labels, ..finding })
+}
+
 /// In which order services must roll out a change that its level allows; `None` where any order will do.
 fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) -> Option<Diagnostic> {
-    let reads = |reader, writer| {
-        let differences = compare(reader, writer, policy)?;
-        Some(differences.iter().all(|difference| difference.effect != Effect::Breaking))
+    let [backward, forward] = [Direction::Backward, Direction::Forward].map(|it| differences(new, old, it, policy));
+    let reads = |found: &Option<Vec<Difference>>| {
+        found.as_ref().is_some_and(|found| found.iter().all(|difference| difference.effect != Effect::Breaking))
     };
-    let can = |direction| match direction {
-        Direction::Backward => reads(new, old).unwrap_or(false),
-        Direction::Forward => reads(old, new).unwrap_or(false),
-    };
+    let renames =
+        |found: &Option<Vec<Difference>>| found.iter().flatten().filter(|it| it.rule.name == FIELD_RENAMED).count();
+    // A rename that only the old schema misses has an alias. Without one, it is a guess, and no order helps.
+    let misses_renamed = renames(&forward) > renames(&backward);
     let (readers, writers) = (Side::readers(audience), Side::writers(audience));
     let subject = &audience.subject;
-    let (first, last, why) = match (can(Direction::Backward), can(Direction::Forward)) {
+    let (first, last, why) = match (reads(&backward), reads(&forward)) {
+        (true, true) if misses_renamed => (
+            readers,
+            writers,
+            "The new schema reads a renamed field by its alias, but the old schema silently reads the default in its place.",
+        ),
         (true, true) => return None,
         (true, false) => {
             (readers, writers, "The new schema can read old data, but the old schema cannot read new data.")
         }
-        (false, true) => {
+        (false, true) if !misses_renamed => {
             (writers, readers, "The old schema can read new data, but the new schema cannot read old data.")
         }
-        (false, false) => {
+        (false, can_read) => {
+            let why = if can_read {
+                "The new schema cannot read old data, and the old schema silently reads the default in place of a renamed field."
+            } else {
+                "Neither schema can read the other's data, which compatibility level NONE permits."
+            };
             let message = format!("no deployment order keeps every consumer of {subject} working");
-            let finding = Diagnostic::warning(ROLL_OUT, message)
-                .note("Neither schema can read the other's data, which compatibility level NONE permits.")
-                .help(
-                    "write the new schema to a separate topic, and migrate the consumers before you remove the old \
+            let finding = Diagnostic::warning(ROLL_OUT, message).note(why).help(
+                "write the new schema to a separate topic, and migrate the consumers before you remove the old \
                      topic",
-                );
+            );
             return Some(finding);
         }
     };

@@ -131,6 +131,10 @@ impl Keeper<'_> {
                 format!("stage `{}` of `{service}` now has {now} partitions instead of {before}", self.stage.name);
             let help = if now.get().is_multiple_of(before.get()) {
                 format!("after `topology apply`, run `topology processors repartition {service}` to move the state")
+            } else if now < before {
+                format!(
+                    "write `partitions: {before}`: Kafka cannot remove partitions, and state cannot move to fewer of them"
+                )
             } else {
                 format!(
                     "write a multiple of {before}, to which `topology processors repartition {service}` can move the state"

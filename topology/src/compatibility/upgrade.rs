@@ -34,6 +34,7 @@ pub fn edits_with_upgrade(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             }
         }
     }
+    found.retain(|finding| !new.damage.affects(finding));
     allowance::settle(new, found, |_| false)
 }
 

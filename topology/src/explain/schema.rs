@@ -17,7 +17,7 @@ pub(super) const RULES: &[Rule] = &[
         code: crate::compatibility::NOT_COMPARED,
         severity: Severity::Warning,
         summary: "An earlier schema version that cannot be parsed, in a registry or in a revision of the project that \
-                  has errors.",
+                  has errors; or a revision that does not have the project.",
         why: "Compatibility with that version is not checked, so a breaking change may go unnoticed.",
         example: "",
         fix: "",

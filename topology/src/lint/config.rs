@@ -1,5 +1,6 @@
 //! Checks that the settings under `config` are known Kafka topic configs with valid values.
 
+mod conflicts;
 mod settings;
 
 use std::collections::BTreeMap;
@@ -66,7 +67,7 @@ consumers: { log: { topics: [clicks] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[UNKNOWN_CONFIG, CONFIG_VALUE, REMOVED_CONFIG];
+pub(super) const RULES: &[Rule] = &[UNKNOWN_CONFIG, CONFIG_VALUE, REMOVED_CONFIG, conflicts::CONFLICT];
 
 /// What Kafka writes where it has no limit.
 const NO_LIMIT: &str = "9223372036854775807";
@@ -86,6 +87,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for ((location, key), topics) in &groups {
         findings.extend(setting(topology, *location, key, topics));
     }
+    conflicts::check(topology, findings);
 }
 
 /// The names of all topic settings.

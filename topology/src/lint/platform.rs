@@ -91,9 +91,8 @@ environments:
 const RIGHTS: Rule = Rule {
     code: "platform::access",
     severity: Severity::Warning,
-    summary: "`access` in a manifest with an environment whose platform does not use the Kafka ACLs that `apply` \
-              creates.",
-    why: "The platform would ignore or remove the ACLs.",
+    summary: "`access` in a manifest with an environment whose platform or SASL mechanism does not use Kafka ACLs.",
+    why: "The ACLs that `plan` shows neither permit nor restrict anything there.",
     example: "\
 environments:
   prod:
@@ -161,16 +160,18 @@ pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER, PRIN
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, environment) in topology.current_environments() {
+        findings.extend(iam_access(topology, environment));
         let Some(profile) = &environment.profile else { continue };
         for fact in FACTS.iter().filter(|fact| fact.platform == profile.value) {
             let found = asked(topology, environment, fact);
             findings.extend(found.into_iter().map(|finding| {
+                let why = RULES.iter().find(|rule| rule.code == finding.code).map_or("", |rule| rule.why);
                 finding
                     .label(
                         profile.location,
                         format!("environment `{}` is on {}", environment.name, profile.value.name()),
                     )
-                    .note(format!("Source: {}, as of {}.", fact.source, fact.read))
+                    .note(format!("{why} Source: {}, as of {}.", fact.source, fact.read))
             }));
         }
     }
@@ -317,10 +318,30 @@ fn login(
 fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnostic> {
     let Some(access) = &topology.access else { return Vec::new() };
     let finding = RIGHTS
-        .finding(format!("`access` has no lasting effect on {}", platform.name()))
+        .finding(format!("`access` has no effect on {}", platform.name()))
         .label(access.declared, "declared here")
         .help(instead);
     vec![finding]
+}
+
+/// `access` in an environment whose services log in with IAM, with or without a profile. MSK Serverless has no ACLs at all.
+fn iam_access(topology: &Topology, environment: &Environment) -> Option<Diagnostic> {
+    let (access, token) = (topology.access.as_ref()?, environment.authentication.cluster.token.as_ref()?);
+    let is_serverless = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::MskServerless);
+    (matches!(token.value, crate::ir::TokenSource::AwsMskIam { .. }) && !is_serverless).then(|| {
+        RIGHTS
+            .finding(format!(
+                "`access` has no effect on the services of environment `{}`, which use IAM",
+                environment.name
+            ))
+            .label(access.declared, "declared here")
+            .label(token.location, "the services log in with IAM")
+            .note(
+                "Amazon MSK stores Kafka ACLs, but does not apply them to IAM identities. Source: \
+                 https://docs.aws.amazon.com/msk/latest/developerguide/iam-access-control.html.",
+            )
+            .help("grant access with IAM policies; allow this finding if the ACLs are for SCRAM or TLS clients")
+    })
 }
 
 fn users(topology: &Topology, is_refused: impl Fn(&User) -> bool, what: &str, help: &str) -> Vec<Diagnostic> {

@@ -6,6 +6,7 @@ mod expressions;
 mod formats;
 mod lookups;
 mod ordering;
+mod platforms;
 mod updates;
 
 use std::fmt::Write as _;

@@ -13,7 +13,7 @@ use super::word::Word;
 use crate::alias;
 use crate::diagnostic::{Diagnostic, Label};
 use crate::findings::Findings;
-use crate::grammar::{INCLUDED, MANIFEST, Shape};
+use crate::grammar::{INCLUDED, Key, MANIFEST, Shape};
 use crate::name::NameError;
 use crate::source::{Location, Spanned};
 use crate::syntax::{Entries, Items, Kind, Value, look_alike};
@@ -66,6 +66,8 @@ pub(super) struct Fields<'t> {
     /// Where to report what it lacks.
     pub(super) place: Location,
     entries: Option<Entries<'t>>,
+    /// The valid keys, if the mapping has a key that is a misspelling of one of them.
+    misspelt: Option<&'static [Key]>,
 }
 
 /// A key that is there, with its value.
@@ -128,7 +130,7 @@ impl<'t> Fields<'t> {
                 return None;
             }
         };
-        let fields = Self { subject, place, entries };
+        let mut fields = Self { subject, place, entries, misspelt: None };
         fields.check_keys(shape, findings);
         Some(fields)
     }
@@ -141,12 +143,12 @@ impl<'t> Fields<'t> {
             return None;
         };
         let first = entries.iter().next().map_or(root, |(key, _)| key);
-        let fields = Self { subject, place: first.location(), entries: Some(entries) };
+        let mut fields = Self { subject, place: first.location(), entries: Some(entries), misspelt: None };
         fields.check_keys(shape, findings);
         Some(fields)
     }
 
-    fn check_keys(&self, shape: &Shape, findings: &mut Findings) {
+    fn check_keys(&mut self, shape: &Shape, findings: &mut Findings) {
         for (key, _) in self.entries() {
             let text = key.text();
             if shape.names().any(|name| name == text) {
@@ -186,6 +188,7 @@ impl<'t> Fields<'t> {
                 continue;
             }
             let nearest = findings.nearest(text, shape.names());
+            self.misspelt = self.misspelt.or(nearest.map(|_| shape.keys));
             findings.push(match nearest {
                 Some(nearest) => {
                     finding.help(format!("did you mean `{nearest}`?")).fix(key.location(), nearest.to_owned())
@@ -199,10 +202,25 @@ impl<'t> Fields<'t> {
         self.entries.into_iter().flat_map(Entries::iter)
     }
 
-    /// The field of a key, if the key is there under its current name or its old name.
+    /// The field of a key, if the key is there under its current name, its old name, or a misspelling. A misspelling has been
+    /// reported; reading it keeps later checks from reporting the key as missing.
     pub(super) fn get(&self, name: &str) -> Option<Field<'t>> {
-        let (key, value) = self.entries().find(|(key, _)| alias::current_key(self.subject.noun, key.text()) == name)?;
+        let exact = self.entries().find(|(key, _)| alias::current_key(self.subject.noun, key.text()) == name);
+        let (key, value) = exact.or_else(|| self.misspelling_of(name))?;
         Some(Field { subject: self.subject, key, value })
+    }
+
+    fn misspelling_of(&self, name: &str) -> Option<(Value<'t>, Value<'t>)> {
+        /// Bounds the cost for a mapping with thousands of unknown keys.
+        const COMPARED: usize = 16;
+        let keys = self.misspelt?;
+        let names = || keys.iter().map(|key| key.name);
+        let is_unknown = |text: &str| names().all(|name| name != alias::current_key(self.subject.noun, text));
+        let mut unknown = self.entries().filter(|(key, _)| is_unknown(key.text())).take(COMPARED);
+        unknown.find_map(|(key, value)| {
+            let meant = schema::near::nearest(key.text(), names()).filter(|meant| *meant == name)?;
+            Some((key.read_as(meant), value))
+        })
     }
 
     /// Whether it has a key of a later version, which has been reported.

@@ -1,0 +1,99 @@
+//! What a comparison of two revisions reports about topics.
+
+use crate::compatibility::{Promise, against};
+use crate::testing::load_section;
+
+const MANIFEST: &str = "\
+defaults: { topics: { partitions: 4 } }
+topics:
+  readings: { key: string, value: string, retention: 35d }
+  prices: { key: string, value: long, cleanup: compact }
+producers: { gateway: { topics: [readings, prices] } }
+consumers: { monitor: { topics: [readings, prices] } }
+environments:
+  local: { cluster: { provider: embedded } }
+  prod:
+    cluster: { provider: external, bootstrap_servers: [b1:9092] }
+    topics: { readings: { partitions: 24 } }
+";
+
+/// The messages of the findings after these replacements.
+fn messages(edits: &[(&str, &str)]) -> Vec<String> {
+    let edited = edits.iter().fold(MANIFEST.to_owned(), |text, (old, new)| {
+        assert!(text.contains(old), "{old}");
+        text.replace(old, new)
+    });
+    let [new, old] = [&edited, MANIFEST].map(|text| load_section(text).topology.expect("it is a mapping"));
+    against(&new, &old, Promise::default(), &mut |file| file).into_iter().map(|found| found.message).collect()
+}
+
+const NONE: [&str; 0] = [];
+
+#[test]
+fn fewer_partitions_are_reported_for_the_environments_that_have_them() {
+    let in_prod = |count| {
+        [format!("the partition count of topic `readings` is reduced from 24 to {count} in environment `prod`")]
+    };
+    assert_eq!(messages(&[("24", "6")]), in_prod(6));
+    assert_eq!(messages(&[("    topics: { readings: { partitions: 24 } }\n", "")]), in_prod(4));
+    assert_eq!(
+        messages(&[("partitions: 4", "partitions: 2")]),
+        [
+            "the partition count of topics `readings` and `prices` is reduced from 4 to 2 in environment `local`",
+            "the partition count of topic `prices` is reduced from 4 to 2 in environment `prod`",
+        ]
+    );
+    assert_eq!(messages(&[("24", "48")]), NONE);
+    assert_eq!(messages(&[("24", "6"), ("35d", "35d, allow: { topic::fewer-partitions: never applied }")]), NONE);
+}
+
+#[test]
+fn a_renamed_environment_is_compared_and_one_on_another_cluster_is_not() {
+    assert_eq!(messages(&[("24", "6"), ("prod:", "live:")]).len(), 1);
+    assert_eq!(messages(&[("24", "6"), ("prod:", "test:"), ("b1:9092", "b2:9092")]), NONE);
+}
+
+#[test]
+fn every_way_to_retain_less_is_reported() {
+    for (old, new, expected) in [
+        ("35d", "1h", "the retention of topic `readings` is reduced from 35d to 1h"),
+        ("24", "24, retention: 1h", "is reduced from 35d to 1h in environment `prod`"),
+        (", retention: 35d", "", "from 35d to the broker's default (7d in Kafka)"),
+        ("35d", "35d, config: { retention.bytes: 1000 }", "from unlimited to 1000 bytes"),
+        ("cleanup: compact", "cleanup: [compact, delete], retention: 1d", "`prices` is reduced from unlimited to 1d"),
+        ("retention: 35d", "cleanup: compact", "gains compaction, which deletes the older records of each key"),
+    ] {
+        let found = messages(&[(old, new)]);
+        assert!(matches!(&found[..], [only] if only.ends_with(expected)), "{new}: {found:?}");
+    }
+    for (old, new) in [("35d", "forever"), ("35d", "5w"), ("cleanup: compact", "retention: forever")] {
+        assert_eq!(messages(&[(old, new)]), NONE, "{new}");
+    }
+}
+
+#[test]
+fn a_rename_needs_was() {
+    let rename = ("readings", "samples");
+    let expected = ["topic `samples` appears to be `readings`, renamed without `was`"];
+    assert_eq!(messages(&[rename]), expected);
+    assert_eq!(messages(&[rename, ("35d", "35d, was: raedings")]), expected);
+    assert_eq!(messages(&[rename, ("35d", "35d, was: readings")]), NONE);
+    assert_eq!(
+        messages(&[rename, ("35d", "1d, was: readings")]),
+        ["the retention of topic `samples` is reduced from 35d to 1d"]
+    );
+    assert_eq!(messages(&[rename, ("value: string", "value: int")]), NONE);
+    assert_eq!(messages(&[("[readings, prices]", "[prices]"), ("readings:", "unrelated:")]), NONE);
+}
+
+#[test]
+fn an_error_neither_hides_a_change_nor_counts_as_one() {
+    for broken in [("35d", "soon"), ("retention", "retension"), ("value: long", "value: nope")] {
+        assert_eq!(messages(&[broken]), NONE, "{broken:?}");
+        assert_eq!(messages(&[broken, ("24", "6")]).len(), 1, "{broken:?}");
+    }
+    for broken in [("24", "many"), ("partitions: 4", "partitions: x"), ("external", "elsewhere"), ("  prod", "\tprod")]
+    {
+        assert_eq!(messages(&[broken]), NONE, "{broken:?}");
+    }
+}

@@ -1,0 +1,92 @@
+//! Records which parts of a topology the errors of its manifest have affected.
+//!
+//! `resolve` omits a broken declaration and replaces a broken value with its default. A finding about such a part may be false, so
+//! it is withheld until the error is fixed. Every other finding is reported together with the error.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::ir::Topic;
+use crate::source::{FileId, Location};
+
+/// The codes that report the absence of a declaration or of a reference.
+const ABSENCES: [&str; 8] = [
+    "schema::unused",
+    "topic::no-consumer",
+    "topic::no-producer",
+    "topic::unused",
+    "policy::no-match",
+    "access::unmatched-pattern",
+    "access::unused-principal",
+    crate::compatibility::STARTS_OVER,
+];
+
+/// The parts of a topology that differ from what its manifest was meant to declare.
+#[derive(Debug, Default)]
+pub(crate) struct Damage {
+    /// Whether a file or a section could not be read, so that anything may be missing.
+    pub(crate) is_total: bool,
+    /// Whether a declaration, or a reference to one, is omitted.
+    pub(crate) lacks_references: bool,
+    /// Whether an environment has an error outside its overrides.
+    pub(crate) has_broken_environment: bool,
+    /// The names of the omitted topics.
+    pub(crate) omitted_topics: BTreeSet<String>,
+    /// The broken keys of each topic and of its overrides.
+    pub(crate) topic_keys: BTreeMap<String, BTreeSet<String>>,
+    /// The broken keys of any `defaults`.
+    pub(crate) default_keys: BTreeSet<String>,
+    /// The broken keys of each declaration, by the location of its name.
+    pub(crate) broken_keys: BTreeMap<Location, BTreeSet<String>>,
+    /// The end of each affected declaration, by its start. They do not overlap.
+    extents: BTreeMap<(FileId, u32), u32>,
+}
+
+impl Damage {
+    /// Marks a declaration as affected.
+    pub(crate) fn add(&mut self, declaration: Location) {
+        self.extents.insert((declaration.file, declaration.span.start), declaration.span.end);
+    }
+
+    /// Whether nothing is affected.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.is_total && !self.lacks_references && self.extents.is_empty()
+    }
+
+    /// Whether a location is in an affected declaration.
+    pub(crate) fn covers(&self, location: Location) -> bool {
+        let last = self.extents.range(..=(location.file, location.span.start)).next_back();
+        last.is_some_and(|((file, _), end)| *file == location.file && location.span.start < *end)
+    }
+
+    /// Whether the values that a topic has for these keys are those of the manifest, in every environment.
+    pub(crate) fn is_intact(&self, topic: &Topic, keys: &[&str]) -> bool {
+        let own = self.topic_keys.get(topic.name.as_str());
+        let is_broken = |key: &&str| self.default_keys.contains(*key) || own.is_some_and(|own| own.contains(*key));
+        !self.is_total && !keys.iter().any(is_broken)
+    }
+
+    /// Whether a finding depends on an affected part.
+    pub(crate) fn affects(&self, finding: &Diagnostic) -> bool {
+        self.is_total
+            || (self.lacks_references && ABSENCES.contains(&finding.code))
+            || (finding.code == "policy::exemption" && !self.is_empty())
+            || finding.labels.iter().any(|label| self.covers(label.location))
+    }
+
+    /// Whether a finding of `lint` is withheld. An error is about values that are written, except for a policy violation at the
+    /// name of a declaration, which is about a value that it lacks, and may have under a broken key.
+    pub(crate) fn withholds(&self, finding: &Diagnostic) -> bool {
+        if finding.severity < Severity::Error {
+            return self.affects(finding);
+        }
+        let keys = finding.labels.first().and_then(|label| self.broken_keys.get(&label.location));
+        let is_cause = |key: &String| {
+            ["config", "cleanup"].contains(&key.as_str()) || finding.message.contains(&format!("`{key}"))
+        };
+        finding.code == crate::POLICY_VIOLATION && keys.is_some_and(|keys| keys.iter().any(is_cause))
+    }
+}
+
+#[cfg(test)]
+mod tests;
