@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::compatibility::{self, Failure, Level, Older, Policy, Report};
 use schema::{Document, Referenced, Source, Strictness};
-use topology::compatibility::{Declared, Texts, audiences, findings, version_not_compared};
+use topology::compatibility::{Declared, Texts, audiences, deployment_order, findings, version_not_compared};
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Topology};
 
@@ -66,6 +66,22 @@ pub fn diagnostics(
     found
 }
 
+/// The order in which services must be deployed for each compatible change, compared with the latest registered version.
+pub fn deployment_orders(topology: &Topology, desired: &Desired, registry: &ObservedRegistry) -> Vec<Diagnostic> {
+    if changed(desired, registry).next().is_none() {
+        return Vec::new();
+    }
+    let (declared, audiences) = (Declared::of(topology), audiences(topology));
+    let orders = changed(desired, registry).filter_map(|(name, wanted, seen)| {
+        let new = declared.compared(declared.get(name.as_str())?)?;
+        let latest = registered(same_group(wanted, seen).last()?).ok()?;
+        let report = compare(&new.document, &readable(older(wanted, seen, registry)), wanted, registry);
+        let audience = audiences.get(name.as_str()).filter(|_| report.is_compatible())?;
+        deployment_order(topology, (&new, &latest), wanted.policy.unwrap_or(registry.policy), audience)
+    });
+    orders.collect()
+}
+
 fn add(sources: &mut Sources, subject: &Subject, earlier: &Earlier) -> Vec<FileId> {
     let own = sources.add(format!("{subject} version {}", earlier.version), earlier.schema.as_str());
     let referenced = earlier
@@ -101,8 +117,8 @@ fn changed<'a>(
 /// A version, or why it cannot be read.
 type Read = (u32, Result<Document, String>);
 
-/// The versions that count: all or the latest, and only those of the same group.
-fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedRegistry) -> Vec<Read> {
+/// The versions in the compatibility group of the declared schema, oldest first.
+fn same_group<'s>(wanted: &DesiredSubject, seen: &'s ObservedSubject) -> Vec<&'s Earlier> {
     let group_of =
         |properties: &BTreeMap<String, String>| wanted.group.as_ref().map(|group| properties.get(group).cloned());
     let own = match &wanted.metadata {
@@ -110,8 +126,12 @@ fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedReg
         // Metadata that the manifest does not declare is that of the latest version.
         None => seen.earlier.last().and_then(|latest| group_of(&latest.properties)),
     };
-    let same_group = seen.earlier.iter().filter(|earlier| group_of(&earlier.properties) == own);
-    let mut counting: Vec<&Earlier> = same_group.collect();
+    seen.earlier.iter().filter(|earlier| group_of(&earlier.properties) == own).collect()
+}
+
+/// The versions that count: all or the latest, and only those of the same group.
+fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedRegistry) -> Vec<Read> {
+    let mut counting = same_group(wanted, seen);
     let level = level(wanted, registry);
     if level == Level::None {
         return Vec::new();

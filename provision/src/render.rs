@@ -24,7 +24,7 @@ mod replicas;
 #[cfg(test)]
 mod tests;
 
-pub use markdown::Review;
+pub use markdown::{Findings, Review};
 use paint::Paint;
 pub use replicas::{ids, size};
 
@@ -339,8 +339,12 @@ impl Display for Notice {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&match self {
         Notice::TopicsNotInManifest { topics } => {
-            format!("Not in the manifest, left alone: {}", in_line(topics))
+            let noun = if topics.len() == 1 { "topic" } else { "topics" };
+            format!("Ignored: {} {noun} of the cluster that this manifest does not declare (see `--format json`)", topics.len())
         }
+        Notice::AclsOfStrimzi => "Strimzi's User Operator deletes ACLs that no KafkaUser declares. Deploy them with `topology export \
+            kubernetes`, or list their users in the operator's STRIMZI_IGNORED_USERS_PATTERN"
+            .to_owned(),
         Notice::SettingsNotCompared { topics } => format!(
             "Settings not compared, because this principal needs DescribeConfigs on these topics: {}",
             in_line(topics)
@@ -380,7 +384,7 @@ impl Display for Notice {
             format!("Topic {topic} may lack records that {from} still has: {why}")
         }
         Notice::ForeignThrottles { topics } => format!(
-            "Replication throttles that were set elsewhere, left alone (`kafka-reassign-partitions --verify` removes them): {}",
+            "Replication throttles that were set elsewhere are not removed (`kafka-reassign-partitions --verify` removes them): {}",
             in_line(topics)
         ),
         Notice::NameShared { manifest, things } => format!(
@@ -400,7 +404,7 @@ impl Display for Notice {
             in_line(things)
         ),
         Notice::NewerVersion { subject, declared, latest } => format!(
-            "Subject {subject}: the declared schema is version {declared}; the newer version {latest} is left alone"
+            "Subject {subject}: the declared schema is version {declared}; the newer version {latest} stays registered"
         ),
         Notice::RegistryDisagrees { subject } => {
             format!("Subject {subject}: the registry would accept this schema, but consumers would still fail")
@@ -415,7 +419,7 @@ impl Display for Notice {
         Notice::AccessNotCompared { why } => format!("ACLs are not compared: {why}"),
         Notice::UsersNotCompared { why } => format!("Users are not compared: {why}"),
         Notice::PasswordsNotCompared { why } => {
-            format!("Passwords of existing users are left alone, because their revisions are unknown: {why}")
+            format!("Passwords of existing users are not changed, because their revisions are unknown: {why}")
         }
         Notice::QuotasNotCompared { why } => format!("Quotas are not compared: {why}"),
         Notice::SurplusRights { rights } => {

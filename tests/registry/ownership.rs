@@ -75,16 +75,15 @@ fn what_left_the_manifest_goes_when_that_is_asked_for_and_nothing_else() {
     others.run(&["apply", "--yes"]).expect_code(0);
     let shop = Manifest::new(&registry, "shop", "  orders: { value: order }\n  notes: { value: string }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
-    shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes", "left alone: invoices"]);
+    shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes", "Ignored: 1 topic of"]);
 
     shop.write("shop", "  notes: { value: string }\n");
-    let left =
-        ["Removed from the manifest", "--delete", "topic orders", "subject orders-value", "left alone: invoices"];
+    let left = ["Removed from the manifest", "--delete", "topic orders", "subject orders-value", "Ignored: 1 topic of"];
     shop.says(&["plan", "--detailed-exitcode"], 0, &left);
     shop.says(&["apply", "--yes"], 0, &left);
     assert_eq!(shop.steps(&["--delete"]), ["topic/orders/delete", "subject/orders-value/delete"]);
     shop.run(&["apply", "--delete", "--yes"]).expect_code(0);
-    let after = shop.says(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes", "left alone: invoices"]);
+    let after = shop.says(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes", "Ignored: 1 topic of"]);
     assert!(!after.stdout.contains("orders"), "{}", after.transcript());
     assert_eq!(registry.get("/subjects").body, "[]");
 }
@@ -123,7 +122,7 @@ fn a_topic_of_another_manifest_is_read_and_not_changed() {
     board.write("board", "  orders: { value: string, retention: 1d }\n");
     board.says(&["apply", "--yes"], 1, &["topic `orders` is owned by manifest `shop`", "retention.ms"]);
     board.write("board", "  scores: { value: string }\n");
-    board.says(&["apply", "--delete", "--yes"], 0, &["left alone: orders"]);
+    board.says(&["apply", "--delete", "--yes"], 0, &["Ignored: 1 topic of"]);
     shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
@@ -155,7 +154,7 @@ fn a_topic_that_somebody_made_anew_is_theirs() {
     shop.write("shop", "  orders: { value: string }\n");
     make_anew(&registry.cluster().servers, "notes");
     shop.says(&["drift", "--detailed-exitcode"], 2, &["topic notes", "deleted and recreated"]);
-    shop.says(&["apply", "--delete", "--yes"], 0, &["left alone: notes"]);
+    shop.says(&["apply", "--delete", "--yes"], 0, &["Ignored: 1 topic of"]);
 }
 
 #[test]

@@ -122,7 +122,10 @@ pub fn an_operators_throttle_survives(servers: &str) {
     team.says(&["topic", "reassign", "crates", "--brokers", "1", "--yes"], 0, &[]);
     operator.set(topic, THROTTLED, "0:3");
     operator.set(broker(1), RATE, "10000000");
-    team.comes_to_say(&["apply", "--yes"], "left alone (`kafka-reassign-partitions --verify` removes them): crates");
+    team.comes_to_say(
+        &["apply", "--yes"],
+        "are not removed (`kafka-reassign-partitions --verify` removes them): crates",
+    );
     let words = ["topic", "reassign", "crates", "--brokers", "2", "--throttle", "50MB", "--yes"];
     team.says(&words, 0, &["already have a replication throttle: 1."]);
     operator.comes_to_see(topic, THROTTLED, Some("0:3"));

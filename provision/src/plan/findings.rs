@@ -64,6 +64,8 @@ pub enum Notice {
         /// Their names, sorted.
         topics: Vec<String>,
     },
+    /// The plan creates ACLs on a cluster whose operator deletes them again.
+    AclsOfStrimzi,
     /// This principal may not read the configs of these topics. They are left alone.
     SettingsNotCompared {
         /// Their names, sorted.

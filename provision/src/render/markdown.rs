@@ -4,6 +4,9 @@
 //! and the whole stays below GitHub's limit of 65,536 characters. Names and messages are escaped, because other people
 //! choose them.
 
+mod findings;
+
+pub use self::findings::Findings;
 use super::{Paint, line, write_step};
 use crate::plan::{Change, Notice, Plan, Problem, Step};
 
@@ -11,8 +14,8 @@ use crate::plan::{Change, Notice, Plan, Problem, Step};
 const COMMENT_BYTES: usize = 64_000;
 /// The most bytes of the risks, and of the problems.
 const WARNING_BYTES: usize = 16_000;
-/// The most bytes of the affected services, and of the notices.
-const CONTEXT_BYTES: usize = 6_000;
+/// The most bytes of each list of affected parties, and of the notices.
+const CONTEXT_BYTES: usize = 5_000;
 /// The most characters of one message.
 const MESSAGE_CHARACTERS: usize = 700;
 
@@ -21,7 +24,7 @@ const MESSAGE_CHARACTERS: usize = 700;
 pub struct Review<'a> {
     /// The name of the topology.
     pub manifest: &'a str,
-    /// The affected services and grants of the manifest: phrases.
+    /// The affected services of the manifest: phrases.
     pub affected: &'a [String],
     /// The cost estimate: a sentence.
     pub cost: Option<&'a str>,
@@ -30,27 +33,49 @@ pub struct Review<'a> {
 impl Plan {
     /// The plan as GitHub Flavored Markdown. Its first line is a hidden marker that names the manifest and the environment.
     pub fn to_markdown(&self, review: Review<'_>) -> String {
+        self.to_markdown_with(review, &[], None)
+    }
+
+    /// Like [`Plan::to_markdown`], with a phrase for each affected principal, and with the findings about the manifest.
+    pub fn to_markdown_with(
+        &self,
+        review: Review<'_>,
+        principals: &[String],
+        findings: Option<Findings<'_>>,
+    ) -> String {
         let mut text = self.header(review);
         list(&mut text, "Risks and irreversible steps", self.steps.iter().flat_map(risks).collect(), WARNING_BYTES);
         list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
+        // The topics of other teams are no part of the change under review.
+        let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));
         let (others, notices): (Vec<_>, Vec<_>) =
-            self.notices.iter().partition(|notice| matches!(notice, Notice::DeclaredByOther { .. }));
-        let affected = others.iter().map(ToString::to_string).chain(review.affected.iter().cloned());
-        list(&mut text, "Affected services", affected.map(|it| escape(&it)).collect(), CONTEXT_BYTES);
+            notices.partition(|notice| matches!(notice, Notice::DeclaredByOther { .. }));
+        let others: Vec<String> = others.iter().map(ToString::to_string).collect();
+        let mut affected = String::new();
+        for (title, phrases) in [
+            ("Affected manifests", &others[..]),
+            ("Affected services", review.affected),
+            ("Affected principals", principals),
+        ] {
+            list(&mut affected, title, phrases.iter().map(|it| escape(it)).collect(), CONTEXT_BYTES);
+        }
         let mut notes = String::new();
         let notices = notices.iter().map(ToString::to_string).chain(self.external_use_changes());
         list(&mut notes, "Notices", notices.map(|it| escape(&it)).collect(), CONTEXT_BYTES);
-        let room = COMMENT_BYTES.saturating_sub(text.len() + notes.len());
+        let room = |text: &str| COMMENT_BYTES.saturating_sub(text.len() + affected.len() + notes.len());
+        if let Some(findings) = findings {
+            let room = room(&text) / 4 * 3;
+            findings.write(&mut text, room);
+        }
+        let room = room(&text);
+        text += &affected;
         changes(&mut text, &self.steps, room);
         text + &notes
     }
 
     fn header(&self, Review { manifest, cost, .. }: Review<'_>) -> String {
         let environment = self.target.as_ref().and_then(|target| target.environment.as_deref()).unwrap_or_default();
-        let mut text = String::new();
-        // Both are validated names, which cannot end the HTML comment.
-        line(&mut text, 0, format!("<!-- topology-plan: {manifest} {environment} -->"));
-        line(&mut text, 0, format!("### Plan of `{manifest}` for `{environment}`\n"));
+        let mut text = title(manifest, environment);
         line(&mut text, 0, format!("**{}**", escape(&self.summary(Paint::new(false)))));
         let target = self.target.as_ref().map(|target| format!("Target: {}", target.describe(&self.cluster_id)));
         for paragraph in target.as_deref().into_iter().chain(cost) {
@@ -58,6 +83,11 @@ impl Plan {
         }
         text
     }
+}
+
+/// The marker and the heading. Both arguments are validated names, which cannot end the HTML comment.
+fn title(manifest: &str, environment: &str) -> String {
+    format!("<!-- topology-plan: {manifest} {environment} -->\n### Plan of `{manifest}` for `{environment}`\n\n")
 }
 
 fn risks(step: &Step) -> Vec<String> {

@@ -115,11 +115,20 @@ fn colour_changes_nothing_but_colour() {
 }
 
 #[test]
-fn long_lists_of_foreign_topics_are_cut() {
+fn foreign_topics_are_counted_and_only_json_lists_them() {
     let mut observed = observed();
     observed.topics.extend((0..20).map(|index| (format!("x{index:02}"), observed_topic())));
-    let text = plan(&desired(), &observed).to_text(false);
-    assert!(text.contains("left-over, x00, x01, x02, x03, x04, x05, x06, x07, x08 and 11 more"), "{text}");
+    let plan = plan(&desired(), &observed);
+    let text = plan.to_text(false);
+    assert!(text.contains("Ignored: 21 topics") && !text.contains("x00"), "{text}");
+    assert!(plan.to_json().contains("x19"));
+    assert!(!plan.to_markdown(super::Review { manifest: "shop", affected: &[], cost: None }).contains("Ignored"));
+}
+
+#[test]
+fn long_lists_of_names_are_cut() {
+    let names: Vec<String> = (0..21).map(|index| format!("x{index:02}")).collect();
+    assert!(super::in_line(&names).ends_with("x08, x09 and 11 more"));
 }
 
 fn observed_topic() -> ObservedTopic {
