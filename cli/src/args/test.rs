@@ -16,6 +16,9 @@ pub(crate) struct TestArgs {
     /// Run only the tests of these processors, or the tests whose names contain these strings.
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
+    /// Exit with 0, instead of 2, if the manifest has no tests.
+    #[arg(long, conflicts_with = "names")]
+    pub(crate) allow_empty: bool,
     /// Output format. `human` goes to stderr; `json` goes to stdout, with the fields `format_version`, `tests`
     /// (`processor`, `name`, `file`, `line`, `passed`, `failures`) and `summary`.
     #[arg(long, value_enum, default_value_t = Format::Human)]

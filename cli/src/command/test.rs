@@ -27,6 +27,13 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let project = Project::load(&scope.global)?;
     // A test must have the same result in every environment.
     let topology = &*project.checked(scope.terminal)?.with_environment(None);
+    if args.allow_empty && topology.processors().all(|(_, processor)| processor.tests.is_empty()) {
+        match args.format {
+            Format::Human => scope.terminal.say("the manifest has no tests"),
+            Format::Json => scope.terminal.result(&reports::json(&TestReport::new(&[], &project.sources))),
+        }
+        return Ok(ExitStatus::Clean);
+    }
     let selected = testing::select(topology, &args.names)?;
     let invalid = testing::validate(topology)?;
     if !invalid.is_empty() {

@@ -81,6 +81,8 @@ jobs:
         run: topology lint --format github ${{ github.base_ref && format('--against origin/{0}', github.base_ref) }}
       - name: check that the generated crates are up to date
         run: topology generate --check
+      - name: run the tests of the manifest
+        run: topology test --allow-empty
       - name: test the services
         run: cargo test --locked
       - name: start the system
@@ -99,6 +101,7 @@ jobs:
     permissions: { contents: read, pull-requests: write }
     steps:
       - uses: actions/checkout@v4
+        with: { fetch-depth: 0 } # `plan --against` needs the target branch
       - uses: Swatinem/rust-cache@v2
       - uses: actions/cache/restore@v4
         with:
@@ -108,7 +111,7 @@ jobs:
       - name: add topology to the PATH
         run: echo "$RUNNER_TEMP/topology/bin" >> "$GITHUB_PATH"
       - name: plan
-        run: topology plan --format markdown > plan.md
+        run: topology plan --format markdown --against "origin/$GITHUB_BASE_REF" > plan.md
         env:
           TOPOLOGY_ENV: ${{ vars.TOPOLOGY_PLAN_ENV }}
           KAFKA_BROKERS: ${{ vars.KAFKA_BROKERS }}
