@@ -231,8 +231,8 @@ pub(crate) struct LintArgs {
     /// Output format. `human` goes to stderr, the others to stdout.
     #[arg(long, value_enum, default_value_t = LintFormat::Human)]
     pub(crate) format: LintFormat,
-    /// Compare with a git revision: check schemas for compatibility, find changes that invalidate state or offsets, and
-    /// report the rollout order of the services.
+    /// Compare with a git revision: check schemas for compatibility, find changes that lose records, state or offsets,
+    /// and report the deployment order of the services.
     #[arg(long, value_name = "REVISION")]
     pub(crate) against: Option<String>,
     /// If there are no errors, also print this to stdout, as YAML or with `--format json` as JSON.

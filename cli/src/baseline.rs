@@ -1,51 +1,85 @@
 //! Loads the project at a git revision and compares it with the working tree, for the `--against` options.
 
+mod moved;
+
 use std::collections::BTreeMap;
+use std::io;
 
 use topology::compatibility::{NOT_COMPARED, Promise, against, edits_with_upgrade};
 use topology::load::ProjectFiles as _;
-use topology::source::FileId;
+use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Loaded, Severity};
 
 use crate::failure::Failure;
 use crate::git::{self, Revision};
 use crate::project::Project;
 
-/// Adds the compatibility findings between a revision and the working tree, unless the project has errors.
+/// Adds the findings of a comparison between a revision and the working tree.
 pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promise) -> Result<(), Failure> {
-    let old = load(project, revision)?;
-    if project.has_errors() {
-        return Ok(());
-    }
-    project.diagnostics.extend(not_compared(&old, revision));
-    let (Some(new_topology), Some(old_topology)) = (&project.topology, &old.topology) else { return Ok(()) };
+    let mut sources = std::mem::take(&mut project.sources);
+    let found = compare(project, revision, promise, &mut sources);
+    project.sources = sources;
+    project.diagnostics.extend(found?);
+    Ok(())
+}
+
+/// Compares a revision with the working tree. The files of the revision that findings point into are added to `sources`.
+pub(crate) fn compare(
+    project: &Project,
+    revision: &str,
+    promise: Promise,
+    sources: &mut Sources,
+) -> Result<Vec<Diagnostic>, Failure> {
+    let Some((old, files)) = find(project, revision)? else {
+        let message = format!("the project is new since revision `{revision}`, so there is nothing to compare");
+        let note =
+            "The revision has no manifest at this path, and no manifest with this name or these topics has been moved.";
+        return Ok(project.topology.iter().map(|_| Diagnostic::advice(NOT_COMPARED, &message).note(note)).collect());
+    };
+    let mut found = Vec::from_iter(not_compared(&old, revision));
+    let (Some(new_topology), Some(old_topology)) = (&project.topology, &old.topology) else { return Ok(found) };
     let mut shown: BTreeMap<FileId, FileId> = BTreeMap::new();
     let mut old_file = |file: FileId| {
         *shown.entry(file).or_insert_with(|| {
             let source = old.sources.get(file);
-            project.sources.add(format!("{revision}:{}", source.name), source.text.clone())
+            sources.add(format!("{revision}:{}", source.name), source.text.clone())
         })
     };
-    let found = against(new_topology, old_topology, promise, &mut old_file);
-    project.diagnostics.extend(found);
-    let lock = Revision::open(&project.root, revision)?.read(codegen::lock::PATH).unwrap_or_default();
+    found.extend(against(new_topology, old_topology, promise, &mut old_file));
+    let lock = files.read(codegen::lock::PATH).unwrap_or_default();
     if codegen::lock::predates_identities(&String::from_utf8_lossy(&lock)) {
-        project.diagnostics.extend(edits_with_upgrade(new_topology, old_topology));
+        found.extend(edits_with_upgrade(new_topology, old_topology));
     }
-    Ok(())
+    Ok(found)
 }
 
-/// The project as it was at a revision.
+/// The project as it was at a revision that must have it.
 pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure> {
-    git::check_revision(&project.root, revision)?;
-    let files = Revision::open(&project.root, revision)?;
-    let manifest = project.manifest.to_string_lossy().into_owned();
-    let text = files.read(&manifest).map_err(|error| {
-        Failure::usage(format!("`{manifest}` cannot be read at revision `{revision}`"))
-            .because(&error)
+    let (old, _) = find(project, revision)?.ok_or_else(|| {
+        Failure::usage(format!("`{}` does not exist at revision `{revision}`", project.manifest.display()))
             .help("compare with a revision that has the manifest")
     })?;
-    Ok(topology::load_project(&manifest, text, &files))
+    Ok(old)
+}
+
+/// The project at a revision, wherever it was, with its files; `None` if it is new.
+fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>, Failure> {
+    if git::is_unborn(&project.root, revision) {
+        return Ok(None);
+    }
+    git::check_revision(&project.root, revision)?;
+    let mut files = Revision::open(&project.root, revision)?;
+    let manifest = project.manifest.to_string_lossy();
+    let old = match files.read(&manifest) {
+        Ok(text) => Some(topology::load_project(&manifest, text, &files)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => moved::find(project, revision, &mut files)?,
+        Err(error) => {
+            return Err(Failure::usage(format!("`{manifest}` cannot be read at revision `{revision}`"))
+                .because(&error)
+                .help("compare with a revision that has the manifest"));
+        }
+    };
+    Ok(old.map(|old| (old, files)))
 }
 
 /// A warning that the revision has errors, so that some of its schemas are not compared.

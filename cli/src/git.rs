@@ -2,7 +2,7 @@
 
 mod revision;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 pub(crate) use self::revision::Revision;
@@ -53,11 +53,50 @@ fn object(revision: &str, path: &Path) -> String {
     }
 }
 
-fn run(folder: &Path, arguments: &[&str]) -> Result<Output, Failure> {
+/// Whether a revision is the `HEAD` of a branch without commits, as in the hooks of a first commit.
+pub(crate) fn is_unborn(folder: &Path, revision: &str) -> bool {
+    let succeeds = |arguments: &[&str]| run(folder, arguments).is_ok_and(|output| output.status.success());
+    revision == "HEAD"
+        && !succeeds(&["rev-parse", "--verify", "--quiet", "HEAD"])
+        && succeeds(&["symbolic-ref", "--quiet", "HEAD"])
+}
+
+/// The files of a revision that the working tree does not have, by their paths in the repository.
+pub(crate) fn deleted_files(folder: &Path, revision: &str) -> Result<Vec<String>, Failure> {
+    let output =
+        run(folder, &["diff-index", "--name-only", "--diff-filter=D", "-z", "--end-of-options", revision, "--"])?;
+    if !output.status.success() {
+        return Err(Failure::world(format!("the working tree could not be compared with revision `{revision}`"))
+            .help(format!("git reported: {}", String::from_utf8_lossy(&output.stderr).trim())));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).split_terminator('\0').map(str::to_owned).collect())
+}
+
+/// The root of the working tree that contains a directory.
+pub(crate) fn working_tree(folder: &Path) -> Option<PathBuf> {
+    std::path::absolute(folder).ok()?.ancestors().find(|parent| parent.join(".git").exists()).map(Path::to_owned)
+}
+
+/// `git` for the repository that contains a directory.
+///
+/// Hooks inherit variables that locate their repository, and that are wrong in a subdirectory or a submodule. They are used only for
+/// a directory outside any working tree.
+pub(crate) fn command(folder: &Path) -> Command {
     let mut command = Command::new("git");
     // Messages are matched nowhere, but they are shown: in one language.
-    command.current_dir(folder).args(arguments).env("LC_ALL", "C").stdin(Stdio::null());
-    command.output().map_err(|error| {
+    command.current_dir(folder).env("LC_ALL", "C").stdin(Stdio::null());
+    for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
+        let Some(path) = std::env::var_os(name) else { continue };
+        match std::path::absolute(path) {
+            Ok(path) if working_tree(folder).is_none() => command.env(name, path),
+            _ => command.env_remove(name),
+        };
+    }
+    command
+}
+
+fn run(folder: &Path, arguments: &[&str]) -> Result<Output, Failure> {
+    command(folder).args(arguments).output().map_err(|error| {
         Failure::world("`git` could not be started").because(&error).help("install git, or compare with a file")
     })
 }

@@ -23,10 +23,13 @@ mod state;
 mod wire_format;
 
 use provision::claims::Deletion;
+use provision::plan::{Change, Notice};
 use provision::runs::{Run, Runs};
 use provision::{Connection, Desired, Observed, Plan};
-use topology::Topology;
 use topology::ir::Environment;
+use topology::platform::Platform;
+use topology::source::Sources;
+use topology::{Diagnostic, Topology};
 
 pub(crate) use self::recipe::Recipe;
 pub(crate) use self::state::refuse_incompatible_state;
@@ -94,6 +97,10 @@ async fn observe_and_plan(
         plan.problems.extend(Box::pin(history::problems(topology, &observed, connection)).await);
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
     }
+    let is_strimzi = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::Strimzi);
+    if is_strimzi && plan.steps.iter().any(|step| matches!(step.change, Change::GrantRight(_))) {
+        plan.notices.push(Notice::AclsOfStrimzi);
+    }
     provision::measure(connection, &mut plan).await?;
     plan.target = Some(provision::Target::new(None, connection));
     Ok((plan, observed))
@@ -114,14 +121,19 @@ pub(crate) fn finish(
     Ok(target.label(plan))
 }
 
-/// Shows the lines of schema files that are incompatible with registered versions.
+/// Shows the [findings about changed schemas](schema_findings).
 pub(crate) fn show_broken(project: &Project, compared: &Compared, terminal: Terminal) {
-    let (Some(topology), Some(registry)) = (&project.topology, &compared.observed.registry) else { return };
     let mut sources = project.sources.clone();
-    let found = provision::contracts::diagnostics(topology, &mut sources, &compared.desired, registry);
-    if !found.is_empty() {
-        terminal.findings(&sources, &found);
-    }
+    let found = schema_findings(project, compared, &mut sources);
+    terminal.findings(&sources, &found);
+}
+
+/// Compares the schemas with their registered versions, which are added to `sources`: incompatibilities, hazards and deployment orders.
+pub(crate) fn schema_findings(project: &Project, compared: &Compared, sources: &mut Sources) -> Vec<Diagnostic> {
+    let (Some(topology), Some(registry)) = (&project.topology, &compared.observed.registry) else { return Vec::new() };
+    let mut found = provision::contracts::diagnostics(topology, sources, &compared.desired, registry);
+    found.extend(provision::contracts::deployment_orders(topology, &compared.desired, registry));
+    found
 }
 
 /// Writes the plan to stdout.

@@ -53,7 +53,8 @@ impl Session {
         check(&project)?;
         // Lint errors are tolerated: the user may be fixing the manifest while investigating failed records.
         let topology = project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
-        let environment = project::environment(topology, &scope.global)?;
+        let environment = project::environment(topology, &scope.global)
+            .or_else(|unknown| project.checked(scope.terminal).and(Err(unknown)))?;
         let (connection, target) = connect::target(&project, environment, endpoints, scope)?;
         Ok(Self::new(project, target, ClusterContext::connect(connection)?))
     }

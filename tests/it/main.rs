@@ -30,6 +30,7 @@ mod promises;
 mod registered;
 mod rename;
 mod replicas;
+mod review;
 mod risks;
 mod schema;
 mod sequences;

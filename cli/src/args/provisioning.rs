@@ -49,6 +49,9 @@ pub(crate) struct PlanArgs {
     /// Output format.
     #[arg(long, value_enum, default_value_t = PlanFormat::Human)]
     pub(crate) format: PlanFormat,
+    /// Also report the findings of `lint --against` for a git revision, and exit with 1 if one is an error.
+    #[arg(long, value_name = "REVISION")]
+    pub(crate) against: Option<String>,
     /// Save the plan to a file for `apply FILE`.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,

@@ -21,7 +21,8 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         project = Project::load(&scope.global)?;
     }
     if let Some(revision) = &args.against {
-        baseline::add_findings(&mut project, revision, Promise::default())?;
+        baseline::add_findings(&mut project, revision, Promise::default())
+            .inspect_err(|_| scope.terminal.findings(&project.sources, &project.diagnostics))?;
     }
     if let Some(topology) = &project.topology {
         project.diagnostics.extend(operate::testing::validate(&topology.with_environment(None))?);
@@ -29,8 +30,8 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     }
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
     let terminal = scope.terminal;
-    if let Some(topology) = &project.topology {
-        // All environments are checked, but an unknown `--env` is still a usage error.
+    if let Some(topology) = project.topology.as_ref().filter(|_| !project.has_errors()) {
+        // All environments are checked, but an unknown `--env` is still a usage error. After an error, it may be one that is unread.
         project::environment(topology, &scope.global)?;
     }
     if args.emit == Some(Emit::Resolved) {

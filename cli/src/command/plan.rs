@@ -1,11 +1,13 @@
 //! `plan`: the difference between the manifest and a cluster with its registry.
 
 mod affected;
+mod findings;
 mod price;
 
 use provision::claims::Deletion;
 use provision::render::Review;
 
+use self::findings::PlanFindings;
 use crate::args::{Format, PlanArgs, PlanFormat};
 use crate::command::Scope;
 use crate::connect;
@@ -18,7 +20,8 @@ use crate::unresponsive;
 
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    let topology = project.compliant(scope.terminal)?;
+    let mut findings = PlanFindings::of(&project, args)?;
+    let topology = project.compliant(scope.terminal).inspect_err(|_| findings.show_without_plan(scope))?;
     if project.show_wrong_results(scope.terminal) {
         scope.terminal.say("`apply` and `up` refuse this manifest until these findings are fixed or allowed");
     }
@@ -33,7 +36,8 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         planning::compare((topology, environment), desired, &connection),
     )?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
-    planning::show_broken(&project, &compared, scope.terminal);
+    findings.add_registered(&compared);
+    findings.show_changes(scope.terminal);
     let cost =
         || (!plan.steps.is_empty() && !plan.destroys).then(|| price::line(topology, &compared.observed)).flatten();
     match args.format {
@@ -43,9 +47,13 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         }
         PlanFormat::Json => planning::show(&plan, Format::Json, scope.terminal),
         PlanFormat::Markdown => {
-            let (affected, cost) = (affected::list(topology, &plan), cost());
-            let review = Review { manifest: topology.name.value.as_str(), affected: &affected, cost: cost.as_deref() };
-            scope.terminal.result(&plan.to_markdown(review));
+            let (affected::Affected { services, principals }, cost) = (affected::list(topology, &plan), cost());
+            let review = Review { manifest: topology.name.value.as_str(), affected: &services, cost: cost.as_deref() };
+            scope.terminal.result(&plan.to_markdown_with(
+                review,
+                &principals,
+                Some(findings.for_markdown(&findings.all())),
+            ));
         }
     }
     if let Some(path) = &args.output {
@@ -58,6 +66,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         return Err(planning::blocked(&plan));
     }
     planning::refuse_incompatible_state(topology, &plan)?;
+    findings.refuse_incompatible()?;
     if args.detailed_exitcode && plan.is_empty() && plan.is_incomplete() {
         return Err(planning::incomplete("the plan"));
     }

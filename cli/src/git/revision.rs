@@ -4,12 +4,12 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::rc::Rc;
 
 use topology::load::{DirectoryEntry, ProjectFiles};
 
-use super::{check_revision, run};
+use super::{check_revision, command, run};
 use crate::failure::Failure;
 
 /// The most symbolic links in one path, as on Linux.
@@ -21,8 +21,10 @@ const SUBMODULE: &str = "160000";
 #[derive(Debug)]
 pub(crate) struct Revision {
     name: String,
-    /// The directory that paths are relative to, and its path in the repository.
+    /// The directory in which it was opened, and its path in the repository.
     folder: (PathBuf, String),
+    /// The directory of the repository that paths are relative to: empty, or with a final `/`.
+    pub(crate) base: String,
     /// The mode and the object id of each file, by its path in the repository.
     objects: BTreeMap<String, (String, String)>,
     submodules: RefCell<BTreeMap<String, Rc<Revision>>>,
@@ -44,16 +46,18 @@ impl Revision {
     pub(crate) fn open(folder: &Path, revision: &str) -> Result<Self, Failure> {
         let listed = run(folder, &["ls-tree", "-r", "-z", "--full-tree", "--end-of-options", revision])?;
         let prefix = run(folder, &["rev-parse", "--show-prefix"])?;
-        let mut command = Command::new("git");
-        command.current_dir(folder).args(["cat-file", "--batch"]).env("LC_ALL", "C");
+        let mut command = command(folder);
+        command.args(["cat-file", "--batch"]);
         let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
         let mut child = started.map_err(|error| Failure::world("`git` could not be started").because(&error))?;
         let (Some(requests), Some(answers)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(Failure::world("the pipes to `git` could not be opened"));
         };
+        let prefix = String::from_utf8_lossy(&prefix.stdout).trim_end_matches('\n').to_owned();
         Ok(Self {
             name: revision.to_owned(),
-            folder: (folder.to_owned(), String::from_utf8_lossy(&prefix.stdout).trim_end_matches('\n').to_owned()),
+            base: prefix.clone(),
+            folder: (folder.to_owned(), prefix),
             objects: objects(&String::from_utf8_lossy(&listed.stdout)),
             submodules: RefCell::default(),
             child,
@@ -63,7 +67,7 @@ impl Revision {
 
     fn follow(&self, path: &str) -> io::Result<Target> {
         let components = |path: &str| path.rsplit('/').map(str::to_owned).collect::<Vec<_>>();
-        let mut rest = components(&format!("{}{path}", self.folder.1));
+        let mut rest = components(&format!("{}{path}", self.base));
         let (mut done, mut links): (Vec<String>, usize) = (Vec::new(), 0);
         let outside = || io::Error::other("a symbolic link forms a loop or leaves the repository");
         while let Some(component) = rest.pop() {

@@ -36,7 +36,10 @@ pub(crate) fn check_environment(project: &Project, global: &Global) -> Result<()
     let (Some(wanted), Some(topology)) = (&global.env, &project.topology) else {
         return Ok(());
     };
-    project::environment(topology, global)?;
+    // After an error, the environment may be one that is unread.
+    if !project.has_errors() {
+        project::environment(topology, global)?;
+    }
     match state(project)? {
         Some(state) if state.environment != *wanted => {
             Err(Failure::usage(format!("environment `{}` is running, not `{wanted}`", state.environment))

@@ -1,7 +1,6 @@
 //! Identifies where a manifest comes from, so that two manifests of the same name are told apart.
 
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use provision::plan::Origin;
 
@@ -16,7 +15,7 @@ pub(super) fn of(root: &Path) -> Origin {
 }
 
 fn git(root: &Path, words: &[&str]) -> Option<String> {
-    let output = Command::new("git").args(words).current_dir(root).stdin(Stdio::null()).output().ok()?;
+    let output = crate::git::command(root).args(words).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 

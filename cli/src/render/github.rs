@@ -37,7 +37,7 @@ fn line(sources: &Sources, diagnostic: &Diagnostic) -> String {
 }
 
 /// A path relative to the checkout of a workflow, which is how GitHub finds the file from any working directory.
-fn in_workspace(file: &str) -> Option<String> {
+pub(super) fn in_workspace(file: &str) -> Option<String> {
     let workspace = std::fs::canonicalize(std::env::var_os("GITHUB_WORKSPACE")?).ok()?;
     Some(std::fs::canonicalize(file).ok()?.strip_prefix(workspace).ok()?.to_str()?.to_owned())
 }

@@ -21,7 +21,12 @@ pub(crate) struct Style {
 /// All findings, the summary last.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], style: Style) -> String {
     let mut text = String::new();
-    for diagnostic in diagnostics.iter().take(SHOWN) {
+    let mut shown: Vec<&Diagnostic> = diagnostics.iter().collect();
+    if shown.len() > SHOWN {
+        // Warnings must not displace an error.
+        shown.sort_by_key(|diagnostic| std::cmp::Reverse(diagnostic.severity));
+    }
+    for diagnostic in shown.into_iter().take(SHOWN) {
         text += &render_one(sources, diagnostic, style);
         text.push('\n');
     }
@@ -36,19 +41,27 @@ fn render_one(sources: &Sources, diagnostic: &Diagnostic, style: Style) -> Strin
     let theme = if style.color { GraphicalTheme::unicode() } else { GraphicalTheme::unicode_nocolor() };
     let mut handler = GraphicalReportHandler::new_themed(theme).with_width(style.width).with_links(false);
     handler = handler.with_primary_span_start();
-    if let Some(note) = &diagnostic.note {
-        handler = handler.with_footer(format!("  why: {note}"));
-    }
-    let mut text = String::new();
-    // Writing into a String cannot fail, and miette's own errors come from spans outside of the text, which
-    // `Excerpt` clamps; a finding must be readable even then.
-    if handler.render_report(&mut text, &Report::new(sources, diagnostic)).is_err() {
-        text = format!("{}: {}\n", diagnostic.code, diagnostic.message);
+    let (reports, mut text) = (Report::all(sources, diagnostic), String::new());
+    for (index, report) in reports.iter().enumerate() {
+        if let Some(note) = diagnostic.note.as_ref().filter(|_| index + 1 == reports.len()) {
+            handler = handler.with_footer(format!("  why: {note}"));
+        }
+        let mut part = String::new();
+        // Writing into a String cannot fail, and miette's own errors come from spans outside of the text, which
+        // `Excerpt` clamps; a finding must be readable even then.
+        if handler.render_report(&mut part, report).is_err() {
+            return format!("{}: {}\n", diagnostic.code, diagnostic.message);
+        }
+        let rest = part.split_once(CONTINUED).filter(|_| index > 0).and_then(|(_, rest)| rest.split_once('\n'));
+        text += rest.map_or(part.as_str(), |(_, excerpt)| excerpt);
     }
     text
 }
 
-/// A finding in miette's terms. Places in other files than the first one's follow as related excerpts.
+/// The message of a report that continues a finding in another file. Its line is removed, so that the excerpts read as one finding.
+const CONTINUED: &str = "continued";
+
+/// The part of a finding that is in one file, in miette's terms.
 #[derive(Debug)]
 struct Report {
     code: &'static str,
@@ -56,7 +69,6 @@ struct Report {
     message: String,
     help: Option<String>,
     excerpt: Option<Excerpt>,
-    related: Vec<Report>,
 }
 
 #[derive(Debug)]
@@ -66,33 +78,23 @@ struct Excerpt {
 }
 
 impl Report {
-    fn new(sources: &Sources, diagnostic: &Diagnostic) -> Self {
+    /// A report for each file of a finding. The first has the message, and the last has the help.
+    fn all(sources: &Sources, diagnostic: &Diagnostic) -> Vec<Self> {
         let mut files: Vec<FileId> = Vec::new();
         for label in &diagnostic.labels {
             if !files.contains(&label.location.file) {
                 files.push(label.location.file);
             }
         }
-        let mut excerpts = files.into_iter().map(|file| Excerpt::new(sources, diagnostic, file));
-        Self {
-            code: diagnostic.code,
+        let last = files.len().saturating_sub(1);
+        let report = |index: usize| Self {
+            code: if index == 0 { diagnostic.code } else { "" },
             severity: diagnostic.severity,
-            message: diagnostic.message.clone(),
-            help: diagnostic.help.clone(),
-            excerpt: excerpts.next(),
-            related: excerpts.map(Self::elsewhere).collect(),
-        }
-    }
-
-    fn elsewhere(excerpt: Excerpt) -> Self {
-        Self {
-            code: "",
-            severity: Severity::Advice,
-            message: format!("see also {}", excerpt.source.name()),
-            help: None,
-            excerpt: Some(excerpt),
-            related: Vec::new(),
-        }
+            message: if index == 0 { diagnostic.message.clone() } else { CONTINUED.to_owned() },
+            help: diagnostic.help.clone().filter(|_| index == last),
+            excerpt: files.get(index).map(|file| Excerpt::new(sources, diagnostic, *file)),
+        };
+        (0..=last).map(report).collect()
     }
 }
 
@@ -152,12 +154,5 @@ impl miette::Diagnostic for Report {
 
     fn labels(&self) -> Option<Box<dyn Iterator<Item = LabeledSpan> + '_>> {
         self.excerpt.as_ref().map(|excerpt| Box::new(excerpt.labels.iter().cloned()) as Box<dyn Iterator<Item = _>>)
-    }
-
-    fn related<'a>(&'a self) -> Option<Box<dyn Iterator<Item = &'a dyn miette::Diagnostic> + 'a>> {
-        if self.related.is_empty() {
-            return None;
-        }
-        Some(Box::new(self.related.iter().map(|report| report as &dyn miette::Diagnostic)))
     }
 }

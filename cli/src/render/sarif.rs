@@ -1,13 +1,28 @@
 //! Findings as SARIF 2.1.0, which code-scanning services read.
+//!
+//! GitHub rejects a document in which a result has no location, and resolves each URI against the root of the repository.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use schema::Span;
 use serde_json::{Value, json};
 use topology::explain::Rule;
-use topology::source::{Location, Sources};
+use topology::source::{FileId, Location, Sources};
 use topology::{Diagnostic, Severity};
+
+use super::github::in_workspace;
+use crate::git;
+
+/// The paths of the sources that are files, unlike the schemas of a revision or a registry.
+type Paths = BTreeMap<FileId, String>;
 
 /// The document.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], rules: &[&'static Rule]) -> Value {
     let used: Vec<&&Rule> = rules.iter().filter(|rule| diagnostics.iter().any(|d| d.code == rule.code)).collect();
+    let labelled = diagnostics.iter().flat_map(|diagnostic| &diagnostic.labels).map(|label| label.location.file);
+    let files: BTreeSet<FileId> = labelled.chain(sources.iter().map(|(file, _)| file).take(1)).collect();
+    let paths: Paths = files.into_iter().filter_map(|file| Some((file, path(&sources.get(file).name)?))).collect();
     json!({
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
@@ -18,7 +33,7 @@ pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], rules: &[&'s
                 "rules": used.iter().map(|rule| describe(rule)).collect::<Vec<_>>(),
             } },
             "columnKind": "unicodeCodePoints",
-            "results": diagnostics.iter().map(|diagnostic| result(sources, diagnostic)).collect::<Vec<_>>(),
+            "results": diagnostics.iter().map(|diagnostic| result(sources, &paths, diagnostic)).collect::<Vec<_>>(),
         }],
     })
 }
@@ -32,16 +47,28 @@ fn describe(rule: &Rule) -> Value {
     })
 }
 
-fn result(sources: &Sources, diagnostic: &Diagnostic) -> Value {
-    let mut labels = diagnostic.labels.iter();
-    let first = labels.next().map(|label| json!([place(sources, label.location, None)]));
+/// The path of a file in its checkout, or else as it was given; `None` if there is no such file.
+fn path(name: &str) -> Option<String> {
+    let file = Path::new(name).canonicalize().ok()?;
+    let in_repository = || Some(file.strip_prefix(git::working_tree(&file)?).ok()?.to_str()?.to_owned());
+    Some(in_workspace(name).or_else(in_repository).unwrap_or_else(|| name.to_owned()))
+}
+
+/// A finding without a location in a file is placed at the start of the first file, which for a project is the manifest.
+fn result(sources: &Sources, paths: &Paths, diagnostic: &Diagnostic) -> Value {
+    let mut labels = diagnostic.labels.iter().filter(|label| paths.contains_key(&label.location.file));
+    let start = || {
+        let file = paths.keys().copied().chain(sources.iter().map(|(file, _)| file)).next()?;
+        Some(Location { file, span: Span::default() })
+    };
+    let first = labels.next().map(|label| label.location).or_else(start);
     json!({
         "ruleId": topology::alias::stable_code(diagnostic.code),
         "level": level(diagnostic.severity),
         "message": { "text": message(diagnostic) },
-        "locations": first.unwrap_or_else(|| json!([])),
+        "locations": first.iter().map(|location| place(sources, paths, *location, None)).collect::<Vec<_>>(),
         "relatedLocations":
-            labels.map(|label| place(sources, label.location, Some(&label.text))).collect::<Vec<_>>(),
+            labels.map(|label| place(sources, paths, label.location, Some(&label.text))).collect::<Vec<_>>(),
     })
 }
 
@@ -58,11 +85,12 @@ fn level(severity: Severity) -> &'static str {
     }
 }
 
-fn place(sources: &Sources, location: Location, text: Option<&str>) -> Value {
+fn place(sources: &Sources, paths: &Paths, location: Location, text: Option<&str>) -> Value {
+    let path = paths.get(&location.file).unwrap_or(&sources.get(location.file).name);
     let (start, end) = (sources.line_column(location), sources.end_line_column(location));
     let mut value = json!({
         "physicalLocation": {
-            "artifactLocation": { "uri": lsp::uri::encoded(&sources.get(location.file).name) },
+            "artifactLocation": { "uri": lsp::uri::encoded(path) },
             "region": {
                 "startLine": start.line,
                 "startColumn": start.column,

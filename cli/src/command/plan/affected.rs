@@ -7,8 +7,15 @@ use provision::claims::Claimed;
 use topology::Topology;
 use topology::ir::{Granted, Side};
 
-/// A phrase for each service that uses a changed topic or schema, and for each principal whose topics or ACLs change.
-pub(super) fn list(topology: &Topology, plan: &Plan) -> Vec<String> {
+/// A phrase for each affected party.
+pub(super) struct Affected {
+    /// The services that use a changed topic or schema.
+    pub(super) services: Vec<String>,
+    /// The principals whose topics or ACLs change.
+    pub(super) principals: Vec<String>,
+}
+
+pub(super) fn list(topology: &Topology, plan: &Plan) -> Affected {
     let changed = plan.changed_resources();
     let topics = changed_topics(topology, &changed);
     let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -22,6 +29,7 @@ pub(super) fn list(topology: &Topology, plan: &Plan) -> Vec<String> {
             affected.entry(format!("Service `{}`", service.name)).or_default().insert(format!("{verb} `{topic}`"));
         }
     }
+    let services = phrases(std::mem::take(&mut affected));
     for (principal, topic) in granted(topology, &topics) {
         affected.entry(format!("Principal `{principal}`")).or_default().insert(format!("has access to `{topic}`"));
     }
@@ -30,6 +38,10 @@ pub(super) fn list(topology: &Topology, plan: &Plan) -> Vec<String> {
             affected.entry(format!("Principal `{}`", acl.principal)).or_default().insert("its ACLs change".into());
         }
     }
+    Affected { services, principals: phrases(affected) }
+}
+
+fn phrases(affected: BTreeMap<String, BTreeSet<String>>) -> Vec<String> {
     affected.into_iter().map(|(who, how)| format!("{who}: {}", Vec::from_iter(how).join(", "))).collect()
 }
 

@@ -7,9 +7,11 @@ mod registered;
 use schema::compatibility::{Level, Older, Policy, check};
 use schema::{Document, Strictness};
 use serde_json::json;
-use topology::compatibility::{Audience, Promise, Texts, findings};
+use topology::compatibility::{
+    Audience, FEWER_PARTITIONS, Promise, RENAMED_WITHOUT_WAS, SHORTER_RETENTION, Texts, findings,
+};
 use topology::source::Sources;
-use topology::{Diagnostic, Severity};
+use topology::{Diagnostic, POLICY_VIOLATION, Severity};
 
 use super::text::{self, Text};
 use crate::args::{CheckAgainst, LintFormat, SchemaCheckArgs};
@@ -96,9 +98,11 @@ fn compared(args: &SchemaCheckArgs, level: Level, old: (&Text, &Document), new: 
 /// Every schema of the manifest against a revision. What else is wrong with the project is for `lint`, errors aside.
 fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
     let mut project = Project::load(&scope.global)?;
-    project.checked(scope.terminal)?;
-    project.diagnostics.clear();
+    project.diagnostics.retain(|found| found.severity == Severity::Error && found.code != POLICY_VIOLATION);
     let promise = Promise { level: args.level.map(Level::from), policy: args.policy.map(Policy::from) };
     baseline::add_findings(&mut project, revision, promise)?;
+    project
+        .diagnostics
+        .retain(|found| ![FEWER_PARTITIONS, SHORTER_RETENTION, RENAMED_WITHOUT_WAS].contains(&found.code));
     Ok(Checked { sources: project.sources, diagnostics: project.diagnostics, level: None })
 }

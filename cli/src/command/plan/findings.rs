@@ -1,0 +1,97 @@
+//! Collects the findings that accompany a plan: those of `lint`, of `--against`, and of the comparison with the registered schemas.
+
+use provision::render::Findings;
+use topology::compatibility::Promise;
+use topology::name::EnvironmentName;
+use topology::source::Sources;
+use topology::{Diagnostic, Severity};
+
+use crate::args::{PlanArgs, PlanFormat};
+use crate::baseline;
+use crate::command::Scope;
+use crate::failure::Failure;
+use crate::planning::{self, Compared};
+use crate::project::Project;
+use crate::terminal::Terminal;
+
+pub(super) struct PlanFindings<'p> {
+    project: &'p Project,
+    args: &'p PlanArgs,
+    /// The project's sources, and the earlier schemas that findings point into.
+    sources: Sources,
+    /// The findings of `--against`.
+    since_revision: Vec<Diagnostic>,
+    /// The findings about registered schemas that `--against` does not have.
+    since_registered: Vec<Diagnostic>,
+    /// The values of manifest tests that do not match their topics. Only the Markdown plan shows them.
+    invalid_tests: Vec<Diagnostic>,
+}
+
+impl<'p> PlanFindings<'p> {
+    /// The findings that need no cluster.
+    pub(super) fn of(project: &'p Project, args: &'p PlanArgs) -> Result<Self, Failure> {
+        let mut sources = project.sources.clone();
+        let since_revision = match &args.against {
+            Some(revision) => baseline::compare(project, revision, Promise::default(), &mut sources)?,
+            None => Vec::new(),
+        };
+        let invalid_tests = match project.topology.as_ref().filter(|_| args.format == PlanFormat::Markdown) {
+            Some(topology) => operate::testing::validate(&topology.with_environment(None))?,
+            None => Vec::new(),
+        };
+        Ok(Self { project, args, sources, since_revision, since_registered: Vec::new(), invalid_tests })
+    }
+
+    pub(super) fn add_registered(&mut self, compared: &Compared) {
+        let mut found = planning::schema_findings(self.project, compared, &mut self.sources);
+        let location = |finding: &Diagnostic| finding.labels.first().map(|label| label.location);
+        found.retain(|new| {
+            let is_same = |old: &Diagnostic| {
+                (old.severity, &old.message, location(old)) == (new.severity, &new.message, location(new))
+            };
+            !self.since_revision.iter().any(is_same)
+        });
+        self.since_registered = found;
+    }
+
+    /// Shows the findings about changes on stderr.
+    pub(super) fn show_changes(&self, terminal: Terminal) {
+        terminal.findings(&self.sources, &[&self.since_revision[..], &self.since_registered].concat());
+    }
+
+    /// Shows the findings of a manifest whose errors prevent a plan. A review needs them most then.
+    pub(super) fn show_without_plan(&self, scope: &Scope) {
+        self.show_changes(scope.terminal);
+        let Some(topology) = self.project.topology.as_ref().filter(|_| self.args.format == PlanFormat::Markdown) else {
+            return;
+        };
+        // An error can hide the environment from the topology, but the marker of the comment must still name it.
+        let environment: Option<EnvironmentName> = match &scope.global.env {
+            Some(name) => name.parse().ok(),
+            None => topology.environment(None).map(|default| default.name.clone()),
+        };
+        if let Some(environment) = environment {
+            scope.terminal.result(&self.for_markdown(&self.all()).without_plan(&topology.name.value, &environment));
+        }
+    }
+
+    /// Every finding; those about changes come first.
+    pub(super) fn all(&self) -> Vec<Diagnostic> {
+        [&self.since_revision[..], &self.since_registered, &self.project.diagnostics, &self.invalid_tests].concat()
+    }
+
+    pub(super) fn for_markdown<'a>(&'a self, diagnostics: &'a [Diagnostic]) -> Findings<'a> {
+        Findings { sources: &self.sources, diagnostics, revision: self.args.against.as_deref() }
+    }
+
+    /// Fails if the comparison with the revision has an error, as `lint --against` does.
+    pub(super) fn refuse_incompatible(&self) -> Result<(), Failure> {
+        match &self.args.against {
+            Some(revision) if self.since_revision.iter().any(|finding| finding.severity == Severity::Error) => {
+                Err(Failure::findings(format!("the manifest is not compatible with revision `{revision}`"))
+                    .help("resolve the errors above, then plan again"))
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! What a review sees: `lint --against` in hooks and after moves, SARIF, and the findings in the Markdown plan.
+
+use std::fs;
+use std::path::Path;
+
+use broker::Cluster;
+use serde_json::Value;
+use tempfile::TempDir;
+use topology_tests::owners::Team;
+use topology_tests::{binary, project};
+
+use crate::folder::{committed, folder, git, write};
+
+const MANIFEST: &str = "\
+topology: meters
+version: 1
+schemas: { reading: { file: reading.avsc, compatibility: full } }
+topics: { readings: { key: string, value: reading, partitions: 4, retention: 35d } }
+producers: { gateway: { topics: [readings], external: true } }
+consumers: { monitor: { topics: [readings], external: true } }
+";
+
+const READING: &str = r#"{"type": "record", "name": "Reading", "fields": [{"name": "id", "type": "string"},
+  {"name": "voltage", "type": "double", "default": 230.0}]}"#;
+
+const ALIASED: &str = r#""volts", "aliases": ["voltage"]"#;
+const AGAINST: [&str; 5] = ["lint", "--against", "HEAD", "--format", "json"];
+const NONE: [&str; 0] = [];
+
+/// A repository whose project is in the directory `kafka`.
+fn repository() -> TempDir {
+    let repository = folder(&[("kafka/topology.yaml", MANIFEST), ("kafka/reading.avsc", READING)]);
+    committed(repository.path());
+    repository
+}
+
+/// One field of each finding of `lint --against HEAD`, sorted.
+fn findings(project: &Path, field: &str, variables: &[(&str, &str)]) -> Vec<String> {
+    let outcome = binary::run_with(project, &AGAINST, variables);
+    let report: Value = serde_json::from_str(&outcome.stdout).unwrap_or_else(|_| panic!("{}", outcome.transcript()));
+    let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
+    let mut texts: Vec<String> = findings.map(|finding| finding[field].as_str().unwrap_or_default().into()).collect();
+    texts.sort();
+    texts
+}
+
+fn codes(project: &Path) -> Vec<String> {
+    findings(project, "code", &[])
+}
+
+fn break_schema(project: &Path) {
+    write(project, "reading.avsc", &READING.replace("string", "long"));
+}
+
+#[test]
+fn against_works_with_the_variables_of_a_git_hook() {
+    let repository = repository();
+    git(repository.path(), &["worktree", "add", "--quiet", "linked"]);
+    let linked = repository.path().join(".git/worktrees/linked");
+    let hooks = [
+        ("linked/kafka", vec![("GIT_DIR", linked.to_str().expect("it is UTF-8"))]),
+        ("kafka", vec![("GIT_DIR", ".git"), ("GIT_WORK_TREE", "."), ("GIT_INDEX_FILE", ".git/index")]),
+    ];
+    for (directory, variables) in hooks {
+        let project = repository.path().join(directory);
+        assert_eq!(findings(&project, "code", &variables), NONE);
+        break_schema(&project);
+        assert!(findings(&project, "code", &variables).contains(&"TYPE_MISMATCH".to_owned()), "{directory}");
+    }
+}
+
+#[test]
+fn against_follows_a_project_that_has_moved() {
+    let repository = repository();
+    let project = repository.path().join("streaming");
+    fs::rename(repository.path().join("kafka"), &project).expect("the directory is writable");
+    assert_eq!(codes(&project), NONE);
+    write(&project, "topology.yaml", &MANIFEST.replace("meters", "grid").replace("partitions: 4", "partitions: 2"));
+    assert!(codes(&project).contains(&"topic::fewer-partitions".to_owned()), "it is found by its topics");
+    fs::rename(project.join("topology.yaml"), project.join("grid.yml")).expect("the directory is writable");
+    break_schema(&project);
+    let found = binary::run(&project, &["lint", "--manifest", "grid.yml", "--against", "HEAD"]).expect_code(1).stderr;
+    assert!(found.contains("HEAD:kafka/reading.avsc") && !found.contains("Advice"), "{found}");
+}
+
+#[test]
+fn against_accepts_a_new_project_and_a_first_commit() {
+    let (repository, empty) = (repository(), folder(&[]));
+    git(empty.path(), &["init", "--quiet"]);
+    for project in [repository.path().join("copy"), empty.path().to_owned()] {
+        write(&project, "topology.yaml", MANIFEST);
+        break_schema(&project);
+        let said = binary::run(&project, &["lint", "--against", "HEAD"]).expect_code(0).stderr;
+        assert!(said.contains("the project is new since revision `HEAD`"), "{said}");
+    }
+}
+
+#[test]
+fn an_error_hides_no_finding_of_the_comparison() {
+    let repository = repository();
+    let project = repository.path().join("kafka");
+    break_schema(&project);
+    let policy = "policies: { owned: { reason: On-call needs a contact., topics: { require: [owner] } } }\n";
+    write(&project, "topology.yaml", &format!("{}{policy}", MANIFEST.replace("retention: 35d", "retension: 1h")));
+    let mut found = codes(&project);
+    found.dedup();
+    assert_eq!(found, ["TYPE_MISMATCH", "manifest::unknown-key", "policy::violation", "topic::shorter-retention"]);
+}
+
+#[test]
+fn many_warnings_do_not_displace_an_error() {
+    let topics: Vec<String> = (0..120).map(|number| format!("unused-{number}: {{ value: string }}")).collect();
+    let folder =
+        project::manifest(&format!("topology: shop\nversion: 1\ntopics: {{ {} }}\ncolour: blue\n", topics.join(", ")));
+    let said = binary::run(folder.path(), &["lint"]).expect_code(1).stderr;
+    assert!(said.contains("manifest::unknown-key") && said.contains("21 more"), "{said}");
+}
+
+#[test]
+fn a_syntax_error_is_not_reported_as_a_missing_environment() {
+    let folder =
+        project::manifest("topology: shop\nversion: 1\nenvironments:\n  prod:\n\tcluster: { provider: embedded }\n");
+    for command in [&["lint"][..], &["plan"], &["topic", "tail", "orders"]] {
+        let said = binary::run(folder.path(), &[command, &["--env", "prod"]].concat()).expect_code(1).stderr;
+        assert!(said.contains("yaml::syntax") && !said.contains("no environment"), "{said}");
+    }
+}
+
+#[test]
+fn a_renamed_field_gets_one_piece_of_advice_and_an_order() {
+    let repository = repository();
+    let project = repository.path().join("kafka");
+    let moved = r#"{"type": "record", "name": "Reading", "fields": [{"name": "voltages", "type": "double", "default": 230.0},
+      {"name": "id", "type": "string"}]}"#;
+    for guessed in [&READING.replace("voltage", "volts"), moved] {
+        write(&project, "reading.avsc", guessed);
+        assert_eq!(codes(&project), ["FIELD_RENAMED"], "{guessed}");
+    }
+    write(&project, "reading.avsc", &READING.replace("\"voltage\"", ALIASED));
+    let order = "the change to subject `readings-value` must be deployed to monitor before gateway";
+    let renamed = "field `voltage` is renamed to `volts`, so the old schema reads its default from new data";
+    assert_eq!(findings(&project, "message", &[]), [renamed, order]);
+    write(&project, "topology.yaml", &MANIFEST.replace("full", "backward"));
+    assert_eq!(findings(&project, "message", &[]), [order]);
+}
+
+#[test]
+fn every_sarif_result_is_in_a_file_of_the_checkout() {
+    let repository =
+        folder(&[("kafka/topology.yaml", &format!("{MANIFEST}typo: 1\n")), ("kafka/reading.avsc", READING)]);
+    committed(repository.path());
+    let project = repository.path().join("kafka");
+    write(&project, "topology.yaml", MANIFEST);
+    break_schema(&project);
+    for (command, workspace) in [("lint --against HEAD", ".."), ("schema check --against git:HEAD", "missing")] {
+        let words: Vec<&str> = command.split(' ').chain(["--format", "sarif"]).collect();
+        let sarif = binary::run_with(&project, &words, &[("GITHUB_WORKSPACE", workspace)]).expect_code(1).stdout;
+        assert!(!sarif.contains("HEAD%3A"), "{sarif}");
+        let sarif: Value = serde_json::from_str(&sarif).expect("SARIF is JSON");
+        let results = sarif["runs"][0]["results"].as_array().expect("it lists results").iter();
+        let mut files: Vec<_> =
+            results.map(|result| &result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]).collect();
+        files.dedup();
+        assert_eq!(files, ["kafka/topology.yaml", "kafka/reading.avsc"], "{command}");
+    }
+}
+
+#[test]
+fn the_markdown_plan_has_every_finding_and_the_deployment_order() {
+    let repository = repository();
+    let project = repository.path().join("kafka");
+    let up = binary::run(&project, &["up", "--detach", "--wait", "--any-port", "--no-console"]);
+    write(&project, "reading.avsc", &READING.replace("\"voltage\"", ALIASED));
+    write(&project, "topology.yaml", &MANIFEST.replace("35d }", "1h }, spare: { value: string }"));
+    let alone = binary::run(&project, &["plan", "--format", "markdown"]);
+    let compared = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]);
+    binary::run(&project, &["down"]).expect_code(0);
+    up.expect_code(0);
+
+    let (alone, compared) = (alone.expect_code(0).stdout, compared.expect_code(0).stdout);
+    for part in
+        ["#### Deployment order (1)", "monitor before gateway", "FIELD_RENAMED", "topic::unused", "services (2)"]
+    {
+        assert!(alone.contains(part) && compared.contains(part), "{part}: {alone}{compared}");
+    }
+    let messages = findings(&project, "message", &[]);
+    assert_eq!(messages.len(), 4, "{messages:?}");
+    assert!(messages.iter().all(|message| compared.matches(message).count() == 1), "{messages:?}: {compared}");
+}
+
+#[test]
+fn the_markdown_plan_of_a_manifest_with_errors_has_its_findings() {
+    let repository = repository();
+    let project = repository.path().join("kafka");
+    write(&project, "topology.yaml", &MANIFEST.replace("partitions: 4", "partitions: 2, colour: blue"));
+    let comment = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]).expect_code(1).stdout;
+    assert!(comment.starts_with("<!-- topology-plan: meters local -->\n"), "{comment}");
+    assert!(comment.contains("manifest::unknown-key") && comment.contains("topic::fewer-partitions"), "{comment}");
+}
+
+#[test]
+fn plan_against_fails_like_lint_and_counts_services_and_principals_apart() {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let declared = "topics: { notes: { value: string } }\nproducers: { web: { topics: [notes] } }\n\
+                    access: { grants: [{ principal: \"User:audit\", read: [notes] }] }\n";
+    let team = Team::new("desk", &servers, declared);
+    committed(team.folder());
+    team.declare(&declared.replace("string", "long"));
+    let parts = ["topic::format-changed", "Affected services (1)", "Affected principals ("];
+    team.says(&["plan", "--format", "markdown", "--against", "HEAD"], 1, &parts);
+}
+
+#[test]
+fn the_workflow_of_a_new_project_runs_the_tests_of_the_manifest() {
+    let directory = folder(&[]);
+    binary::run(directory.path(), &["new", "shop"]).expect_code(0);
+    let project = directory.path().join("shop");
+    let workflow = fs::read_to_string(project.join(".github/workflows/ci.yml")).expect("the workflow exists");
+    let step =
+        workflow.lines().find_map(|line| line.trim().strip_prefix("run: topology test")).expect("it has the step");
+    // The new project has no tests yet, and its workflow must pass.
+    binary::run(&project, &["test"].into_iter().chain(step.split_whitespace()).collect::<Vec<_>>()).expect_code(0);
+    binary::run(&project, &["test"]).expect_code(2);
+}
+
+#[test]
+fn a_plan_that_creates_acls_on_strimzi_says_that_they_do_not_last() {
+    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
+    let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let cluster = builder.start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let team =
+        Team::new("desk", &servers, "access: { acls: [{ principal: \"User:audit\", allow: read, topic: notes }] }\n");
+    assert!(!binary::run(team.folder(), &["plan"]).expect_code(0).stdout.contains("User Operator"));
+    project::edit(&team.folder().join("topology.yaml"), "registry: none", "registry: none, profile: strimzi");
+    team.says(&["plan"], 0, &["User Operator deletes ACLs"]);
+}
