@@ -46,7 +46,10 @@ impl PendingResults {
             return changelog_ids.to_owned();
         }
         let mut metadata = format!("{changelog_ids}{PENDING_LABEL}");
-        for (topic, holder) in &self.holders {
+        // The entries of sinks come first, because an incomplete list still protects each store by its changelog id.
+        let mut holders = Vec::from_iter(&self.holders);
+        holders.sort_by_key(|(topic, _)| topic.ends_with("-changelog"));
+        for (topic, holder) in holders {
             let entry = format!("{topic}:{holder},");
             if metadata.len() + entry.len() + TRUNCATED.len() > MAX_LENGTH {
                 return metadata + TRUNCATED;

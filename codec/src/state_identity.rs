@@ -156,6 +156,10 @@ impl StateIdentity {
                 dependency.properties.extend(used.flat_map(SettingValue::properties));
             }
             dependency.properties.extend(reachable.properties().into_iter().chain(functions.glob_imports()));
+            // Only properties that both identities have are compared, and an item can replace a name from a glob import.
+            if functions.has_glob_imports() {
+                dependency.properties.entry("the code in `functions`".to_owned()).or_insert_with(|| digest([""; 0]));
+            }
         }
         self
     }

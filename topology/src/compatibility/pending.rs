@@ -70,7 +70,31 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let finding = Diagnostic::error(STATE_CHANGED, format!("processor `{name}` would lose results: {reason}"));
         Some(finding.label(service.declared, "this flow has changed").note(note).help(help))
     };
-    new.processors().filter_map(finding).collect()
+    let removed = old.processors().filter(|(_, before)| before.has_state() && predecessor(new, before).is_none());
+    let taken_over = removed.filter_map(|earlier| taken_over((new, old), earlier, &with_new_writer));
+    new.processors().filter_map(finding).chain(taken_over).collect()
+}
+
+/// The finding for a removed processor whose sink an existing one writes now. A new processor would process all records again.
+fn taken_over(
+    (new, old): (&Topology, &Topology),
+    (earlier, before): (&Service, &Processor),
+    with_new_writer: &BTreeSet<String>,
+) -> Option<Diagnostic> {
+    let recorded = old.pending_results(earlier, before).holders;
+    new.processors().filter(|(_, processor)| predecessor(old, processor).is_some()).find_map(|(service, processor)| {
+        let mut own = PendingResults { holders: BTreeSet::new(), ..new.pending_results(service, processor) };
+        own.outputs.retain(|topic| with_new_writer.contains(topic));
+        let reason = own.stranded_among(recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str())))?;
+        let message = format!("removing processor `{}` would lose results: {reason}", earlier.name);
+        let help = format!(
+            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}`, run `topology apply`, and {}",
+            own.remedy()
+        );
+        let finding =
+            Diagnostic::error(STATE_CHANGED, message).label(service.declared, "this processor writes that topic now");
+        Some(finding.note("It does not take over the state. Neither `plan` nor the services detect this.").help(help))
+    })
 }
 
 /// The names of the topics that a processor writes, and did not write at the earlier revision.

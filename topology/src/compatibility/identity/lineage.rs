@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use codec::state_identity::{digest, tokens};
+use codec::state_identity::{digest, references, tokens};
 
 use super::{Analysis, Renames, function_name, identifier};
 use crate::expression::Expression;
@@ -135,6 +135,11 @@ impl<'a, 't> Lineage<'a, 't> {
             _ if only_forwards => return self.inputs(id, need),
             _ if keeps_key => return self.inputs(id, need),
             (Operation::Suppress { .. }, Need::Values) => (stage.origin().to_string(), need),
+            (Operation::KeyBy { key: mapping @ Mapping::Expression(key), into }, Need::Keys)
+                if self.follows_new_keys && reads_only_key(key) =>
+            {
+                (self.mapping(id, mapping, into.value), Need::Keys)
+            }
             (Operation::Map { mapping, into }, Need::Values) | (Operation::KeyBy { key: mapping, into }, _) => {
                 (self.mapping(id, mapping, into.value), Need::Values)
             }
@@ -219,4 +224,11 @@ pub(super) fn parts(outcome: &Outcome) -> impl Iterator<Item = Option<&Expressio
         Outcome::Shared(_) => [None; 5],
     };
     parts.into_iter()
+}
+
+/// Whether an expression reads nothing of a row's value.
+fn reads_only_key(expression: &Expression) -> bool {
+    references(&tokens(&expression.text))
+        .iter()
+        .all(|(name, is_called)| *is_called || matches!(*name, "key" | "window"))
 }

@@ -111,12 +111,38 @@ fn lint_finds_a_sink_that_moves_to_another_processor() {
 }
 
 #[test]
+fn lint_finds_a_sink_that_outlives_its_processor() {
+    let second = "  second: { flow: { s: { source: middle }, held: { from: s, suppress: 1m }, out: { from: held, sink: events } } }\n";
+    let old = loaded(&(flow("s: { to_stream: a }", "middle") + second));
+    let found = findings(
+        &loaded(&flow("s: { to_stream: a }\nheld: { from: s, suppress: 1m }", "events")),
+        &old,
+        &[Severity::Error],
+    );
+    assert!(matches!(&found[..], [error] if error.contains("removing processor `second`")), "{found:?}");
+    assert_eq!(findings(&loaded(&flow("s: { to_stream: a }", "middle")), &old, &[Severity::Error]), [""; 0]);
+}
+
+#[test]
+fn a_map_can_change_before_a_key_that_does_not_read_it() {
+    let with = |map: &str| {
+        loaded(&flow(
+            &format!("m: {{ from: a, map: {map}, into: long }}\nk: {{ from: m, key_by: key.to_uppercase() }}"),
+            "rows",
+        ))
+    };
+    assert_eq!(findings(&with("event + 1"), &with("event + 2"), &[Severity::Error]), [""; 0]);
+}
+
+#[test]
 fn a_glob_import_is_compared_if_an_expression_can_use_it() {
     for (predicate, is_refused) in [("event < MAX as i64", true), ("event < 5", false)] {
         let manifest = flow(&format!("f: {{ from: a, filter: {predicate} }}"), "rows");
         let with = |import: &str| load(&manifest, &|text| text.replace("mod scale;", import));
         let found = findings(&with("pub use std::i16::*;"), &with("pub use std::i32::*;"), &[Severity::Error]);
         assert_eq!(found.iter().any(|error| error.contains("a glob import")), is_refused, "{found:?}");
+        let found = findings(&with("pub use std::i32::MAX;"), &with("pub use std::i16::*;"), &[Severity::Error]);
+        assert_eq!(!found.is_empty(), is_refused, "{found:?}");
     }
 }
 
