@@ -2,6 +2,7 @@
 //!
 //! An `allow` entry covers the declaration that contains it, everything nested in it, the files that it names or includes,
 //! and its overrides in environments. An entry that matches no finding is reported itself, because the finding was fixed or has moved.
+//! One file cannot suppress the findings of another that it does not control, and only the root manifest can allow a crossed boundary.
 
 use std::collections::BTreeMap;
 use std::iter::successors;
@@ -9,6 +10,7 @@ use std::iter::successors;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{Allowance, Overrides, Topology};
+use crate::lint::BOUNDARY;
 use crate::source::{FileId, Location};
 
 const UNUSED: Rule = Rule {
@@ -46,23 +48,23 @@ pub(crate) fn settle(
         for allowance in &covering {
             is_used[*allowance] = true;
         }
-        if covering.is_empty() {
+        if covering.is_empty() || !scopes.all_files_agree(&finding, &covering) {
             kept.push(finding);
         }
     }
     let unused = topology.allowances.iter().zip(is_used).filter(|(_, is_used)| !is_used);
     let unused = unused.filter(|(allowance, _)| was_looked_for(&allowance.code.value));
-    let unused: Vec<_> = unused.map(|(allowance, _)| unneeded(allowance, &kept)).collect();
+    let unused: Vec<_> = unused.map(|(allowance, _)| unneeded(topology, allowance, &kept)).collect();
     kept.extend(unused);
     kept
 }
 
 /// The allowances by what they allow, so that thousands of findings are settled quickly.
 struct Scopes<'t> {
+    topology: &'t Topology,
     by_code: BTreeMap<&'t str, Vec<(usize, &'t Allowance)>>,
     /// The files of schemas, each with the place of the entry that names it.
     schemas: BTreeMap<FileId, Vec<Location>>,
-    includes: &'t BTreeMap<FileId, Location>,
     /// The entries of environments, each with the name of the topic or service that it overrides.
     overrides: BTreeMap<Location, Location>,
 }
@@ -83,7 +85,14 @@ impl<'t> Scopes<'t> {
             overrides.extend(topics.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
             overrides.extend(services.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
         }
-        Self { by_code, schemas, includes: &topology.includes, overrides }
+        Self { topology, by_code, schemas, overrides }
+    }
+
+    /// Whether every file that names the schema file of a finding has one of these allowances, or is controlled by one that has.
+    fn all_files_agree(&self, finding: &Diagnostic, covering: &[usize]) -> bool {
+        let entries = finding.labels.first().and_then(|label| self.schemas.get(&label.location.file));
+        let files = || covering.iter().map(|position| self.topology.allowances[*position].scope.file);
+        entries.into_iter().flatten().all(|entry| files().any(|file| self.topology.controls(file, entry.file)))
     }
 
     /// The allowances in whose entry a finding stands. The first place of a finding is the one that it is about.
@@ -97,16 +106,31 @@ impl<'t> Scopes<'t> {
         let declared = self.schemas.get(&label.location.file).map_or(&[][..], Vec::as_slice);
         let entry = self.overrides.range(..=label.location).next_back();
         let overridden = entry.filter(|(entry, _)| entry.contains(label.location)).map(|(_, declared)| declared);
-        let including = |place: &'_ Location| successors(Some(*place), |place| self.includes.get(&place.file).copied());
+        let including =
+            |place: &'_ Location| successors(Some(*place), |place| self.topology.includes.get(&place.file).copied());
         let places: Vec<Location> =
             declared.iter().chain([&label.location]).chain(overridden).flat_map(including).collect();
-        let covers = |allowance: &Allowance| places.iter().any(|place| allowance.scope.contains(*place));
+        let covers = |allowance: &Allowance| {
+            !is_misplaced(self.topology, allowance) && places.iter().any(|place| allowance.scope.contains(*place))
+        };
         allowances.iter().filter(|(_, allowance)| covers(allowance)).map(|(position, _)| *position).collect()
     }
 }
 
-fn unneeded(allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
+/// Whether an entry allows a crossed boundary anywhere but at the top level of the root manifest.
+fn is_misplaced(topology: &Topology, allowance: &Allowance) -> bool {
+    allowance.code.value == BOUNDARY && !allowance.scope.contains(topology.name.location)
+}
+
+fn unneeded(topology: &Topology, allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
     let code = &allowance.code;
+    if is_misplaced(topology, allowance) {
+        return UNUSED
+            .finding(format!("`{code}` can be allowed only at the top level of the root manifest"))
+            .label(code.location, "this has no effect")
+            .note("A file cannot widen its own boundary.")
+            .help("remove the `allow` entry, and ask for an entry in `delegations` of the root manifest");
+    }
     let finding = UNUSED
         .finding(format!("`{code}` is allowed here, but no such finding is reported"))
         .label(code.location, "unused `allow` entry")

@@ -47,6 +47,11 @@ impl Findings {
         }
     }
 
+    /// The findings so far that have this code, to improve them with what became known later.
+    pub(crate) fn with_code(&mut self, code: &str) -> impl Iterator<Item = &mut Diagnostic> {
+        self.list.iter_mut().filter(move |finding| finding.code == code)
+    }
+
     /// Marks a secret in the source, so that no finding shows it.
     pub(crate) fn conceal(&mut self, place: Location) {
         self.concealed.push(place);

@@ -6,7 +6,9 @@
 //! [`MANIFEST`] is the root. The submodules define one section each.
 
 pub(crate) mod access;
+pub(crate) mod delegation;
 pub(crate) mod environment;
+pub(crate) mod internal;
 pub(crate) mod policy;
 pub(crate) mod schema;
 pub(crate) mod service;
@@ -217,7 +219,7 @@ const ACCESS: Key = key(
 const POLICIES: Key = key(
     "policies",
     Type::Map(MapKey::Declaration(Symbol::Policy), &Type::Mapping(&policy::POLICY)),
-    "Rules that topics, services and schemas must follow.",
+    "Rules that topics, services, schemas, ACLs and included files must follow.",
 );
 
 /// The root of a manifest.
@@ -232,6 +234,7 @@ pub const MANIFEST: Shape = Shape {
             "The source of the runtime crates. Default: `vendored`, which copies them to `generated/`.",
         ),
         INCLUDE,
+        delegation::DELEGATIONS,
         ALLOW,
         ENVIRONMENTS,
         key("defaults", Type::Mapping(&topic::DEFAULTS), "Default settings for the topics of all files."),

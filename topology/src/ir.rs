@@ -9,10 +9,13 @@ mod environment;
 mod authentication;
 mod layers;
 mod policy;
+mod value_rule;
+mod boundary;
 mod user;
 mod quota;
 mod contract;
 mod failure;
+mod internal;
 mod service;
 mod setting;
 mod workload;
@@ -53,6 +56,7 @@ pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Resul
 pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
 };
+pub(crate) use boundary::{Action, Boundaries, DelegatedScope, Delegation};
 pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
 pub use context::RecordContext;
 pub use contract::{
@@ -68,6 +72,7 @@ pub use expressions::ExpressionRole;
 pub(crate) use failure::written_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
+pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub use part::{FlowRole, FlowTopic, Input, Part};
@@ -91,6 +96,7 @@ pub use test::{
 pub use time_zone::TimeZone;
 pub use traffic::{Budget, Traffic};
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};
+pub use value_rule::{Property, ValueRule};
 pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
 
 /// A whole event-driven system.
@@ -100,7 +106,7 @@ pub struct Topology {
     pub name: Spanned<TopologyName>,
     /// The source of the runtime for generated services.
     pub runtime: RuntimeSource,
-    /// The included files, each with the entry of `include` that names it.
+    /// The included files, each with the entry of `include` that names it, in the file that controls it.
     pub includes: BTreeMap<FileId, Location>,
     /// The clusters that it can run on; never empty, the first is the default.
     pub environments: Vec<Environment>,
@@ -122,6 +128,10 @@ pub struct Topology {
     pub budget: Option<Budget>,
     /// The policies.
     pub policies: Vec<Policy>,
+    /// The principals that exemptions name, each once.
+    pub(crate) exempt_principals: Vec<Spanned<String>>,
+    /// The files, and what they may do to each other's declarations.
+    pub(crate) boundaries: Arc<Boundaries>,
     /// The findings that the manifest allows.
     pub allowances: Vec<Allowance>,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.

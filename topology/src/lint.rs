@@ -9,6 +9,7 @@ mod usage;
 mod environments;
 mod topics;
 mod external;
+mod internal;
 mod replication;
 mod config;
 mod services;
@@ -34,6 +35,7 @@ mod json;
 mod expression;
 mod access;
 mod budget;
+mod boundary;
 mod policy;
 #[cfg(test)]
 mod tests;
@@ -42,6 +44,7 @@ use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
 use crate::ir::{Date, Topic, Topology};
 
+pub(crate) use boundary::BOUNDARY;
 pub(crate) use config::{keys as config_keys, needs_external_cluster, refusal};
 pub(crate) use environments::merged;
 pub use policy::POLICY_VIOLATION;
@@ -69,6 +72,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         environments::check(view, topology, &mut findings);
         topics::check(view, &mut findings);
         external::check(view, &mut findings);
+        internal::check(view, &mut findings);
         replication::check(view, &mut findings);
         config::check(view, &mut findings);
         services::check(view, &mut findings);
@@ -83,6 +87,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         policies.check(view, &mut findings);
         findings
     }));
+    policies.check_boundaries(topology, &mut findings);
     policies.finish(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);
@@ -109,6 +114,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         environments::RULES,
         topics::RULES,
         external::RULES,
+        internal::RULES,
         replication::RULES,
         config::RULES,
         services::RULES,

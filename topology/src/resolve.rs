@@ -15,7 +15,8 @@
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates): the sections.
 //! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
-//! * [`policy`]: policies and their exemptions.
+//! * [`internal`]: the retention of internal topics.
+//! * [`policy`]: policies and their exemptions; [`delegation`]: what included files may do to the declarations of others.
 //! * [`access`]: grants, ACLs, users and quotas.
 //! * [`budget`]: the cost budget.
 //! * [`price`]: price files, which are not part of a manifest but are read in the same way.
@@ -37,7 +38,9 @@ mod service;
 mod flow;
 mod implementation;
 mod overrides;
+mod internal;
 mod policy;
+mod delegation;
 mod access;
 mod budget;
 mod price;
@@ -49,6 +52,8 @@ use std::sync::Arc;
 
 pub(crate) use contract::{PAYLOAD_WORDS, Project};
 pub(crate) use include::included;
+#[cfg(test)]
+pub(crate) use include::tests::project as test_project;
 pub(crate) use price::prices;
 
 use fields::{Field, Fields};
@@ -80,6 +85,7 @@ pub(crate) fn resolve(
     let runtime = root.get("runtime").map_or(RuntimeSource::Vendored, |field| runtime(&field, findings));
     let allowances = roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, findings)).collect();
     let defaults = topic::defaults(root.get("defaults"), findings);
+    let internal_retention = internal::defaults(root.get("defaults"), findings);
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
@@ -102,12 +108,15 @@ pub(crate) fn resolve(
         schemas: &contracts.declared,
         topics: &declared,
         services: &services.declared,
+        principals: RefCell::default(),
     };
     let policies = policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
+    let exempt_principals = names.principals.into_inner();
+    let boundaries = delegation::resolve(&root, included, (project.sources, &environment_names), findings);
     let access = access::resolve(&roots.fields("access"), &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
-    Some(Topology {
+    let topology = Topology {
         name,
         runtime,
         includes: included.iter().map(|file| (file.source, file.named)).collect(),
@@ -121,11 +130,15 @@ pub(crate) fn resolve(
         access,
         budget,
         policies,
+        exempt_principals,
+        boundaries: Arc::new(boundaries),
         allowances,
         services: services.list,
-        layers: Arc::new(Layers { defaults, topics: settings, services: services.settings }),
+        layers: Arc::new(Layers { defaults, internal_retention, topics: settings, services: services.settings }),
         selected: None,
-    })
+    };
+    internal::explain_references(&topology, findings);
+    Some(topology)
 }
 
 /// The name of the topology; a stand-in where it is missing or breaks its rule, so that the rest can be checked.

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use indexmap::IndexMap;
+
 use crate::ir::{Processor, Service, Topic, TopicId, Topology, Traffic};
 
 /// The input of an estimate.
@@ -309,8 +311,14 @@ fn as_gib(bytes: u64) -> f64 {
     bytes as f64 / MIB / 1024.0
 }
 
+/// The retention of an internal topic; `None` if it is unlimited.
+fn retention_hours(config: &IndexMap<String, String>) -> Option<f64> {
+    let milliseconds = config.get("retention.ms")?.parse().ok()?;
+    Some(std::time::Duration::from_millis(milliseconds).as_secs_f64() / 3600.0)
+}
+
 /// The internal topics of a service. Changelog and repartition topics are assumed to carry as much as the processor
-/// reads. Retry and dead-letter topics count only with their partitions.
+/// reads. Retry and dead-letter topics count only with their partitions, unless their traffic is measured.
 fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec<TopicLoad> {
     let base = |name: String, partitions: u32, replicas: u32| TopicLoad {
         name,
@@ -339,16 +347,14 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
                 Kept::Hours(HOURS_OF_WEEK, Some(f64::from(topic.partitions.get())))
             } else {
                 // What has been read on its way is deleted; it may take an hour.
-                Kept::Hours(1.0, None)
+                Kept::Hours(retention_hours(&topic.config).map_or(1.0, |hours| hours.min(1.0)), None)
             },
             ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())
         });
     }
-    own.extend(
-        topology
-            .failure_topics(service)
-            .into_iter()
-            .map(|topic| base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())),
-    );
+    own.extend(topology.failure_topics(service).into_iter().map(|topic| TopicLoad {
+        kept: retention_hours(&topic.config).map_or(Kept::Assumed(HOURS_OF_YEAR), |hours| Kept::Hours(hours, None)),
+        ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())
+    }));
     own
 }

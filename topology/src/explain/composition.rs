@@ -7,7 +7,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "include::no-match",
         severity: Severity::Error,
-        summary: "An entry of `include` that names no existing file.",
+        summary: "An entry of `include` that names no existing file, or a delegation that names no included file.",
         why: "Everything that the missing files declare would look as if it had been removed from the manifest.",
         example: "include: [teams/missing.yaml]\n",
         fix: "include: [teams/payments.yaml]\n",
@@ -35,6 +35,17 @@ pub(super) const RULES: &[Rule] = &[
         why: "The manifest would be incomplete.",
         example: "include: [\"teams/[a.yaml\"]\n",
         fix: "include: [teams/payments.yaml]\n",
+    },
+    Rule {
+        code: "include::boundary",
+        severity: Severity::Warning,
+        summary: "An included file that overrides, writes to or grants access to something that it does not declare.",
+        why: "Each team reviews only its own files, so it would not see the change. Move the entry to the file that \
+              declares the topic or service, or permit it in the root manifest with `delegations: [{ to: PATH, may: \
+              [override], topics: [NAME] }]`. A policy with `boundaries: true` makes this finding an error. `allow` in \
+              an included file does not suppress it.",
+        example: "",
+        fix: "",
     },
     Rule {
         code: "name::declared-twice",

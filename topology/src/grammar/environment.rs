@@ -1,5 +1,6 @@
 //! The keys of `environments`.
 
+use super::internal::INTERNAL_TOPICS_KEY;
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
 use super::workload::{PORTS, RESOURCES_KEY};
@@ -53,6 +54,7 @@ pub(crate) const SERVICE_OVERRIDE: Shape = Shape {
     noun: "the override of service",
     keys: &[
         INSTANCES,
+        INTERNAL_TOPICS_KEY,
         PRINCIPAL,
         IMAGE,
         PORTS,

@@ -1,5 +1,6 @@
 //! The keys of `producers`, `consumers`, `processors` and `aggregates`.
 
+use super::internal::INTERNAL_TOPICS_KEY;
 use super::stage::STAGE;
 use super::test::TEST;
 use super::topic::PAYLOAD;
@@ -88,6 +89,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         PORTS,
         RESOURCES_KEY,
         ON_ERROR_KEY,
+        INTERNAL_TOPICS_KEY,
         COMMAND,
         IMAGE,
         READY,
@@ -113,6 +115,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         PORTS,
         RESOURCES_KEY,
         ON_ERROR_KEY,
+        INTERNAL_TOPICS_KEY,
         FUNCTIONS,
         STORE,
         STANDBY,
@@ -162,6 +165,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
         PORTS,
         RESOURCES_KEY,
         ON_ERROR_KEY,
+        INTERNAL_TOPICS_KEY,
         TESTS,
         ALLOW,
     ],
@@ -176,7 +180,7 @@ pub(crate) const ON_ERROR: Shape = Shape {
         key("retry_topics", Type::List(&Type::Duration), "Increasing delays for non-blocking retries."),
         key("then", word::<Then>(), "What happens after the last attempt. Default: `stop`."),
     ],
-    later: &["dead_letter", "topic"],
+    later: &["topic"],
 };
 
 pub(crate) const SETTING: Shape = Shape {

@@ -1,5 +1,6 @@
 //! The keys of `topics` and `defaults`.
 
+use super::internal::INTERNAL_TOPICS_KEY;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::ir::SubjectNameStrategy;
 use crate::resolve::PAYLOAD_WORDS;
@@ -33,7 +34,10 @@ pub(super) const TRAFFIC_KEY: Key =
 
 pub(crate) const DEFAULTS: Shape = Shape {
     noun: "`defaults`",
-    keys: &[key("topics", Type::Mapping(&TOPIC_DEFAULTS), "Settings for topics that do not declare them.")],
+    keys: &[
+        key("topics", Type::Mapping(&TOPIC_DEFAULTS), "Settings for topics that do not declare them."),
+        INTERNAL_TOPICS_KEY,
+    ],
     later: &["producers", "consumers", "processors", "schemas", "access"],
 };
 

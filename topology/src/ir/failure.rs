@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use indexmap::IndexMap;
 
-use super::{Reading, Service, Then, Topic, Topology};
+use super::{InternalKind, Reading, Service, Then, Topic, Topology};
 use crate::name::TopicName;
 
 /// What brokers take in a batch where a topic does not say: `max.message.bytes`.
@@ -13,7 +13,7 @@ pub(super) const LARGEST_BATCH: u64 = 1_048_588;
 /// How much larger a record becomes by the headers that say what happened to it.
 const HEADER_BYTES: u64 = 64 << 10;
 const DAY: Duration = Duration::from_hours(24);
-/// For how long people can look at dead letters.
+/// The default retention of dead letters.
 const DEAD_LETTER_RETENTION: Duration = DAY.saturating_mul(30);
 
 /// A retry or dead-letter topic.
@@ -50,9 +50,22 @@ impl Topology {
             let widest = sources.iter().map(|topic| topic.partitions.value).max()?;
             let partitions = if role == FailureRole::DeadLetters { NonZeroU32::MIN } else { widest };
             let replication_factor = sources.iter().map(|topic| topic.replication_factor.value).max()?;
-            Some(FailureTopic { name, role, partitions, replication_factor, config: config(role, &sources) })
+            let config = config(self.failure_retention(service, role), &sources);
+            Some(FailureTopic { name, role, partitions, replication_factor, config })
         });
         topics.collect()
+    }
+
+    /// The `retention.ms` of a retry or dead-letter topic.
+    fn failure_retention(&self, service: &Service, role: FailureRole) -> String {
+        if let Some(retention) = self.internal_retention(service, role.kind()) {
+            return retention.value.clone();
+        }
+        let FailureRole::Retry(delay) = role else { return DEAD_LETTER_RETENTION.as_millis().to_string() };
+        // Replayed dead letters are not retained for longer than the dead letters themselves.
+        let dead_letters = self.internal_retention(service, InternalKind::DeadLetter).filter(|_| delay.is_zero());
+        let limit = dead_letters.and_then(|retention| retention.value.parse().ok()).unwrap_or(u128::MAX);
+        (DAY * 7 + delay).as_millis().min(limit).to_string()
     }
 }
 
@@ -97,19 +110,15 @@ pub(crate) fn written_duration(delay: Duration) -> String {
     format!("{}{unit}", milliseconds / size)
 }
 
-fn config(role: FailureRole, sources: &[&Topic]) -> IndexMap<String, String> {
+fn config(retention_ms: String, sources: &[&Topic]) -> IndexMap<String, String> {
     let number = |name: &str| {
         let given = sources.iter().filter_map(|topic| topic.config.get(name)?.value.parse::<u64>().ok());
         given.max()
     };
-    let retention = match role {
-        FailureRole::DeadLetters => DEAD_LETTER_RETENTION,
-        FailureRole::Retry(delay) => DAY * 7 + delay,
-    };
     let largest = number("max.message.bytes").unwrap_or(LARGEST_BATCH).max(LARGEST_BATCH) + HEADER_BYTES;
     let mut config = IndexMap::from([
         ("max.message.bytes".to_owned(), largest.to_string()),
-        ("retention.ms".to_owned(), retention.as_millis().to_string()),
+        ("retention.ms".to_owned(), retention_ms),
     ]);
     config
         .extend(number("min.insync.replicas").map(|replicas| ("min.insync.replicas".to_owned(), replicas.to_string())));

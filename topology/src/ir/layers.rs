@@ -11,7 +11,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use serde::Serialize;
 
-use super::{Environment, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload};
+use super::{Environment, InternalRetention, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload};
 use crate::name::PrincipalName;
 use crate::source::Spanned;
 
@@ -51,6 +51,8 @@ pub struct TopicSettings {
 pub struct ServiceSettings {
     /// The number of instances.
     pub instances: Option<Spanned<NonZeroU32>>,
+    /// The retention of its internal topics.
+    pub(crate) internal_retention: InternalRetention,
     /// The principal.
     pub principal: Option<Spanned<PrincipalName>>,
     /// The container image.
@@ -64,6 +66,8 @@ pub struct ServiceSettings {
 pub struct Overrides {
     /// The defaults for topics.
     pub defaults: TopicSettings,
+    /// The defaults for internal topics.
+    pub(crate) internal_retention: InternalRetention,
     /// The overrides of topics.
     pub topics: BTreeMap<TopicId, Spanned<TopicSettings>>,
     /// The overrides of services.
@@ -74,6 +78,7 @@ pub struct Overrides {
 #[derive(Debug)]
 pub(crate) struct Layers {
     pub(crate) defaults: TopicSettings,
+    pub(crate) internal_retention: InternalRetention,
     /// One for each topic.
     pub(crate) topics: Vec<TopicSettings>,
     /// One for each service.
@@ -83,9 +88,16 @@ pub(crate) struct Layers {
 impl Overrides {
     /// Whether nothing is overridden.
     pub fn is_empty(&self) -> bool {
+        !self.has_defaults() && self.topics.is_empty() && self.services.is_empty()
+    }
+
+    /// Whether the environment has `defaults`.
+    pub(crate) fn has_defaults(&self) -> bool {
         let TopicSettings { partitions, replication_factor, config, .. } = &self.defaults;
-        let has_defaults = partitions.is_some() || replication_factor.is_some() || !config.is_empty();
-        !has_defaults && self.topics.is_empty() && self.services.is_empty()
+        partitions.is_some()
+            || replication_factor.is_some()
+            || !config.is_empty()
+            || !self.internal_retention.is_empty()
     }
 }
 
@@ -197,6 +209,7 @@ impl Service {
     /// Sets the effective values from layers in order of precedence.
     pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
         self.workload = layers.iter().fold(Workload::default(), |all, own| all.overridden_by(&own.workload));
+        self.internal_retention = layers.iter().flat_map(|own| own.internal_retention.clone()).collect();
         let layers = || layers.iter().rev();
         let instances = layers().find_map(|own| own.instances.as_ref());
         self.instances = instances.map_or(NonZeroU32::MIN, |count| count.value);

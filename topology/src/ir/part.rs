@@ -11,8 +11,8 @@ use indexmap::IndexMap;
 
 use super::failure::LARGEST_BATCH;
 use super::{
-    Gives, Medium, Operation, Payload, Processor, Reading, SchemaId, Service, ServiceKind, Side, Stage, StageId, Topic,
-    TopicId, Topology,
+    Gives, InternalKind, Medium, Operation, Payload, Processor, Reading, SchemaId, Service, ServiceKind, Side, Stage,
+    StageId, Topic, TopicId, Topology,
 };
 use crate::name::TopicName;
 
@@ -314,6 +314,7 @@ impl Topology {
         let right = |join| processor.inputs(processor.stage(join)).nth(1);
         let rows = |stage: &Stage| if self.frames_rows(processor) { stage.value } else { Payload::Bytes };
         let widths = self.widths(&parts);
+        let retention = self.internal_retention(service, InternalKind::Repartition).map_or("-1", |it| &it.value);
         let mut topics = Vec::new();
         for role in processor.roles(&processor.repartitions()) {
             // One that would be too long is left out; `lint` reports it.
@@ -336,7 +337,7 @@ impl Topology {
                 partitions: widths[part],
                 keeps_partitions: parts[part].inputs.iter().all(|input| matches!(input, Input::Own(_))),
                 replication_factor,
-                config: config(role, &declared),
+                config: config(role, retention, &declared),
             });
         }
         topics
@@ -395,12 +396,13 @@ impl Reading {
     }
 }
 
-fn config(role: FlowRole, declared: &[&Topic]) -> IndexMap<String, String> {
+fn config(role: FlowRole, retention_ms: &str, declared: &[&Topic]) -> IndexMap<String, String> {
     let number =
         |name: &str| declared.iter().filter_map(|topic| topic.config.get(name)?.value.parse::<u64>().ok()).max();
     let mut config: IndexMap<String, String> = IndexMap::new();
-    // The processor deletes what it has read on its way. What it has not is kept, however long it takes.
-    let (name, value) = if role.is_changelog() { ("cleanup.policy", "compact") } else { ("retention.ms", "-1") };
+    // The processor deletes the repartition records that it has read. By default, the others are retained without limit.
+    let (name, value) =
+        if role.is_changelog() { ("cleanup.policy", "compact") } else { ("retention.ms", retention_ms) };
     config.insert(name.to_owned(), value.to_owned());
     // The times of records are those of events, whatever the cluster's default is, and may lie in the future.
     config.insert("message.timestamp.type".to_owned(), "CreateTime".to_owned());

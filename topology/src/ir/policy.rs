@@ -1,4 +1,4 @@
-//! Policies: the rules that a platform team sets for topics, services and schemas.
+//! Policies: the rules that a platform team sets for topics, services, schemas, ACLs and included files.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,9 +6,10 @@ use std::fmt;
 use regex_lite::Regex;
 use schema::compatibility::Level;
 
-use super::{SchemaId, ServiceId, TopicId};
+use super::{InternalKind, Property, SchemaId, ServiceId, TopicId, ValueRule};
+use crate::access::Operation;
 use crate::diagnostic::Severity;
-use crate::source::Spanned;
+use crate::source::{Location, Spanned};
 
 /// A policy.
 #[derive(Clone, Debug)]
@@ -27,6 +28,10 @@ pub struct Policy {
     pub services: Option<PolicyRules>,
     /// The rules for schemas.
     pub schemas: Option<PolicyRules>,
+    /// The rules for ACLs.
+    pub(crate) acls: Option<PolicyRules>,
+    /// The location of `boundaries: true`, which makes it a violation for an included file to cross its boundary.
+    pub(crate) boundaries: Option<Location>,
     /// The declarations that need not follow it.
     pub exemptions: Vec<Exemption>,
 }
@@ -38,6 +43,10 @@ pub struct PolicyRules {
     pub matching: Option<Spanned<Regex>>,
     /// The policy that a topic's `cleanup.policy` must include for them to apply; `None` for any.
     pub cleanup: Option<&'static str>,
+    /// The kinds of internal topic to which they also apply; `None` if the policy does not say.
+    pub(crate) internal: Option<Vec<InternalKind>>,
+    /// The operations of which an ACL must allow one for them to apply; empty for any.
+    pub(crate) operations: Vec<Operation>,
     /// What must hold.
     pub constraints: Vec<Spanned<Constraint>>,
 }
@@ -61,6 +70,8 @@ pub enum Constraint {
     Instances(Bounds),
     /// The allowed compatibility levels of a schema.
     Compatibility(Vec<Level>),
+    /// The allowed values of a property.
+    Value(Property, ValueRule),
 }
 
 /// A key that a policy can require.
@@ -70,6 +81,8 @@ pub enum Required {
     Owner,
     /// `doc`
     Doc,
+    /// `protected: true`
+    Protected,
 }
 
 /// An inclusive range.
@@ -101,6 +114,8 @@ pub enum Declaration {
     Service(ServiceId),
     /// A schema.
     Schema(SchemaId),
+    /// A principal, by its position among those that exemptions name.
+    Principal(usize),
 }
 
 /// A calendar day in UTC.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::{Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
+use super::{InternalRetention, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::source::{Location, Spanned};
 
@@ -30,6 +30,8 @@ pub struct Service {
     pub instances: NonZeroU32,
     /// The location of the number of instances; that of the name for the default.
     pub instances_location: Location,
+    /// The retention that it sets for its internal topics, without `defaults`.
+    pub(crate) internal_retention: InternalRetention,
     /// Its application settings.
     pub settings: Vec<Setting>,
     /// How it is implemented.

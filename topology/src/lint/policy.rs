@@ -1,15 +1,21 @@
-//! Checks topics, services and schemas against the manifest's policies.
+//! Checks topics, services, schemas, ACLs and the boundaries of files against the manifest's policies.
 //!
 //! Only an exemption in the policy itself suppresses a violation, so that the team that owns the policy's file reviews it.
 
 mod breach;
+mod value;
+mod internal;
+mod acls;
+mod boundaries;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Date, Declaration, Exemption, Policy, PolicyRules, SchemaId, Topic, Topology};
+use crate::ir::{Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Property, SchemaId, Topic, Topology};
+use crate::source::Location;
 use breach::Breach;
+pub(super) use breach::describe;
 
 /// The code of a policy violation.
 pub const POLICY_VIOLATION: &str = "policy::violation";
@@ -17,7 +23,7 @@ pub const POLICY_VIOLATION: &str = "policy::violation";
 const VIOLATION: Rule = Rule {
     code: POLICY_VIOLATION,
     severity: Severity::Error,
-    summary: "A topic, service or schema that violates a policy of the manifest.",
+    summary: "A topic, service, schema, ACL or included file that violates a policy of the manifest.",
     why: "The finding shows the policy's own reason. An error stops `plan`, `apply`, `up` and `export`. `allow` does not \
           suppress it; an entry in the policy's `exemptions` does.",
     example: "\
@@ -60,7 +66,7 @@ consumers: { log: { topics: [clicks] } }
 const NO_MATCH: Rule = Rule {
     code: "policy::no-match",
     severity: Severity::Warning,
-    summary: "A `matching` of a policy that selects nothing.",
+    summary: "A `matching` or a setting in a policy that selects nothing.",
     why: "The rules have no effect. The expression must match a whole name, not only its beginning.",
     example: "\
 policies: { owners: { reason: On-call needs a contact., topics: { matching: click, require: [owner] } } }
@@ -89,6 +95,15 @@ pub(super) struct Policies {
     violating: BTreeSet<(usize, Declaration)>,
 }
 
+/// A finding that an exemption can suppress.
+struct Violation {
+    /// The declarations whose exemption covers it.
+    exempt_as: Vec<Declaration>,
+    /// The location of the rule.
+    rule: Location,
+    finding: Diagnostic,
+}
+
 impl Policies {
     pub(super) fn new(today: Option<Date>) -> Self {
         Self { today, violating: BTreeSet::new() }
@@ -98,35 +113,45 @@ impl Policies {
     pub(super) fn check(&mut self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, policy) in topology.policies.iter().enumerate() {
             let Some(scope) = scope(topology, policy) else { continue };
-            let mut exemptions: BTreeMap<Declaration, &Exemption> = BTreeMap::new();
-            for exemption in &policy.exemptions {
-                let known = exemptions.entry(exemption.declaration.value).or_insert(exemption);
-                if self.has_expired(known) {
-                    *known = exemption;
-                }
-            }
+            let mut violations = Vec::new();
             for (declaration, rules) in selected(topology, policy) {
                 for constraint in &rules.constraints {
-                    let Some(breach) = Breach::of(topology, declaration, &constraint.value) else { continue };
-                    self.violating.insert((index, declaration));
-                    let exemption = exemptions.get(&declaration);
-                    if exemption.is_some_and(|exemption| !self.has_expired(exemption)) {
-                        continue;
+                    let violation =
+                        |finding| Violation { exempt_as: vec![declaration], rule: constraint.location, finding };
+                    if let Constraint::Value(property, rule) = &constraint.value {
+                        let found = value::violations(topology, (policy, &scope), declaration, (property, rule));
+                        violations.extend(found.into_iter().map(violation));
                     }
-                    let finding = breach.finding(policy, &scope).label(constraint.location, "the rule of the policy");
-                    findings.push(match exemption.and_then(|exemption| exemption.until.as_ref()) {
-                        Some(until) => finding.label(until.location, format!("its exemption expired after {until}")),
-                        None => finding,
-                    });
+                    let Some(breach) = Breach::of(topology, declaration, &constraint.value) else { continue };
+                    violations.push(violation(breach.finding(policy, &scope)));
                 }
             }
+            violations.extend(internal::violations(topology, policy, &scope));
+            violations.extend(acls::violations(topology, policy, &scope));
+            findings.extend(violations.into_iter().filter_map(|found| self.unless_exempt((index, policy), found)));
         }
+    }
+
+    /// The finding of a violation, unless the policy has a valid exemption for it.
+    fn unless_exempt(&mut self, (index, policy): (usize, &Policy), violation: Violation) -> Option<Diagnostic> {
+        let Violation { exempt_as, rule, finding } = violation;
+        self.violating.extend(exempt_as.iter().map(|declaration| (index, *declaration)));
+        let mut exemptions = policy.exemptions.iter().filter(|it| exempt_as.contains(&it.declaration.value));
+        if exemptions.clone().any(|exemption| !self.has_expired(exemption)) {
+            return None;
+        }
+        let finding = finding.label(rule, "the rule of the policy");
+        Some(match exemptions.next_back().and_then(|exemption| exemption.until.as_ref()) {
+            Some(until) => finding.label(until.location, format!("its exemption expired after {until}")),
+            None => finding,
+        })
     }
 
     /// Reports the exemptions that no environment needs, and those that expire soon.
     pub(super) fn finish(self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, policy) in topology.policies.iter().enumerate() {
             selects_nothing(topology, policy, findings);
+            unknown_settings(topology, policy, findings);
             for Exemption { declaration, until, .. } in &policy.exemptions {
                 let (noun, name, _) = breach::describe(topology, declaration.value);
                 let subject = format!("the exemption of {noun} `{name}` from policy `{}`", policy.name);
@@ -157,7 +182,7 @@ fn scope(topology: &Topology, policy: &Policy) -> Option<String> {
 }
 
 /// The declarations to which a policy applies, each with its rules.
-fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'t PolicyRules)> {
+pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'t PolicyRules)> {
     let mut selected = Vec::new();
     if let Some(rules) = &policy.topics {
         let topics = topology.topics().filter(|(_, topic)| topic.external.is_none());
@@ -192,10 +217,27 @@ fn selects_nothing(topology: &Topology, policy: &Policy, findings: &mut Vec<Diag
     ];
     for (noun, rules, names) in kinds {
         let Some(matching) = rules.as_ref().and_then(|rules| rules.matching.as_ref()) else { continue };
-        if !names.into_iter().any(|name| matching.value.is_match(name)) {
+        let mut internal =
+            topology.services.iter().filter(|_| noun == "topic").flat_map(|it| topology.internal_topics(it));
+        let is_match = |name: &str| matching.value.is_match(name);
+        if !names.into_iter().any(is_match) && !internal.any(|topic| is_match(topic.name.as_str())) {
             let finding = NO_MATCH.finding(format!("policy `{}` selects no {noun}", policy.name));
             let finding = finding.label(matching.location, "no name matches this as a whole");
             findings.push(finding.help("write an expression for the whole name, such as `pii\\..*` for a prefix"));
+        }
+    }
+}
+
+/// Reports each rule for a setting that no service has.
+fn unknown_settings(topology: &Topology, policy: &Policy, findings: &mut Vec<Diagnostic>) {
+    for constraint in policy.services.iter().flat_map(|rules| &rules.constraints) {
+        let Constraint::Value(Property::Setting(name), _) = &constraint.value else { continue };
+        if topology.services.iter().flat_map(|service| &service.settings).all(|known| known.name.as_str() != name) {
+            let name = name.escape_debug();
+            let finding =
+                NO_MATCH.finding(format!("policy `{}` has a rule for the unknown setting `{name}`", policy.name));
+            let finding = finding.label(constraint.location, "no service has this setting");
+            findings.push(finding.help("correct the name, or remove the rule"));
         }
     }
 }

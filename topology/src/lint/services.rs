@@ -213,7 +213,10 @@ fn taken_names(topics: &BTreeMap<&str, &Topic>, reader: &Reader<'_>) -> Vec<Diag
             ))
             .label(topic.declared, "this topic")
             .label(reader.service.declared, "this service creates a topic with the same name")
-            .help("rename the topic, or give the service another `group`")
+            .help(
+                "remove the topic, and set its retention under `internal_topics` of the service; if it is another \
+                 topic, rename it or give the service another `group`",
+            )
     };
     taken.map(finding).collect()
 }

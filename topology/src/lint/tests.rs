@@ -1,11 +1,13 @@
 //! Each rule: it fires where it should, says the right thing, and is silent beside it. That the example of each
 //! rule's explanation fires and its fix does not is tested with the explanations.
 
+mod boundaries;
 mod environments;
 mod expressions;
 mod formats;
 mod lookups;
 mod ordering;
+mod policies;
 mod updates;
 
 use std::fmt::Write as _;

@@ -19,7 +19,14 @@ use crate::source::{Location, Spanned};
 use crate::syntax::{Entries, Items, Kind, Value, look_alike};
 
 /// What people know from elsewhere: a key, the noun of the shape that they look for it in, and what is written there instead.
-const ELSEWHERE: [(&str, &str, &str); 6] = [
+const ELSEWHERE: [(&str, &str, &str); 9] = [
+    ("the error handling of", "dead_letter", DEAD_LETTER_RETENTION),
+    ("the error handling of", "retention", DEAD_LETTER_RETENTION),
+    (
+        "`internal_topics`",
+        "changelog",
+        "remove it: state is restored from the changelog, so a retention would lose state that is still in use",
+    ),
     ("producer", "language", OTHER_LANGUAGE),
     ("consumer", "language", OTHER_LANGUAGE),
     ("processor", "command", OTHER_PROCESSOR),
@@ -37,6 +44,8 @@ const ELSEWHERE: [(&str, &str, &str); 6] = [
     ),
 ];
 
+const DEAD_LETTER_RETENTION: &str =
+    "to set the retention, write `internal_topics: { dead_letter: { retention: 3d } }` next to `on_error`";
 const OTHER_LANGUAGE: &str =
     "write `command: [PROGRAM, ARGUMENT]` for a service in any language, or `external: true` if it runs elsewhere";
 const OTHER_PROCESSOR: &str = "declare a stream processor that is not generated under `consumers`, with `produces`";
@@ -247,6 +256,11 @@ impl<'t> Field<'t> {
             _ if self.value.text().is_empty() => self.key.location(),
             _ => self.value.location(),
         }
+    }
+
+    /// Whether the value is a mapping. Nothing is an empty mapping.
+    pub(super) fn is_mapping(&self) -> bool {
+        matches!(self.value.kind(), Kind::Mapping(_) | Kind::Null)
     }
 
     /// The key as a name of the manifest.

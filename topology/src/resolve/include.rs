@@ -4,15 +4,17 @@
 //! machine. A file that is included twice is read once. After any failure, findings about missing declarations are suppressed,
 //! because the unread file may have them.
 
+mod parent;
 mod pattern;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 
 use typed_arena::Arena;
 
+pub(super) use self::pattern::matches;
 use super::contract::{Project, file};
 use super::fields::{Field, Shortened, Subject};
 use crate::diagnostic::Diagnostic;
@@ -28,7 +30,7 @@ const DEEPEST: usize = 32;
 #[derive(Debug)]
 pub(crate) struct Included<'t> {
     pub(super) source: FileId,
-    /// The entry of `include` that first names it.
+    /// The entry of `include` that names it, in the file that controls it; see [`parent`].
     pub(super) named: Location,
     pub(super) tree: Tree<'t>,
 }
@@ -37,7 +39,8 @@ struct Loader<'t, 'l, 'p> {
     texts: &'t Arena<String>,
     project: &'l mut Project<'p>,
     findings: &'l mut Findings,
-    seen: BTreeSet<String>,
+    /// The entries of `include` that name each path.
+    entries: BTreeMap<String, Vec<Location>>,
     /// The paths from the manifest to the file that is being read.
     chain: Vec<String>,
     found: Vec<Included<'t>>,
@@ -52,8 +55,10 @@ pub(crate) fn included<'t>(
 ) -> Vec<Included<'t>> {
     let Some(root) = manifest.root() else { return Vec::new() };
     let path = project.sources.get(root.location().file).path().to_owned();
-    let mut loader = Loader { texts, project, findings, seen: BTreeSet::new(), chain: vec![path], found: Vec::new() };
+    let mut loader =
+        Loader { texts, project, findings, entries: BTreeMap::new(), chain: vec![path], found: Vec::new() };
     loader.follow(manifest);
+    parent::assign(&mut loader.found, &loader.entries, loader.project.sources);
     loader.found.sort_by_key(|file| file.source);
     loader.found
 }
@@ -105,7 +110,9 @@ impl Loader<'_, '_, '_> {
         if self.chain.contains(&path) || self.chain.len() > DEEPEST {
             return self.findings.push(cycle(item, &self.chain, &path));
         }
-        if !self.seen.insert(path.clone()) {
+        let entries = self.entries.entry(path.clone()).or_default();
+        entries.push(item.location());
+        if entries.len() > 1 {
             return;
         }
         let Some((source, text)) = self.read(&path, item) else { return self.findings.break_off() };

@@ -8,7 +8,7 @@ use super::fields::{Field, Fields};
 use super::implementation::{needs_command, not_exported};
 use super::section::{Section, declared_twice};
 use super::service::{self, Services};
-use super::{topic, workload};
+use super::{internal, topic, workload};
 use crate::findings::Findings;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
 use crate::ir::{EnvironmentSetting, Overrides, Topic, TopicId};
@@ -30,6 +30,7 @@ pub(super) fn resolve<'t>(
 ) -> (Overrides, Vec<EnvironmentSetting>) {
     let all = |key: &str| parts.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
     let mut overrides = Overrides { defaults: topic::defaults(defaults, findings), ..Overrides::default() };
+    overrides.internal_retention = internal::defaults(defaults, findings);
     for entry in Section::merge(&all("topics"), ("topics", TOPIC_OVERRIDE.noun), findings).entries {
         let id = targets.topic_names.find_key(&entry, findings);
         let fields = Fields::of_named(&TOPIC_OVERRIDE, entry.key, entry.value, findings);

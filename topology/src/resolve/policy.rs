@@ -1,5 +1,9 @@
 //! Resolves `policies`. `lint` checks the declarations against them.
 
+mod value;
+
+use std::cell::RefCell;
+
 use regex_lite::Regex;
 use schema::compatibility::Level;
 
@@ -8,12 +12,14 @@ use super::fields::{Field, Fields, Shortened};
 use super::section::Section;
 use super::word::{Cleanup, Word};
 use super::{topic, unit};
+use crate::access::{Acl, Operation};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::findings::Findings;
 use crate::grammar::Shape;
-use crate::grammar::policy::{BOUNDS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
+use crate::grammar::policy::{ACLS, BOUNDS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
 use crate::ir::{
-    Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required, SchemaId, ServiceId, TopicId,
+    Bounds, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyRules, Property, Required, SchemaId,
+    ServiceId, TopicId,
 };
 use crate::lint::{config_keys, needs_external_cluster};
 use crate::source::Spanned;
@@ -25,7 +31,12 @@ pub(super) struct Names<'s, 't> {
     pub(super) schemas: &'s Declared<'t, SchemaId>,
     pub(super) topics: &'s Declared<'t, TopicId>,
     pub(super) services: &'s Declared<'t, ServiceId>,
+    /// The principals that exemptions have named so far.
+    pub(super) principals: RefCell<Vec<Spanned<String>>>,
 }
+
+/// The keys that say what rules apply to.
+const SELECTORS: [&str; 4] = ["matching", "with_cleanup", "with_operation", "internal"];
 
 /// Reads a bound.
 type ReadBound = fn(&Field<'_>, &mut Findings) -> Option<u64>;
@@ -42,9 +53,11 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
         let items = non_empty(&field, "a list of environments", findings);
         items.iter().filter_map(|item| Some(names.environments.find(item, findings)?.value)).collect()
     });
-    let [topics, services, schemas] = [("topics", &TOPICS), ("services", &SERVICES), ("schemas", &SCHEMAS)]
-        .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, findings)));
-    if ["topics", "services", "schemas"].iter().all(|key| fields.get(key).is_none()) {
+    let [topics, services, schemas, acls] =
+        [("topics", &TOPICS), ("services", &SERVICES), ("schemas", &SCHEMAS), ("acls", &ACLS)]
+            .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, findings)));
+    let boundaries = fields.get("boundaries").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
+    if ["topics", "services", "schemas", "acls", "boundaries"].iter().all(|key| fields.get(key).is_none()) {
         fields.require("topics", "{ require: [owner] }", findings);
     }
     let exemptions = fields.get("exemptions").filter(|field| field.items("a list of exemptions", findings).is_some());
@@ -58,6 +71,8 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
         topics,
         services,
         schemas,
+        acls,
+        boundaries,
         exemptions,
     })
 }
@@ -68,7 +83,7 @@ fn reason(fields: &Fields<'_>, findings: &mut Findings) -> Option<String> {
     if reason.is_empty() { field.mismatch("a reason", findings) } else { Some(reason) }
 }
 
-fn non_empty<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Vec<Field<'t>> {
+pub(super) fn non_empty<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Vec<Field<'t>> {
     match field.items(expected, findings) {
         Some(items) if items.is_empty() => field.mismatch(expected, findings).unwrap_or_default(),
         Some(_) => field.one_or_many(),
@@ -83,8 +98,10 @@ fn words<W: Word>(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<W>>
 /// The rules for one kind of declaration.
 fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<PolicyRules> {
     let fields = Fields::read(shape, field.subject.name, field.key, field.value, findings)?;
-    if shape.names().filter(|key| !["matching", "with_cleanup"].contains(key)).all(|key| fields.get(key).is_none()) {
-        fields.require("require", "[doc]", findings);
+    if shape.names().filter(|key| !SELECTORS.contains(key)).all(|key| fields.get(key).is_none()) {
+        let (key, example) =
+            if shape.noun == ACLS.noun { ("operation", "[read, write]") } else { ("require", "[doc]") };
+        fields.require(key, example, findings);
     }
     let mut rules = PolicyRules::default();
     for field in shape.names().filter_map(|key| fields.get(key)) {
@@ -97,13 +114,20 @@ fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<Po
                 let is_compact = field.word::<Cleanup>(findings)?.value == Cleanup::Compact;
                 rules.cleanup = Some(if is_compact { "compact" } else { "delete" });
             }
+            "with_operation" => {
+                rules.operations = words::<Operation>(&field, findings).iter().map(|word| word.value).collect();
+            }
+            "internal" => rules.internal = Some(internal_kinds(&field, findings)),
             "name" => add(pattern(&field, findings).map(Constraint::Name)),
             "require" => {
                 for key in words::<Required>(&field, findings) {
-                    if key.value == Required::Owner && shape.noun == SCHEMAS.noun {
+                    if key.value != Required::Doc && shape.noun == SCHEMAS.noun {
                         field.report_mismatch("`[doc]`", findings);
+                    } else if key.value == Required::Protected && shape.noun == SERVICES.noun {
+                        field.report_mismatch("a list of `owner` and `doc`", findings);
+                    } else {
+                        add(Some(Constraint::Requires(key.value)));
                     }
-                    add(Some(Constraint::Requires(key.value)));
                 }
             }
             "partitions" => add(bounds(&field, integer, findings).map(Constraint::Partitions)),
@@ -114,16 +138,29 @@ fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<Po
                 let levels = words::<Level>(&field, findings).into_iter().map(|level| level.value);
                 add(Some(Constraint::Compatibility(levels.collect())));
             }
-            _ => {
+            "config" => {
                 for entry in field.named_entries(findings).unwrap_or_default() {
-                    let key = entry.key_name().to_owned();
-                    check_config_key(&entry, findings);
-                    add(bounds(&entry, quantity, findings).map(|bounds| Constraint::Config(key, bounds)));
+                    add(value::config(&entry, findings));
                 }
             }
+            "settings" => {
+                for entry in field.named_entries(findings).unwrap_or_default() {
+                    add(value::rule(&entry, Property::Setting(entry.key_name().to_owned()), findings));
+                }
+            }
+            _ => add(value::of_key(&field, findings)),
         }
     }
     Some(rules)
+}
+
+/// `true` for all kinds, `false` for none, or a list.
+fn internal_kinds(field: &Field<'_>, findings: &mut Findings) -> Vec<InternalKind> {
+    if matches!(field.value.kind(), Kind::Sequence(_)) {
+        return field.one_or_many().iter().filter_map(|item| Some(item.word(findings)?.value)).collect();
+    }
+    let is_all = field.flag(findings).unwrap_or(false);
+    InternalKind::WORDS.iter().map(|(_, kind)| *kind).filter(|_| is_all).collect()
 }
 
 fn check_config_key(entry: &Field<'_>, findings: &mut Findings) {
@@ -152,18 +189,26 @@ fn pattern(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Regex>>
 }
 
 fn bounds(field: &Field<'_>, read: ReadBound, findings: &mut Findings) -> Option<Bounds> {
+    if !field.is_mapping() {
+        let example = if field.key_name() == "retention" { "{ min: 1d, max: 30d }" } else { "{ min: 1, max: 12 }" };
+        return field.mismatch(&format!("a range such as `{}: {example}`", field.key_name()), findings);
+    }
     let fields = Fields::read(&BOUNDS, field.subject.name, field.key, field.value, findings)?;
     if fields.get("max").is_none() {
         fields.require("min", "VALUE", findings)?;
     }
     let [min, max] = ["min", "max"].map(|key| fields.get(key).and_then(|field| read(&field, findings)));
     if min.zip(max).is_some_and(|(min, max)| min > max) {
-        let message = format!("`{}` of {} has a `min` above its `max`", field.key_name(), field.subject);
-        let finding = field.point(Diagnostic::error("manifest::empty-range", message), "no value is in this range");
-        findings.push(finding.help("swap the two values"));
+        findings.push(empty_range(field));
         return None;
     }
     Some(Bounds { min, max })
+}
+
+fn empty_range(field: &Field<'_>) -> Diagnostic {
+    let message = format!("`{}` of {} has a `min` above its `max`", field.key_name(), field.subject);
+    let finding = field.point(Diagnostic::error("manifest::empty-range", message), "no value is in this range");
+    finding.help("swap the two values")
 }
 
 fn integer(field: &Field<'_>, findings: &mut Findings) -> Option<u64> {
@@ -187,18 +232,19 @@ fn quantity(field: &Field<'_>, findings: &mut Findings) -> Option<u64> {
 }
 
 fn exemption<'t>(item: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Option<Exemption> {
-    const EXPECTED: &str = "a mapping with one of `topic`, `service` and `schema`, and a `reason`";
+    const EXPECTED: &str = "a mapping with one of `topic`, `service`, `schema` and `principal`, and a `reason`";
     let Kind::Mapping(entries) = item.value.kind() else { return item.mismatch(EXPECTED, findings) };
     let key = entries.iter().next().map_or(item.key, |(key, _)| key);
     let fields = Fields::read(&EXEMPTION, item.subject.name, key, item.value, findings)?;
     let reason = reason(&fields, findings);
     let until = fields.get("until").map(|field| date(&field, findings));
-    let (declaration, field) = match ["topic", "service", "schema"].map(|key| fields.get(key)) {
-        [Some(field), None, None] => (Declaration::Topic(names.topics.find(&field, findings)?.value), field),
-        [None, Some(field), None] => (Declaration::Service(names.services.find(&field, findings)?.value), field),
-        [None, None, Some(field)] => (Declaration::Schema(names.schemas.find(&field, findings)?.value), field),
+    let (declaration, field) = match ["topic", "service", "schema", "principal"].map(|key| fields.get(key)) {
+        [Some(field), None, None, None] => (Declaration::Topic(names.topics.find(&field, findings)?.value), field),
+        [None, Some(field), None, None] => (Declaration::Service(names.services.find(&field, findings)?.value), field),
+        [None, None, None, Some(field)] => (principal(&field, names, findings)?, field),
+        [None, None, Some(field), None] => (Declaration::Schema(names.schemas.find(&field, findings)?.value), field),
         _ => {
-            let message = format!("{} does not name exactly one topic, service or schema", fields.subject);
+            let message = format!("{} does not name exactly one topic, service, schema or principal", fields.subject);
             let finding = Diagnostic::error("manifest::wrong-type", message).label(fields.place, "this exemption");
             findings.push(finding.help(format!("write {EXPECTED}")));
             return None;
@@ -206,6 +252,20 @@ fn exemption<'t>(item: &Field<'t>, names: &Names<'_, 't>, findings: &mut Finding
     };
     let until = until.map_or(Some(None), |until| until.map(Some))?;
     Some(Exemption { declaration: Spanned::new(declaration, field.location()), reason: reason?, until })
+}
+
+fn principal(field: &Field<'_>, names: &Names<'_, '_>, findings: &mut Findings) -> Option<Declaration> {
+    const EXPECTED: &str = "a principal such as `User:ops`";
+    let text = field.text(EXPECTED, findings)?;
+    if !Acl::is_principal(text.value) {
+        return field.mismatch(EXPECTED, findings);
+    }
+    let mut known = names.principals.borrow_mut();
+    let position = known.iter().position(|principal| principal.value == text.value).unwrap_or(known.len());
+    if position == known.len() {
+        known.push(Spanned::new(text.value.to_owned(), text.location));
+    }
+    Some(Declaration::Principal(position))
 }
 
 fn date(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Date>> {

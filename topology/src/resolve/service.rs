@@ -12,14 +12,14 @@ use super::flow::{self, Scope};
 use super::section::Roots;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
-use super::{implementation, time, unit, workload};
+use super::{implementation, internal, time, unit, workload};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
 use crate::ir::{
-    Consumer, Guarantee, Implementation, OnError, Producer, Reading, Service, ServiceId, ServiceKind, ServiceSettings,
-    Start, Then, TopicId, Workload,
+    Consumer, Guarantee, Implementation, InternalRetention, OnError, Producer, Reading, Service, ServiceId,
+    ServiceKind, ServiceSettings, Start, Then, TopicId, Workload,
 };
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
@@ -161,6 +161,7 @@ fn service<'t>(
         principal: None,
         instances: NonZeroU32::MIN,
         instances_location: entry.key.location(),
+        internal_retention: InternalRetention::new(),
         settings,
         implementation: implementation?,
         image: None,
@@ -175,6 +176,7 @@ fn service<'t>(
 pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ServiceSettings {
     ServiceSettings {
         instances: fields.get("instances").and_then(|field| field.count(MOST_INSTANCES, findings)),
+        internal_retention: internal::retention(fields, findings),
         principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
         image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
         workload: workload::resolve(fields, findings),

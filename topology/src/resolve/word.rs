@@ -20,6 +20,11 @@ pub(crate) trait Word: Clone + 'static {
     const LATER: &'static [&'static str] = &[];
 }
 
+/// The word for a value.
+pub(crate) fn text_of<W: Word + PartialEq>(value: &W) -> &'static str {
+    W::WORDS.iter().find(|(_, known)| known == value).expect("every value has a word").0
+}
+
 /// Who runs a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Provider {
@@ -238,5 +243,6 @@ impl Word for Severity {
 
 impl Word for Required {
     const NOUN: &'static str = "a key that a policy can require";
-    const WORDS: &'static [(&'static str, Self)] = &[("owner", Self::Owner), ("doc", Self::Doc)];
+    const WORDS: &'static [(&'static str, Self)] =
+        &[("owner", Self::Owner), ("doc", Self::Doc), ("protected", Self::Protected)];
 }

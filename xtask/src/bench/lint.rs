@@ -12,6 +12,7 @@ const TOPICS_PER_SERVICE_PAIR: usize = 20;
 const ROOT: &str = r#"topology: large
 version: 1
 include: [teams/*.yaml]
+delegations: [{ to: teams/*.yaml, may: [write] }]
 environments:
   local: { cluster: { provider: embedded } }
   staging:

@@ -6,27 +6,31 @@ use std::time::Duration;
 
 use super::VIOLATION;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, Topology, written_duration};
+use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, written_duration};
 use crate::source::Location;
 
 /// How a declaration violates a rule.
 pub(super) struct Breach {
     /// The declaration, such as ``topic `orders` ``, and the location of its name.
-    subject: (String, Location),
+    pub(super) subject: (String, Location),
     /// What is wrong, as a predicate of the subject.
-    what: String,
+    pub(super) what: String,
     /// The offending value.
-    location: Location,
+    pub(super) location: Location,
     /// What the policy demands, in the imperative.
-    remedy: String,
+    pub(super) remedy: String,
 }
 
 /// The kind, the name and the location of a declaration.
-pub(super) fn describe(topology: &Topology, declaration: Declaration) -> (&'static str, &str, Location) {
+pub(in crate::lint) fn describe(topology: &Topology, declaration: Declaration) -> (&'static str, &str, Location) {
     match declaration {
         Declaration::Topic(id) => ("topic", topology[id].name.as_str(), topology[id].declared),
         Declaration::Service(id) => (topology[id].noun(), topology[id].name.as_str(), topology[id].declared),
         Declaration::Schema(id) => ("schema", topology[id].name.as_str(), topology[id].declared),
+        Declaration::Principal(index) => {
+            let principal = &topology.exempt_principals[index];
+            ("principal", &principal.value, principal.location)
+        }
     }
 }
 
@@ -49,6 +53,11 @@ impl Breach {
             (Constraint::Name(pattern), _) if !pattern.value.is_match(name) => {
                 let written = pattern.value.as_str().strip_prefix("^(?:")?.strip_suffix(")$")?;
                 breach(format!("does not match `{written}`"), None, format!("rename the {noun}"))
+            }
+            (Constraint::Requires(Required::Protected), Declaration::Topic(id)) => {
+                (!topology[id].protected).then(|| {
+                    breach("is not protected".to_owned(), protection(topology, id), "write `protected: true`".into())
+                })?
             }
             (Constraint::Requires(key), _) if !has(topology, declaration, *key) => {
                 let key = if *key == Required::Owner { "owner" } else { "doc" };
@@ -114,9 +123,17 @@ fn has(topology: &Topology, declaration: Declaration, key: Required) -> bool {
         Declaration::Topic(id) => (topology[id].owner.as_ref(), &topology[id].doc),
         Declaration::Service(id) => (topology[id].owner.as_ref(), &topology[id].doc),
         Declaration::Schema(id) => (None, &topology[id].doc),
+        Declaration::Principal(_) => return true,
     };
     let text = if key == Required::Owner { owner.map(|owner| &owner.value) } else { doc.as_ref() };
     text.is_some_and(|text| !text.trim().is_empty())
+}
+
+/// The location of the `protected` that applies to a topic in the current environments.
+fn protection(topology: &Topology, id: TopicId) -> Option<Location> {
+    let (_, environment) = topology.current_environments().next()?;
+    let layers = topology.layers.of_topic(id, &environment.overrides);
+    layers.iter().rev().find_map(|(_, settings)| Some(settings.protected.as_ref()?.location))
 }
 
 /// The location of a cleanup policy that never deletes by age.
@@ -130,7 +147,7 @@ fn config(topic: &Topic, key: &str) -> Option<(u64, Location)> {
     Some((value, setting.location))
 }
 
-fn range(bounds: Bounds, show: fn(u64) -> String) -> String {
+pub(super) fn range(bounds: Bounds, show: fn(u64) -> String) -> String {
     match (bounds.min.map(show), bounds.max.map(show)) {
         (Some(min), Some(max)) if min == max => min,
         (Some(min), Some(max)) => format!("{min} to {max}"),
@@ -139,10 +156,10 @@ fn range(bounds: Bounds, show: fn(u64) -> String) -> String {
     }
 }
 
-fn number(value: u64) -> String {
+pub(super) fn number(value: u64) -> String {
     if value == Bounds::UNLIMITED { "-1".to_owned() } else { value.to_string() }
 }
 
-fn time(millis: u64) -> String {
+pub(super) fn time(millis: u64) -> String {
     if millis == Bounds::UNLIMITED { "forever".to_owned() } else { written_duration(Duration::from_millis(millis)) }
 }

@@ -20,6 +20,11 @@ pub(super) fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?', '['])
 }
 
+/// Whether a path is the pattern, or matches it.
+pub(in crate::resolve) fn matches(pattern: &str, path: &str) -> bool {
+    pattern == path || Pattern::new(pattern).is_ok_and(|pattern| pattern.matches_with(path, OPTIONS))
+}
+
 /// The paths of the files that match, in order. The part of `pattern` that is its own `directory` is taken literally.
 pub(super) fn expand(directory: &str, pattern: &str, files: &dyn ProjectFiles) -> io::Result<Vec<String>> {
     let components: Vec<&str> = pattern.split('/').collect();

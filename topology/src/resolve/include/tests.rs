@@ -23,7 +23,7 @@ impl ProjectFiles for InMemory<'_> {
     }
 }
 
-fn project(manifest: &str, files: &[(&str, &str)]) -> Loaded {
+pub(crate) fn project(manifest: &str, files: &[(&str, &str)]) -> Loaded {
     let manifest = format!("topology: shop\nversion: 1\n{manifest}");
     let mut all: BTreeMap<&str, &str> = files.iter().copied().collect();
     all.insert("topology.yaml", &manifest);

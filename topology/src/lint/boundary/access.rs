@@ -1,0 +1,241 @@
+//! Finds where an included file gives access to, or takes over, the Kafka resources and principals of other files.
+
+use std::collections::BTreeMap;
+
+use super::{Checker, Effect, Target};
+use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
+use crate::ir::{
+    Access, Action, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, Topology, Trait,
+};
+use crate::name::PrincipalName;
+use crate::source::{Location, Spanned};
+
+/// A topic, a group or a transactional id that the manifest uses.
+struct Known {
+    name: String,
+    /// The transactional ids of a service are known only by their prefix.
+    pattern: Pattern,
+    target: Target,
+}
+
+/// The resources of all files, by type.
+struct Resources(BTreeMap<Resource, Vec<Known>>);
+
+pub(super) fn check(checker: &mut Checker<'_>) {
+    let topology = checker.topology;
+    let needs = if topology.access.is_some() { needs(topology) } else { Vec::new() };
+    let resources = Resources::of(topology, &needs);
+    renames(checker, &resources);
+    groups(checker, &resources);
+    let Some(access) = &topology.access else { return };
+    for need in &needs {
+        match &need.service {
+            None => acl(checker, &resources, &need.right, (need.place, "grants access to")),
+            Some(_) => transactional_ids(checker, &resources, need),
+        }
+    }
+    for Spanned { value, location } in &access.acls {
+        acl(checker, &resources, &value.right, (*location, if value.is_denial { DENIES } else { "grants access to" }));
+    }
+    external_readers(checker);
+    principals(checker, access);
+}
+
+const DENIES: &str = "denies access to";
+
+impl Resources {
+    fn of(topology: &Topology, needs: &[Need]) -> Self {
+        let mut all: BTreeMap<Resource, Vec<Known>> = BTreeMap::new();
+        let mut add = |resource, name: String, pattern, target: Target| {
+            let topic = (resource == Resource::Topic).then(|| name.clone());
+            all.entry(resource).or_default().push(Known { name, pattern, target: Target { topic, ..target } });
+        };
+        for (id, topic) in topology.topics() {
+            let mut target = Target::topic(topology, id);
+            if topic.external.is_some() {
+                target = Target { description: format!("external {}", target.description), declared: None, ..target };
+            }
+            if let Some(was) = &topic.was {
+                let previous = target.clone().part(&format!("the previous name `{was}`"));
+                add(Resource::Topic, was.to_string(), Pattern::Literal, previous);
+            }
+            add(Resource::Topic, topic.name.to_string(), Pattern::Literal, target);
+        }
+        let mut ids = BTreeMap::new();
+        for (id, service) in topology.services() {
+            ids.insert(&service.name, id);
+            let topics = topology.internal_topics(service).into_iter().map(|it| (Resource::Topic, it.name.to_string()));
+            let failures = service.reading().map(Reading::failure_names).unwrap_or_default();
+            let dead_letters = failures.iter().filter(|(_, role)| *role == FailureRole::DeadLetters);
+            let has_outbox = matches!(&service.kind, ServiceKind::Producer(it) if it.outbox.is_some());
+            let groups = (service.group().map(ToString::to_string).into_iter())
+                .chain(dead_letters.map(|(topic, _)| format!("{topic}-replay")))
+                .chain(has_outbox.then(|| topology.outbox_name(service)));
+            for (resource, name) in topics.chain(groups.map(|name| (Resource::Group, name))) {
+                let target = Target::service(topology, id).part(&format!("{resource} `{name}`"));
+                add(resource, name, Pattern::Literal, target);
+            }
+        }
+        for Need { right, service, .. } in needs.iter().filter(|it| it.right.resource == Resource::TransactionalId) {
+            let Some(id) = service.as_ref().and_then(|name| ids.get(name)) else { continue };
+            let target = Target::service(topology, *id).part("the transactional ids");
+            add(right.resource, right.name.clone(), right.pattern, target);
+        }
+        Self(all)
+    }
+
+    fn of_type(&self, resource: Resource) -> &[Known] {
+        self.0.get(&resource).map_or(&[], Vec::as_slice)
+    }
+
+    /// The resources that an ACL covers in whole or in part.
+    fn covered<'r>(&'r self, right: &'r Right) -> impl Iterator<Item = &'r Known> {
+        self.of_type(right.resource).iter().filter(|known| {
+            is_wildcard(right)
+                || known.name == right.name
+                || (right.pattern == Pattern::Prefixed && known.name.starts_with(&right.name))
+                || (known.pattern == Pattern::Prefixed && right.name.starts_with(&known.name))
+        })
+    }
+}
+
+fn is_wildcard(right: &Right) -> bool {
+    right.pattern == Pattern::Literal && right.name == "*"
+}
+
+/// `was` copies the records of the old topic. One that is still declared is an error of its own.
+fn renames(checker: &mut Checker<'_>, resources: &Resources) {
+    let topology = checker.topology;
+    for topic in &topology.topics {
+        let Some(was) = &topic.was else { continue };
+        let is_declared = || topology.topics.iter().any(|other| other.name == was.value);
+        let verb = format!("makes topic `{}` the successor of", topic.name);
+        for known in resources.of_type(Resource::Topic) {
+            if known.name == was.value.as_str() && !is_declared() {
+                checker.check(Effect::new(Action::Override, &verb, was.location), &known.target);
+            }
+        }
+    }
+}
+
+/// A group in which another service stores its progress. Two services with one consumer group are an error of their own.
+fn groups(checker: &mut Checker<'_>, resources: &Resources) {
+    let topology = checker.topology;
+    for service in &topology.services {
+        let Some(reading) = service.reading() else { continue };
+        let is_shared = |known: &Known| matches!(known.target.declaration, Some(Declaration::Service(id)) if topology[id].group() == service.group());
+        let effect = Effect::new(Action::Grant, "uses", reading.group_named.unwrap_or(service.declared));
+        for known in resources.of_type(Resource::Group) {
+            if known.name == reading.group.as_str() && !is_shared(known) {
+                checker.check(effect, &known.target);
+            }
+        }
+    }
+}
+
+/// The prefix that a service gets for its own transactional ids can cover those of another, which lets it fence that service.
+fn transactional_ids(checker: &mut Checker<'_>, resources: &Resources, need: &Need) {
+    if need.right.resource != Resource::TransactionalId || need.right.pattern != Pattern::Prefixed {
+        return;
+    }
+    let verb = format!("has a group whose prefix `{}` gives access to", need.right.name);
+    for known in resources.covered(&need.right).filter(|known| known.name.len() > need.right.name.len()) {
+        checker.check(Effect::new(Action::Grant, &verb, need.place), &known.target);
+    }
+}
+
+/// An ACL of a grant or of `access.acls`.
+fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (location, verb): (Location, &str)) {
+    if location.file == checker.topology.root_file() {
+        return;
+    }
+    let effect = Effect::new(Action::Grant, verb, location);
+    // A client that may use a topic needs a group or a transactional id of its own, which no file declares.
+    let is_for_client = verb != DENIES
+        && matches!(right.resource, Resource::Group | Resource::TransactionalId)
+        && matches!(right.operation, Operation::Read | Operation::Write | Operation::Describe);
+    if is_wildcard(right) || (!is_for_client && resources.covered(right).next().is_none()) {
+        let name =
+            format!("{}{}", right.name.escape_debug(), if right.pattern == Pattern::Prefixed { "*" } else { "" });
+        let description = match right.resource {
+            Resource::Cluster => "the cluster".to_owned(),
+            resource if is_wildcard(right) => format!("every {resource}"),
+            resource => format!("{resource} `{name}`"),
+        };
+        let topic = (right.resource == Resource::Topic).then_some(name);
+        checker.check(effect, &Target { topic, ..Target::unowned(description) });
+    }
+    for known in resources.covered(right) {
+        checker.check(effect, &known.target);
+    }
+}
+
+/// An external service with a principal of its choice is a grant in another form.
+fn external_readers(checker: &mut Checker<'_>) {
+    let topology = checker.topology;
+    for (id, service) in topology.services().filter(|(_, service)| service.is_external()) {
+        let mut written =
+            topology.environments.iter().filter_map(|environment| written_principal(topology, id, environment));
+        if written.all(|principal| principal.location.file == topology.root_file()) {
+            continue;
+        }
+        let verb = format!("lets the principal of external {} `{}` read", service.noun(), service.name);
+        for topic in service.reads() {
+            checker.check(Effect::new(Action::Grant, &verb, topic.location), &Target::topic(topology, topic.value));
+        }
+    }
+}
+
+fn written_principal<'t>(
+    topology: &'t Topology,
+    id: ServiceId,
+    environment: &'t Environment,
+) -> Option<&'t Spanned<PrincipalName>> {
+    let overridden = environment.overrides.services.get(&id).and_then(|entry| entry.value.principal.as_ref());
+    overridden.or(topology[id].principal.as_ref())
+}
+
+/// A team that runs a service as a principal, or sets its password, has all its ACLs. Its quota can stop its clients.
+fn principals(checker: &mut Checker<'_>, access: &Access) {
+    let topology = checker.topology;
+    let mut users: BTreeMap<String, Target> = BTreeMap::new();
+    for user in &access.users {
+        let target = Target { declared: Some(user.name.location), ..Target::unowned(format!("user `{}`", user.name)) };
+        users.insert(format!("User:{}", user.name), target);
+    }
+    let mut holders: BTreeMap<String, Vec<Target>> =
+        users.iter().map(|(principal, user)| (principal.clone(), vec![user.clone()])).collect();
+    for (index, environment) in topology.environments.iter().enumerate() {
+        let mut services: BTreeMap<String, Vec<Target>> = BTreeMap::new();
+        for (id, service) in topology.services() {
+            let written = written_principal(topology, id, environment);
+            let principal = written.map_or_else(|| topology.principal(service).to_string(), ToString::to_string);
+            let target = Target::service(topology, id).part(&format!("principal `{principal}`"));
+            services.entry(principal).or_default().push(target);
+        }
+        for (id, service) in topology.services() {
+            let Some(written) = written_principal(topology, id, environment) else { continue };
+            let verb = format!("runs {} `{}` as", service.noun(), service.name);
+            let others = services.get(written.value.as_str()).into_iter().flatten();
+            let others = others.filter(|other| other.declaration != Some(Declaration::Service(id)));
+            for other in others.chain(users.get(written.value.as_str())) {
+                checker.check(Effect::new(Action::Grant, &verb, written.location).only_in(index), other);
+            }
+        }
+        for (principal, targets) in services {
+            holders.entry(principal).or_default().extend(targets);
+        }
+    }
+    for user in &access.users {
+        for holder in &holders[&format!("User:{}", user.name)] {
+            checker.check(Effect::new(Action::Grant, "sets the password of", user.name.location), holder);
+        }
+    }
+    for Spanned { value: quota, location } in &access.quotas {
+        let user = quota.clients.0.get(&Trait::User).and_then(Option::as_ref);
+        let unowned = [Target::unowned(quota.clients.to_string())];
+        for holder in user.and_then(|user| holders.get(&format!("User:{user}"))).map_or(&unowned[..], Vec::as_slice) {
+            checker.check(Effect::new(Action::Grant, "sets a quota for", *location), holder);
+        }
+    }
+}

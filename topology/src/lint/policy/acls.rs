@@ -1,0 +1,109 @@
+//! Evaluates the rules of a policy for ACLs.
+//!
+//! The rules apply to every ACL that allows something: those of grants, of `access.acls` and of services. A service's ACLs follow from
+//! its topics, so only their principal is checked. A denial never violates a policy.
+
+use std::collections::BTreeSet;
+
+use super::Violation;
+use super::breach::Breach;
+use super::value::{allows, conditions, key};
+use crate::access::{Acl, Operation, Pattern, Resource, Right, needs};
+use crate::ir::{Constraint, Declaration, Policy, PolicyRules, Property, Topology, ValueRule};
+use crate::name::ServiceName;
+use crate::source::Location;
+
+pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
+    let (Some(rules), Some(access)) = (&policy.acls, &topology.access) else { return Vec::new() };
+    let needs = needs(topology);
+    let mut known: BTreeSet<(Resource, &str)> =
+        needs.iter().map(|need| (need.right.resource, need.right.name.as_str())).collect();
+    known.extend(topology.topics.iter().map(|topic| (Resource::Topic, topic.name.as_str())));
+    let derived = needs
+        .iter()
+        .map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), need.place, need.service.as_ref()));
+    let listed = access.acls.iter().map(|acl| (acl.value.clone(), acl.location, None));
+    let mut reported: BTreeSet<(Location, Location, Vec<Declaration>)> = BTreeSet::new();
+    let mut found = Vec::new();
+    for (acl, location, service) in derived.chain(listed).filter(|(acl, ..)| is_selected(rules, acl, &known)) {
+        for constraint in &rules.constraints {
+            let Constraint::Value(property, rule) = &constraint.value else { continue };
+            if (service.is_some() && *property != Property::Principal) || follows(&acl, property, rule) {
+                continue;
+            }
+            let exempt_as = exempt_as(topology, &acl, service);
+            // An entry with several operations or hosts is one finding.
+            if !reported.insert((location, constraint.location, exempt_as.clone())) {
+                continue;
+            }
+            let breach = Breach {
+                subject: (format!("the ACL `{}`", acl.to_string().escape_debug()), location),
+                what: format!("has `{}: {}`", key(property), value(&acl, property).escape_debug()),
+                location,
+                remedy: format!("limit the {} to {}", key(property), conditions(rule)),
+            };
+            found.push(Violation { exempt_as, rule: constraint.location, finding: breach.finding(policy, scope) });
+        }
+    }
+    found
+}
+
+/// Whether the rules apply to an ACL. A prefix is selected if it covers a `known` name that matches.
+fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)>) -> bool {
+    let right = &acl.right;
+    let has_operation = |operation: &Operation| right.allows(&Right { operation: *operation, ..right.clone() });
+    let has_name = |names: &regex_lite::Regex| {
+        let covered = known.range((right.resource, right.name.as_str())..);
+        let mut covered = covered.take_while(|(kind, name)| *kind == right.resource && name.starts_with(&right.name));
+        is_wildcard(right)
+            || names.is_match(&right.name)
+            || (right.pattern == Pattern::Prefixed && covered.any(|(_, name)| names.is_match(name)))
+    };
+    !acl.is_denial
+        && (rules.operations.is_empty() || rules.operations.iter().any(has_operation))
+        && rules.matching.as_ref().is_none_or(|names| has_name(&names.value))
+}
+
+fn is_wildcard(right: &Right) -> bool {
+    right.pattern == Pattern::Literal && right.name == "*"
+}
+
+/// A wildcard includes every value, so it violates a rule that excludes any.
+fn follows(acl: &Acl, property: &Property, rule: &ValueRule) -> bool {
+    let value = value(acl, property);
+    let includes_excluded = match property {
+        Property::Principal => value == Acl::ANY_PRINCIPAL && !rule.excluded.is_empty(),
+        Property::Host => value == Acl::ANY_HOST && !rule.excluded.is_empty(),
+        Property::Operation if acl.right.operation == Operation::All => {
+            acl.right.resource.operations().iter().any(|it| rule.excluded.iter().any(|other| other == it.key()))
+        }
+        _ => false,
+    };
+    !includes_excluded && allows(rule, property, value)
+}
+
+fn value<'a>(acl: &'a Acl, property: &Property) -> &'a str {
+    match property {
+        Property::Operation => acl.right.operation.key(),
+        Property::Resource => acl.right.resource.key(),
+        Property::Host => &acl.host,
+        Property::Pattern if is_wildcard(&acl.right) => "wildcard",
+        Property::Pattern if acl.right.pattern == Pattern::Prefixed => "prefixed",
+        Property::Pattern => "literal",
+        _ => &acl.principal,
+    }
+}
+
+/// The exemptions that would cover an ACL: of its principal, its topic or its service.
+fn exempt_as(topology: &Topology, acl: &Acl, service: Option<&ServiceName>) -> Vec<Declaration> {
+    let principal = topology.exempt_principals.iter().position(|principal| principal.value == acl.principal);
+    let is_one_topic = acl.right.resource == Resource::Topic && acl.right.pattern == Pattern::Literal;
+    let topic = topology.topics().find(|(_, topic)| is_one_topic && topic.name.as_str() == acl.right.name);
+    let service = topology.services().find(|(_, known)| Some(&known.name) == service);
+    let declarations = [
+        principal.map(Declaration::Principal),
+        topic.map(|(id, _)| Declaration::Topic(id)),
+        service.map(|(id, _)| Declaration::Service(id)),
+    ];
+    declarations.into_iter().flatten().collect()
+}

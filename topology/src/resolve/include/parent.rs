@@ -1,0 +1,35 @@
+//! Decides which file controls an included file that several files name.
+//!
+//! The order of reading must not decide it, or a team could take over another team's file by including it first. An entry counts if the
+//! included file is in or below its own directory, or if there is no such entry. The parent is the nearest file above all entries that count.
+
+use std::collections::BTreeMap;
+use std::iter::successors;
+
+use super::Included;
+use crate::source::{FileId, Location, Sources};
+
+/// Sets `named` of each file to the entry of `include` in its parent. `entries` has all that name each path, and every file is
+/// listed before those that include it.
+pub(super) fn assign(files: &mut [Included<'_>], entries: &BTreeMap<String, Vec<Location>>, sources: &Sources) {
+    let mut parents: BTreeMap<FileId, Location> = BTreeMap::new();
+    for file in files.iter_mut().rev() {
+        let path = sources.get(file.source).path();
+        let all = entries.get(path).map_or(&[][..], Vec::as_slice);
+        let is_above = |entry: &Location| {
+            let directory = sources.get(entry.file).directory();
+            directory.is_empty() || path.strip_prefix(directory).is_some_and(|rest| rest.starts_with('/'))
+        };
+        let above: Vec<Location> = all.iter().copied().filter(is_above).collect();
+        file.named = common(if above.is_empty() { all } else { &above }, &parents).unwrap_or(file.named);
+        parents.insert(file.source, file.named);
+    }
+}
+
+/// An entry in the nearest file through which all of `entries` are reached.
+fn common(entries: &[Location], parents: &BTreeMap<FileId, Location>) -> Option<Location> {
+    let chain = |entry: Location| successors(Some(entry), |entry| parents.get(&entry.file).copied());
+    let is_common = |link: &Location| entries.iter().all(|entry| chain(*entry).any(|other| other.file == link.file));
+    let link = chain(*entries.first()?).find(is_common)?;
+    Some(entries.iter().copied().find(|entry| entry.file == link.file).unwrap_or(link))
+}
