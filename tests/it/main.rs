@@ -37,6 +37,7 @@ mod silence;
 mod sql;
 mod state;
 mod target;
+mod teams;
 mod throttles;
 mod tutorial;
 mod up;

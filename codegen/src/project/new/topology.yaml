@@ -19,6 +19,11 @@ environments: # the clusters to run on; the first is the default
 defaults: # apply to every topic unless the topic overrides them
   topics: { partitions: 6, replication_factor: 3, config: { min.insync.replicas: 2 } }
 
+policies: # rules that `topology lint` enforces, also in the files of teams: `include: [teams/*/team.yaml]`
+  team-boundaries:
+    reason: An included file may change, write to and grant access to only what it declares.
+    boundaries: true
+
 schemas:
   order: { file: schemas/order.avsc, compatibility: backward }
   payment: { file: schemas/payment.avsc, compatibility: backward }

@@ -1,0 +1,59 @@
+//! Boundaries between teams and the retention of internal topics, through the binary.
+
+use std::fs;
+
+use broker::Cluster;
+use topology_tests::owners::Team;
+use topology_tests::{binary, project};
+
+#[test]
+fn a_new_project_refuses_the_override_of_another_teams_topic_until_it_is_delegated() {
+    let folder = tempfile::tempdir().unwrap();
+    binary::run(folder.path(), &["new", "shop"]).expect_code(0);
+    let root = folder.path().join("shop");
+    let manifest = root.join("topology.yaml");
+    let team = "consumers: { monitor: { topics: [payments] } }
+environments: { kafka: { topics: { payments: { retention: 1h } } } }\n";
+    fs::write(root.join("quality.yaml"), team).unwrap();
+    project::edit(&manifest, "version: 1\n", "version: 1\ninclude: [quality.yaml]\n");
+    for words in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
+        let found = binary::run(&root, words).expect_code(1).stderr;
+        assert!(found.contains("`quality.yaml` overrides topic `payments`"), "{found}");
+    }
+    project::edit(&manifest, "boundaries: true", "boundaries: false");
+    assert!(binary::run(&root, &["lint"]).expect_code(0).stderr.contains("include::boundary"));
+    project::edit(&manifest, "boundaries: false", "boundaries: true");
+    let delegation = "version: 1\ndelegations: [{ to: quality.yaml, may: [override], topics: [payments] }]\n";
+    project::edit(&manifest, "version: 1\n", delegation);
+    assert_eq!(binary::run(&root, &["lint"]).expect_code(0).stderr.trim(), "no findings");
+}
+
+#[test]
+fn the_retention_of_dead_letters_follows_a_policy_onto_the_cluster_and_into_exports() {
+    const SHORT: &str = "internal_topics: { dead_letter: { retention: 3d } }";
+    let manifest = |policy: &str, consumer: &str| {
+        format!(
+            "policies: {{ privacy: {{ reason: Personal data., topics: {{ retention: {{ max: 3d }}, {policy} }} }} }}
+topics: {{ locations: {{ key: string, value: string, retention: 1d }} }}
+producers: {{ phone: {{ topics: [locations] }} }}
+consumers: {{ map: {{ topics: [locations], on_error: {{ then: dead_letter }}, {consumer} }} }}\n"
+        )
+    };
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let team = Team::new("privacy", &servers, &manifest("", ""));
+    team.says(&["lint"], 0, &["privacy-map-dead-letters", "`retention: 30d`"]);
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.declare(&manifest("internal: true", ""));
+    team.says(&["plan"], 1, &["privacy-map-dead-letters"]);
+    team.declare(&manifest("internal: true", SHORT));
+    team.says(&["lint"], 0, &["no findings"]);
+    team.says(&["plan"], 0, &["privacy-map-dead-letters", "retention.ms"]);
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.comes_to_say(&["plan"], "No changes");
+    let local = project::manifest(&format!("topology: privacy\nversion: 1\n{}", manifest("", SHORT)));
+    for format in ["kubernetes", "compose"] {
+        let exported = binary::run(local.path(), &["export", format]).expect_code(0).stdout;
+        assert!(exported.contains("259200000") && !exported.contains("2592000000"), "{exported}");
+    }
+}
