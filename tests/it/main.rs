@@ -39,6 +39,7 @@ mod silence;
 mod sql;
 mod state;
 mod target;
+mod teams;
 mod throttles;
 mod tutorial;
 mod up;
