@@ -38,7 +38,8 @@ pub fn service_crates(topology: &Topology) -> Vec<ServiceCrates> {
     let mut folders: BTreeSet<String> = OTHER_FOLDERS.map(str::to_owned).into();
     let mut packages: BTreeSet<String> = OTHER_PACKAGES.map(str::to_owned).into();
     packages.insert(events_package(topology));
-    let services = topology.generated_services().map(|service| &service.name);
+    // A service has the same packages in an environment that lacks other services.
+    let services = topology.as_declared().generated_services().map(|service| &service.name);
     let libraries: Vec<(ServiceName, String, String)> = services
         .map(|service| {
             let folder = claim(&mut folders, service.as_str());
@@ -52,7 +53,8 @@ pub fn service_crates(topology: &Topology) -> Vec<ServiceCrates> {
         let binary_folder = format!("services/{service}");
         ServiceCrates { service, library, library_folder, binary, binary_folder }
     };
-    libraries.into_iter().map(binary).collect()
+    let existing: BTreeSet<&ServiceName> = topology.generated_services().map(|service| &service.name).collect();
+    libraries.into_iter().map(binary).filter(|crates| existing.contains(&crates.service)).collect()
 }
 
 /// The package of the event types.

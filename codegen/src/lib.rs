@@ -57,5 +57,6 @@ pub fn generate(topology: &Topology, options: &Options) -> Vec<File> {
 
 /// Whether a topology has crates. One whose services all have `command` or are external has none.
 pub fn is_rust_project(topology: &Topology) -> bool {
+    let topology = topology.as_declared();
     topology.services.is_empty() || topology.generated_services().next().is_some()
 }

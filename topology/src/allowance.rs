@@ -69,6 +69,7 @@ struct Scopes<'t> {
 
 impl<'t> Scopes<'t> {
     fn of(topology: &'t Topology) -> Self {
+        let topology = topology.as_declared();
         let mut by_code: BTreeMap<&str, Vec<(usize, &Allowance)>> = BTreeMap::new();
         for (position, allowance) in topology.allowances.iter().enumerate() {
             by_code.entry(&allowance.code.value).or_default().push((position, allowance));

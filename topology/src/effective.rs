@@ -61,13 +61,14 @@ impl Effective {
     pub fn of(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
         let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let builder = Builder { topology, environment, sources };
+        let ids = topology.as_declared().services().map(|(id, _)| id).filter(|id| topology.has_service(*id));
         Self {
             format_version: 1,
             environment: environment.name.to_string(),
             cluster: builder.cluster(),
             topics: topology.topics().map(|(id, topic)| builder.topic(id, topic)).collect(),
             internal_topics: topology.services.iter().flat_map(|service| builder.internal_topics(service)).collect(),
-            services: topology.services().map(|(id, service)| builder.service(id, service)).collect(),
+            services: ids.zip(&topology.services).map(|(id, service)| builder.service(id, service)).collect(),
         }
     }
 
@@ -147,6 +148,8 @@ impl Builder<'_> {
             let servers = &cluster.bootstrap_servers;
             values.push(self.setting("bootstrap_servers", servers.value.join(","), at(servers.location)));
         }
+        let prefix = self.environment.overrides.namespace.prefix.as_ref();
+        values.extend(prefix.map(|prefix| self.setting("prefix", prefix.value.as_str(), at(prefix.location))));
         values.push(match registry {
             Registry::Local => self.setting("registry", "local", at(*declared)),
             Registry::Absent => self.setting("registry", "none", at(*declared)),

@@ -8,6 +8,7 @@ mod access;
 mod environment;
 mod authentication;
 mod layers;
+mod namespace;
 mod policy;
 mod user;
 mod quota;
@@ -70,6 +71,7 @@ pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
+pub use namespace::Namespace;
 pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
@@ -130,6 +132,8 @@ pub struct Topology {
     pub(crate) layers: Arc<Layers>,
     /// The position of the environment whose overrides the topics and services have.
     pub(crate) selected: Option<usize>,
+    /// This topology before the [`Namespace`] of that environment was applied, if one was.
+    pub(crate) as_declared: Option<Arc<Topology>>,
 }
 
 macro_rules! id {
@@ -195,9 +199,14 @@ pub enum RuntimeSource {
 
 /// A topic.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent properties")]
 pub struct Topic {
-    /// Its name.
+    /// Its name; with the prefix, if an environment is selected that gives it one.
     pub name: TopicName,
+    /// Whether the name has such a prefix.
+    pub is_prefixed: bool,
+    /// Whether it exists in the selected environment.
+    pub exists: bool,
     /// The location of its name.
     pub declared: Location,
     /// Its description.
@@ -257,14 +266,19 @@ impl Topology {
         self.schemas.iter().enumerate().map(|(index, node)| (SchemaId(index), node))
     }
 
-    /// Every topic with its id.
+    /// Every topic that exists in the selected environment, with its id.
     pub fn topics(&self) -> impl Iterator<Item = (TopicId, &Topic)> {
-        self.topics.iter().enumerate().map(|(index, node)| (TopicId(index), node))
+        self.topics.iter().enumerate().filter(|(_, topic)| topic.exists).map(|(index, node)| (TopicId(index), node))
+    }
+
+    /// The topics that exist in the selected environment.
+    pub fn existing_topics(&self) -> impl Iterator<Item = &Topic> + Clone {
+        self.topics.iter().filter(|topic| topic.exists)
     }
 
     /// The topics that this manifest manages: all except the external ones.
     pub fn managed_topics(&self) -> impl Iterator<Item = &Topic> + Clone {
-        self.topics.iter().filter(|topic| topic.external.is_none())
+        self.existing_topics().filter(|topic| topic.external.is_none())
     }
 
     /// The services for which crates are generated.

@@ -7,6 +7,7 @@
 mod flows;
 mod usage;
 mod environments;
+mod namespaces;
 mod topics;
 mod external;
 mod replication;
@@ -84,6 +85,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         findings
     }));
     policies.finish(topology, &mut findings);
+    namespaces::check(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);
     cycle::check(topology, &flows, &mut findings);
@@ -107,6 +109,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     [
         usage::RULES,
         environments::RULES,
+        namespaces::RULES,
         topics::RULES,
         external::RULES,
         replication::RULES,

@@ -67,6 +67,24 @@ name! {
     GroupId, kafka_name
 }
 
+name! {
+    /// What an environment puts before its names on the cluster: 2 to 64 characters from `[a-zA-Z0-9._-]`. The first is a letter or
+    /// a digit, and the last is a separator.
+    NamePrefix, name_prefix
+}
+
+impl NamePrefix {
+    /// A topic's name with this prefix. `lint` reports one that is too long.
+    pub(crate) fn topic(&self, name: &TopicName) -> TopicName {
+        TopicName(format!("{self}{name}").into())
+    }
+
+    /// A group id with this prefix.
+    pub(crate) fn group(&self, id: &GroupId) -> GroupId {
+        GroupId(format!("{self}{id}").into())
+    }
+}
+
 impl GroupId {
     /// The id of a group that another application has created, which may have any characters that clients can send.
     pub fn existing(id: &str) -> Option<Self> {
@@ -126,6 +144,20 @@ fn kafka_name(text: &str) -> Result<(), NameError> {
     }
     if text.len() > 249 {
         return refuse(format!("has {} characters; 249 are allowed", text.len()));
+    }
+    Ok(())
+}
+
+fn name_prefix(text: &str) -> Result<(), NameError> {
+    if text.len() > 64 {
+        return refuse(format!("has {} characters; 64 are allowed", text.chars().count()));
+    }
+    kafka_name(text)?;
+    if !text.starts_with(|c: char| c.is_ascii_alphanumeric()) {
+        return refuse("does not start with a letter or a digit");
+    }
+    if !text.ends_with(['.', '-', '_']) {
+        return refuse(format!("does not end with a separator, as `{text}.` does"));
     }
     Ok(())
 }

@@ -15,6 +15,7 @@
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates): the sections.
 //! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
+//! * [`presence`]: topics and services that exist only in some environments.
 //! * [`policy`]: policies and their exemptions.
 //! * [`access`]: grants, ACLs, users and quotas.
 //! * [`budget`]: the cost budget.
@@ -37,6 +38,7 @@ mod service;
 mod flow;
 mod implementation;
 mod overrides;
+mod presence;
 mod policy;
 mod access;
 mod budget;
@@ -83,7 +85,7 @@ pub(crate) fn resolve(
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
-    let topic::Topics { list: topics, settings, declared } =
+    let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve(&section, &defaults, &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
@@ -95,8 +97,9 @@ pub(crate) fn resolve(
     };
     let services = Services::resolve(&roots, &scope, project, findings);
     let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services };
-    let (environments, environment_names) =
+    let (mut environments, environment_names) =
         environment::resolve(&roots, &targets, name.location, project.sources, findings);
+    presence::resolve((&only_in, &services.only_in), &mut environments, &environment_names, findings);
     let names = policy::Names {
         environments: &environment_names,
         schemas: &contracts.declared,
@@ -125,6 +128,7 @@ pub(crate) fn resolve(
         services: services.list,
         layers: Arc::new(Layers { defaults, topics: settings, services: services.settings }),
         selected: None,
+        as_declared: None,
     })
 }
 

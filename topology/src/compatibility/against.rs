@@ -43,6 +43,7 @@ pub fn against(
     promise: Promise,
     old_file: &mut dyn FnMut(FileId) -> FileId,
 ) -> Vec<Diagnostic> {
+    let (new, old) = (&*new.with_environment(None), &*old.with_environment(None));
     let (now, before) = (Declared::of(new), Declared::with_external(old));
     let audiences = audiences(new);
     let mut found = Vec::new();
@@ -78,7 +79,10 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let name = Some(environment.name.as_str());
         if let Some(earlier) = old.environment(name).or_else(|| removed.next()) {
             let earlier = old.with_environment(Some(earlier.name.as_str()));
-            found.push((environment, super::state::changes(&new.with_environment(name), &earlier)));
+            found.push((
+                environment,
+                super::state::changes(new.with_environment(name).as_declared(), earlier.as_declared()),
+            ));
         }
     }
     crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))

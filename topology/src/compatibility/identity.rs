@@ -51,7 +51,10 @@ impl Topology {
 
     /// The identities that a processor has in an environment, as far as the manifest determines its settings.
     pub fn state_identities(&self, service: &Service, environment: Option<&Environment>) -> StateIdentities {
-        self.resolved_identities(service, environment, |_| None)
+        // Generated code records them, and it has no prefix.
+        let topology = self.as_declared();
+        let service = topology.services.iter().find(|own| own.name == service.name).unwrap_or(service);
+        topology.resolved_identities(service, environment, |_| None)
     }
 
     /// `otherwise` returns the value of a setting that the environment does not set.

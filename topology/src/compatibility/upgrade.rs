@@ -12,6 +12,7 @@ use crate::source::Location;
 
 /// The findings that apply in addition to those of [`against`](super::against()) if release 0.1.0 has generated the earlier revision.
 pub fn edits_with_upgrade(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let (new, old) = (new.as_declared(), old.as_declared());
     let mut found = Vec::new();
     for (service, processor) in new.processors() {
         let Some((earlier, before)) = predecessor(old, processor) else { continue };

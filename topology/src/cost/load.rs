@@ -104,15 +104,16 @@ impl Load {
     pub fn of(topology: &Topology) -> Self {
         let readers = readers(topology);
         let groups = |id: TopicId| readers.get(&id).copied().unwrap_or(0);
-        let mut topics: Vec<_> = topology.topics().map(|(id, topic)| declared(topic, groups(id))).collect();
+        let all = topology.topics.iter().enumerate();
+        let mut topics: Vec<_> = all.map(|(index, topic)| declared(topic, groups(TopicId(index)))).collect();
         for service in &topology.services {
             let own = internal(topology, service, &topics);
             topics.extend(own);
         }
         let answers = |service: &Service| service.processor().is_some_and(Processor::has_state);
         // Their owners pay for external topics. Their traffic was needed to derive that of internal topics.
-        let mut is_external = topology.topics.iter().map(|topic| topic.external.is_some());
-        topics.retain(|_| !is_external.next().unwrap_or(false));
+        let mut is_free = topology.topics.iter().map(|topic| topic.external.is_some() || !topic.exists);
+        topics.retain(|_| !is_free.next().unwrap_or(false));
         Self {
             topics,
             instances: topology.deployed_services().map(|service| service.instances.get()).sum(),

@@ -14,6 +14,11 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
         key("profile", word::<Platform>(), "The platform that hosts the cluster. `lint` checks its restrictions."),
         key("cluster", Type::Mapping(&CLUSTER), "The Kafka cluster."),
         key(
+            "prefix",
+            Type::Text,
+            "Precedes its topics, groups, subjects and transactional ids, such as `dev.`, so that it can share a cluster.",
+        ),
+        key(
             "registry",
             Type::Either(&[Type::Word(|| vec!["local", "none"]), Type::Mapping(&REGISTRY)]),
             "The schema registry. Default: `local`, which `up` starts; `none` for an external cluster.",
@@ -45,9 +50,22 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
 
 pub(crate) const TOPIC_OVERRIDE: Shape = Shape {
     noun: "the override of topic",
-    keys: &[PARTITIONS, REPLICATION_FACTOR, RETENTION, CLEANUP, CONFIG, PROTECTED, TRAFFIC_KEY],
+    keys: &[PARTITIONS, REPLICATION_FACTOR, RETENTION, CLEANUP, CONFIG, PROTECTED, TRAFFIC_KEY, PREFIXED],
     later: &[],
 };
+
+const PREFIXED: Key = key(
+    "prefixed",
+    Type::Flag,
+    "Whether the topic has the environment's `prefix`. Default: `true`, or `false` for an external topic.",
+);
+
+/// The key of a topic or a service.
+pub(super) const ONLY_IN: Key = key(
+    "environments",
+    Type::List(&Type::Reference(Symbol::Environment)),
+    "The environments in which it exists. Default: all.",
+);
 
 pub(crate) const SERVICE_OVERRIDE: Shape = Shape {
     noun: "the override of service",

@@ -1,5 +1,6 @@
 //! The keys of `producers`, `consumers`, `processors` and `aggregates`.
 
+use super::environment::ONLY_IN;
 use super::stage::STAGE;
 use super::test::TEST;
 use super::topic::PAYLOAD;
@@ -55,6 +56,7 @@ pub(crate) const PRODUCER: Shape = Shape {
         key("topics", TOPICS, "The topics that it writes. Required."),
         key("outbox", word::<Database>(), "The database of a transactional outbox."),
         INSTANCES,
+        ONLY_IN,
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
@@ -80,6 +82,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         START,
         DOWNTIME,
         INSTANCES,
+        ONLY_IN,
         key("concurrency", Type::Integer, "The number of records that an instance handles at once, in order per key."),
         key("batch", Type::Integer, "The maximum number of records of one partition in a handler call."),
         key("deadline", Type::Duration, "The handler timeout for one record."),
@@ -108,6 +111,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         START,
         DOWNTIME,
         INSTANCES,
+        ONLY_IN,
         GUARANTEE,
         SETTINGS,
         PORTS,
@@ -158,6 +162,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
         STANDBY,
         GROUP,
         INSTANCES,
+        ONLY_IN,
         SETTINGS,
         PORTS,
         RESOURCES_KEY,

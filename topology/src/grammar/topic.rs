@@ -1,5 +1,6 @@
 //! The keys of `topics` and `defaults`.
 
+use super::environment::ONLY_IN;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::ir::SubjectNameStrategy;
 use crate::resolve::PAYLOAD_WORDS;
@@ -70,6 +71,7 @@ pub(crate) const TOPIC: Shape = Shape {
         CLEANUP,
         CONFIG,
         TRAFFIC_KEY,
+        ONLY_IN,
         ALLOW,
     ],
     later: &["tiered", "dead_letter"],

@@ -73,7 +73,7 @@ impl Topology {
     /// renamed producer keeps the old name, so that it relays pending records.
     pub fn outbox_name(&self, service: &Service) -> String {
         let called = service.was.as_ref().map_or(&service.name, |was| &was.value);
-        format!("{}-{called}.outbox", self.name.value)
+        format!("{}-{called}.outbox", self.prefixed_name())
     }
 
     /// The aggregates to which a producer sends commands, each with the producer's reference to the command topic.

@@ -180,7 +180,7 @@ impl Topology {
         let record = || self.record_name(schema);
         match topic.strategy(side) {
             SubjectNameStrategy::Topic => Some(format!("{}-{}", topic.name, side.as_str())),
-            SubjectNameStrategy::Record => record(),
+            SubjectNameStrategy::Record => Some(format!("{}{}", self.prefix_of(topic), record()?)),
             SubjectNameStrategy::TopicRecord => Some(format!("{}-{}", topic.name, record()?)),
         }
     }
@@ -210,7 +210,7 @@ impl Topology {
 
     /// The subjects of the external topics and those that they reference, in dependency order. Their owners register them.
     pub fn external_subjects(&self) -> Vec<Subject> {
-        Subjects::of(self, self.topics.iter().filter(|topic| topic.external.is_some())).list
+        Subjects::of(self, self.existing_topics().filter(|topic| topic.external.is_some())).list
     }
 
     /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are
@@ -321,7 +321,7 @@ impl<'t> Subjects<'t> {
             let references = self.topology.files.get(&pending.file).map_or(&[][..], |file| &file.references);
             if !pending.is_expanded {
                 let inner = references.iter().rev().map(|reference| Pending {
-                    name: reference.name.clone(),
+                    name: self.topology.referenced_subject(&pending.name, &reference.name),
                     file: reference.file,
                     schema: self.topology.schema_of_file(reference.file),
                     location: reference.location,
@@ -344,15 +344,9 @@ impl<'t> Subjects<'t> {
             Some(schema) => self.texts.entry(schema).or_insert_with(|| self.topology.registered_text(schema)).clone(),
             None => read.text.clone(),
         };
-        self.list.push(Subject {
-            name,
-            format: read.format,
-            text,
-            references: read.references.iter().map(|to| (to.name.clone(), to.name.clone())).collect(),
-            file,
-            schema,
-            location,
-        });
+        let reference = |to: &Reference| (to.name.clone(), self.topology.referenced_subject(&name, &to.name));
+        let references = read.references.iter().map(reference).collect();
+        self.list.push(Subject { name, format: read.format, text, references, file, schema, location });
     }
 }
 

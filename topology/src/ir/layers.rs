@@ -1,7 +1,8 @@
 //! The values that differ by environment, and how they combine.
 //!
 //! The topics and services of a [`Topology`] have the effective values of one environment, or of none. The values as written are
-//! kept beside them, so that [`Topology::select`] can switch to another environment. Ids are the same in all environments.
+//! kept beside them, so that [`Topology::select`] can switch to another environment. Ids are the same in all environments,
+//! except those of services where an environment lacks one; see [`Namespace`].
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use serde::Serialize;
 
-use super::{Environment, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload};
+use super::{Environment, Namespace, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload};
 use crate::name::PrincipalName;
 use crate::source::Spanned;
 
@@ -68,6 +69,8 @@ pub struct Overrides {
     pub topics: BTreeMap<TopicId, Spanned<TopicSettings>>,
     /// The overrides of services.
     pub services: BTreeMap<ServiceId, Spanned<ServiceSettings>>,
+    /// Its prefix, and the topics and services that it lacks.
+    pub namespace: Namespace,
 }
 
 /// The values as written outside of environments.
@@ -85,7 +88,7 @@ impl Overrides {
     pub fn is_empty(&self) -> bool {
         let TopicSettings { partitions, replication_factor, config, .. } = &self.defaults;
         let has_defaults = partitions.is_some() || replication_factor.is_some() || !config.is_empty();
-        !has_defaults && self.topics.is_empty() && self.services.is_empty()
+        !has_defaults && self.topics.is_empty() && self.services.is_empty() && self.namespace.is_empty()
     }
 }
 
@@ -100,8 +103,24 @@ impl Layers {
 }
 
 impl Topology {
-    /// Gives topics and services the effective values of an environment; with `None`, those without any override.
+    /// Gives topics and services the effective values of an environment, and the names that they have on its cluster; with `None`,
+    /// those without any override.
     pub fn select(&mut self, environment: Option<&str>) {
+        if !self.has_selected(environment) {
+            self.select_values(environment);
+            self.apply_namespace();
+        }
+    }
+
+    fn has_selected(&self, environment: Option<&str>) -> bool {
+        self.overriding(environment) == self.selected && self.namespace().is_some() == self.as_declared.is_some()
+    }
+
+    /// As [`Topology::select`], but with the declared names and all services, as findings about the manifest need them.
+    pub(crate) fn select_values(&mut self, environment: Option<&str>) {
+        if let Some(declared) = self.as_declared.take() {
+            *self = Arc::unwrap_or_clone(declared);
+        }
         let selected = self.overriding(environment);
         if selected == self.selected {
             return;
@@ -110,6 +129,7 @@ impl Topology {
         let overrides = selected.map_or_else(Arc::default, |index| Arc::clone(&self.environments[index].overrides));
         for (index, topic) in self.topics.iter_mut().enumerate() {
             topic.configure(&self.layers.of_topic(TopicId(index), &overrides));
+            topic.exists = !overrides.namespace.absent_topics.contains_key(&TopicId(index));
         }
         for (index, (service, own)) in self.services.iter_mut().zip(&self.layers.services).enumerate() {
             match overrides.services.get(&ServiceId(index)) {
@@ -122,7 +142,7 @@ impl Topology {
     /// This topology with the values that [`Topology::select`] would give it. It is copied only if they differ.
     pub fn with_environment(&self, environment: Option<&str>) -> Cow<'_, Self> {
         let mut topology = Cow::Borrowed(self);
-        if self.overriding(environment) != self.selected {
+        if !self.has_selected(environment) {
             topology.to_mut().select(environment);
         }
         topology

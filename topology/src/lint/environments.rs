@@ -46,7 +46,7 @@ pub(super) fn in_each(topology: &Topology, mut check: impl FnMut(&Topology) -> V
     let mut view = Cow::Borrowed(topology);
     let found = topology.distinct_environments().map(|environment| {
         if view.current_environments().all(|(_, current)| current.name != environment.name) {
-            view.to_mut().select(Some(environment.name.as_str()));
+            view.to_mut().select_values(Some(environment.name.as_str()));
         }
         (view.current_environments().map(|(index, _)| &topology.environments[index].name).collect(), check(&view))
     });

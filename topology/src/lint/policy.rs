@@ -165,7 +165,7 @@ fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'
         selected.extend(topics.map(|(id, _)| (Declaration::Topic(id), rules)));
     }
     if let Some(rules) = &policy.services {
-        let services = topology.services().filter(|(_, service)| !service.is_external());
+        let services = topology.services().filter(|(id, service)| !service.is_external() && topology.has_service(*id));
         selected.extend(services.map(|(id, _)| (Declaration::Service(id), rules)));
     }
     if let Some(rules) = &policy.schemas {

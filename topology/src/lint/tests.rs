@@ -5,6 +5,7 @@ mod environments;
 mod expressions;
 mod formats;
 mod lookups;
+mod namespaces;
 mod ordering;
 mod updates;
 

@@ -25,7 +25,7 @@ use crate::source::{Location, Sources, Spanned};
 use crate::template::Template;
 
 /// The keys that belong in the entry that has `cluster`.
-const DEFINING: [&str; 3] = ["profile", "registry", "defaults"];
+const DEFINING: [&str; 4] = ["profile", "registry", "defaults", "prefix"];
 
 /// Reads the environments of all files, with their positions by name. Without any there is `local`, caused by `place`.
 pub(super) fn resolve<'t>(
@@ -61,7 +61,8 @@ pub(super) fn resolve<'t>(
             continue;
         }
         let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
-        let (overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
+        let (mut overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
+        overrides.namespace.prefix = fields.get("prefix").and_then(|field| field.name("prefix", findings));
         if let Some(environment) = environment(entry, fields, sources, findings) {
             declared.declare(entry.key, Some(environments.len()));
             environments.push(Environment { settings, overrides: Arc::new(overrides), ..environment });

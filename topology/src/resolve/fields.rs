@@ -507,6 +507,7 @@ fn name_rule(noun: &str) -> &'static str {
             "The principal of a user is `User:` followed by this name, without quotes or line breaks. `*` would match \
              every client."
         }
+        "prefix" => "A prefix has at most 64 letters, digits, `.`, `_` and `-`, and ends with `.`, `_` or `-`.",
         "schema" => "A schema name has 1 to 249 letters, digits, `.`, `_` and `-`.",
         "stage" => {
             "A stage name becomes a Rust function name: a lower-case letter, then lower-case letters, digits, `_` and \

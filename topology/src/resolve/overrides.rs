@@ -36,6 +36,8 @@ pub(super) fn resolve<'t>(
         let Some((id, fields)) = id.zip(fields) else { continue };
         let Topic { external, traffic, .. } = &targets.topics[id.value.index()];
         let settings = topic::own_settings(&fields, *external, traffic.as_ref(), findings);
+        let prefixed = fields.get("prefixed").and_then(|field| field.flag(findings));
+        overrides.namespace.prefixed.extend(prefixed.map(|prefixed| (id.value, prefixed)));
         overrides.topics.insert(id.value, Spanned::new(settings, whole(&entry)));
     }
     let mut values: Vec<(&str, Field<'t>)> = Vec::new();

@@ -68,7 +68,7 @@ fn reason(fields: &Fields<'_>, findings: &mut Findings) -> Option<String> {
     if reason.is_empty() { field.mismatch("a reason", findings) } else { Some(reason) }
 }
 
-fn non_empty<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Vec<Field<'t>> {
+pub(super) fn non_empty<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Vec<Field<'t>> {
     match field.items(expected, findings) {
         Some(items) if items.is_empty() => field.mismatch(expected, findings).unwrap_or_default(),
         Some(_) => field.one_or_many(),

@@ -9,6 +9,7 @@ use super::contract::Project;
 use super::declared::Declared;
 use super::fields::{Field, Fields, name};
 use super::flow::{self, Scope};
+use super::presence::OnlyIn;
 use super::section::Roots;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
@@ -91,6 +92,7 @@ pub(super) struct Services<'t> {
     /// The overridable values that each service declares itself.
     pub(super) settings: Vec<ServiceSettings>,
     pub(super) declared: Declared<'t, ServiceId>,
+    pub(super) only_in: OnlyIn<'t, ServiceId>,
 }
 
 /// Reads the keys that are specific to one kind of service. The name is the one that its default group is derived from.
@@ -122,10 +124,11 @@ impl<'t> Services<'t> {
             read.collect::<Vec<_>>()
         });
         let declared = Declared::new("service", "producers`, `consumers` or `processors");
-        let mut found = Self { list: Vec::new(), settings: Vec::new(), declared };
+        let mut found = Self { list: Vec::new(), settings: Vec::new(), declared, only_in: Vec::new() };
         for (key, service) in [producers, aggregates, processors, consumers].into_iter().flatten() {
             found.declared.declare(key, service.is_some().then_some(ServiceId(found.list.len())));
-            if let Some((service, own)) = service {
+            if let Some((service, own, only_in)) = service {
+                found.only_in.extend(only_in.map(|field| (ServiceId(found.list.len()), field)));
                 found.list.push(service);
                 found.settings.push(own);
             }
@@ -139,7 +142,7 @@ fn service<'t>(
     (shape, read): (&Shape, ReadKind<'t>),
     (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Option<(Service, ServiceSettings)> {
+) -> Option<(Service, ServiceSettings, Option<Field<'t>>)> {
     let fields = Fields::of_named(shape, entry.key, entry.value, findings)?;
     let was = fields.get("was").and_then(|field| field.name("service", findings));
     let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
@@ -168,7 +171,7 @@ fn service<'t>(
         kind: kind?,
     };
     service.configure(&[&own]);
-    Some((service, own))
+    Some((service, own, fields.get("environments")))
 }
 
 /// The values of a service or of its override that can differ by environment.

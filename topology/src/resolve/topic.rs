@@ -8,6 +8,7 @@ use indexmap::IndexMap;
 use super::contract::Contracts;
 use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened, name};
+use super::presence::OnlyIn;
 use super::section::Section;
 use super::unit::{self, UnitError};
 use super::word::{Cleanup, Word};
@@ -37,6 +38,7 @@ pub(super) struct Topics<'t> {
     /// The settings that each topic declares itself.
     pub(super) settings: Vec<TopicSettings>,
     pub(super) declared: Declared<'t, TopicId>,
+    pub(super) only_in: OnlyIn<'t, TopicId>,
 }
 
 /// Reads `defaults`.
@@ -60,11 +62,13 @@ pub(super) fn resolve<'t>(
         list: Vec::with_capacity(count),
         settings: Vec::with_capacity(count),
         declared: section.declarations(),
+        only_in: Vec::new(),
     };
     for entry in &section.entries {
         let topic = topic(entry, &mut Payloads { contracts, choices }, findings);
         found.declared.declare(entry.key, topic.is_some().then_some(TopicId(found.list.len())));
-        if let Some((mut topic, own)) = topic {
+        if let Some((mut topic, own, only_in)) = topic {
+            found.only_in.extend(only_in.map(|field| (TopicId(found.list.len()), field)));
             topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);
             found.list.push(topic);
             found.settings.push(own);
@@ -73,12 +77,12 @@ pub(super) fn resolve<'t>(
     found
 }
 
-/// A topic with the built-in defaults, and the settings that it declares.
+/// A topic with the built-in defaults, the settings that it declares, and its `environments`.
 fn topic<'t>(
     entry: &Field<'t>,
     payloads: &mut Payloads<'_, 't>,
     findings: &mut Findings,
-) -> Option<(Topic, TopicSettings)> {
+) -> Option<(Topic, TopicSettings, Option<Field<'t>>)> {
     let declared = entry.key.location();
     let name = name("topic", entry.key.text(), declared, findings);
     let fields = Fields::of_named(&TOPIC, entry.key, entry.value, findings)?;
@@ -96,6 +100,8 @@ fn topic<'t>(
     let was = fields.get("was").and_then(|field| field.name("topic", findings));
     let topic = Topic {
         name: name?,
+        is_prefixed: false,
+        exists: true,
         declared,
         doc,
         owner,
@@ -113,7 +119,7 @@ fn topic<'t>(
         config: Config::new(),
         traffic: None,
     };
-    Some((topic, own))
+    Some((topic, own, fields.get("environments")))
 }
 
 /// The settings of a topic or of its override. `external` is where the topic is declared external, and `base` is the

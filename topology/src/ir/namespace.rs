@@ -1,0 +1,178 @@
+//! What an environment has on its cluster, and under which names.
+//!
+//! This is the one place where a declared name becomes a name on the cluster. [`Topology::select`] applies it, so plans, ACLs, exports
+//! and operations need no code of their own. Internal topics, transactional ids and most subjects follow, because they are derived from
+//! the names of topics and groups. Generated code has the declared names; its runtime applies the same rule to them, from
+//! [`Topology::prefix_variables`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
+use crate::access::{Pattern, Resource, Right};
+use crate::name::NamePrefix;
+use crate::source::{Location, Spanned};
+
+/// The prefix of an environment, and the declarations that do not exist in it.
+#[derive(Clone, Debug, Default)]
+pub struct Namespace {
+    /// What precedes its topics, groups, subjects and transactional ids.
+    pub prefix: Option<Spanned<NamePrefix>>,
+    /// The topics for which it sets `prefixed`.
+    pub(crate) prefixed: BTreeMap<TopicId, bool>,
+    /// The topics that it lacks, each with the location of its `environments`.
+    pub(crate) absent_topics: BTreeMap<TopicId, Location>,
+    /// The services that it lacks, likewise.
+    pub(crate) absent_services: BTreeMap<ServiceId, Location>,
+}
+
+impl Namespace {
+    /// The variable with the prefix. An earlier runtime takes it for a librdkafka property that does not exist, and refuses to start,
+    /// where it would ignore another name and use the topics of another environment.
+    pub const PREFIX_VARIABLE: &str = "TOPOLOGY_KAFKA_PREFIX";
+    /// The variable with the topics that have no prefix, separated by commas.
+    pub const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.prefix.is_none() && self.absent_topics.is_empty() && self.absent_services.is_empty()
+    }
+
+    /// The prefix; empty if there is none.
+    pub fn prefix(&self) -> &str {
+        self.prefix.as_ref().map_or("", |prefix| prefix.value.as_str())
+    }
+}
+
+impl Topology {
+    /// This topology with the names that the manifest declares, and with the services of all environments.
+    pub fn as_declared(&self) -> &Self {
+        self.as_declared.as_deref().unwrap_or(self)
+    }
+
+    /// The prefix that its names have; empty if there is none.
+    pub fn prefix(&self) -> &str {
+        self.namespace().filter(|_| self.as_declared.is_some()).map_or("", Namespace::prefix)
+    }
+
+    /// Its name with the prefix. It owns resources under this name, so environments with different prefixes are as separate as
+    /// two manifests.
+    pub fn prefixed_name(&self) -> String {
+        format!("{}{}", self.prefix(), self.name.value)
+    }
+
+    /// The variables from which a generated service derives the same names. There are none without a prefix.
+    pub fn prefix_variables(&self) -> Vec<(&'static str, String)> {
+        if self.prefix().is_empty() {
+            return Vec::new();
+        }
+        let topics = self.existing_topics().filter(|topic| !topic.is_prefixed);
+        let names = topics.flat_map(|topic| [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value)));
+        let names: Vec<String> = names.map(ToString::to_string).collect();
+        let unprefixed = (!names.is_empty()).then(|| (Namespace::UNPREFIXED_VARIABLE, names.join(",")));
+        [(Namespace::PREFIX_VARIABLE, self.prefix().to_owned())].into_iter().chain(unprefixed).collect()
+    }
+
+    /// The topic that a user means by a name. A declared or internal topic gets its prefix, because without it the name may be
+    /// another environment's. Any other name is used as it is.
+    pub fn topic_on_cluster(&self, name: &str) -> String {
+        let declared = self.as_declared();
+        if let Some(index) = declared.topics.iter().position(|topic| topic.name.as_str() == name) {
+            return self.topics[index].name.to_string();
+        }
+        let is_internal = |service| Self::internal_topic_names(service).iter().any(|own| own == name);
+        let needs_prefix = !self.prefix().is_empty() && declared.services.iter().any(is_internal);
+        format!("{}{name}", if needs_prefix { self.prefix() } else { "" })
+    }
+
+    /// The same for a consumer group.
+    pub fn group_on_cluster(&self, id: &str) -> String {
+        let is_declared = self.as_declared().services.iter().filter_map(Service::group).any(|own| own.as_str() == id);
+        format!("{}{id}", if is_declared { self.prefix() } else { "" })
+    }
+
+    /// The names of a service's retry, dead-letter and internal topics; some may be too long for one.
+    pub(crate) fn internal_topic_names(service: &Service) -> Vec<String> {
+        let Some(reading) = service.reading() else { return Vec::new() };
+        let failures = reading.failure_suffixes().map(|suffix| format!("{}{suffix}", reading.group));
+        failures.chain(service.processor().into_iter().flat_map(super::Processor::own_topic_names)).collect()
+    }
+
+    /// The prefix of a topic's subjects.
+    pub(super) fn prefix_of(&self, topic: &Topic) -> &str {
+        if topic.is_prefixed { self.prefix() } else { "" }
+    }
+
+    /// The subject of a schema that `referrer` refers to by `name`: it has the prefix if that subject has it.
+    pub(super) fn referenced_subject(&self, referrer: &str, name: &str) -> String {
+        format!("{}{name}", if referrer.starts_with(self.prefix()) { self.prefix() } else { "" })
+    }
+
+    /// Whether a service of [`Topology::as_declared`] exists in the selected environment.
+    pub(crate) fn has_service(&self, id: ServiceId) -> bool {
+        self.namespace().is_none_or(|namespace| !namespace.absent_services.contains_key(&id))
+    }
+
+    /// That of the selected environment, unless it changes nothing.
+    pub(super) fn namespace(&self) -> Option<&Namespace> {
+        Some(&self.environments[self.selected?].overrides.namespace).filter(|namespace| !namespace.is_empty())
+    }
+
+    /// Removes what the selected environment lacks, and adds its prefix.
+    pub(super) fn apply_namespace(&mut self) {
+        let Some(namespace) = self.namespace().cloned() else { return };
+        self.as_declared = Some(Arc::new(self.clone()));
+        let mut ids = (0..).map(ServiceId);
+        self.services.retain(|_| ids.next().is_some_and(|id| !namespace.absent_services.contains_key(&id)));
+        for grant in self.access.iter_mut().flat_map(|access| &mut access.grants) {
+            for topics in [&mut grant.read, &mut grant.write] {
+                topics.retain(|topic| !matches!(topic.value, Granted::One(id) if !self.topics[id.0].exists));
+            }
+        }
+        let Some(Spanned { value: prefix, .. }) = &namespace.prefix else { return };
+        for (index, topic) in self.topics.iter_mut().enumerate() {
+            topic.is_prefixed = namespace.prefixed.get(&TopicId(index)).copied().unwrap_or(topic.external.is_none());
+            if topic.is_prefixed {
+                topic.name = prefix.topic(&topic.name);
+                topic.was.iter_mut().for_each(|was| was.value = prefix.topic(&was.value));
+            }
+        }
+        for service in &mut self.services {
+            let reading = match &mut service.kind {
+                ServiceKind::Producer(_) => continue,
+                ServiceKind::Processor(processor) => &mut processor.reading,
+                ServiceKind::Consumer(consumer) => &mut consumer.reading,
+            };
+            reading.group = prefix.group(&reading.group);
+        }
+        self.prefix_access(prefix);
+    }
+
+    /// Confines grants and ACLs to the names with the prefix, except where they name a topic that has none.
+    fn prefix_access(&mut self, prefix: &NamePrefix) {
+        let Some(access) = &mut self.access else { return };
+        for grant in &mut access.grants {
+            for topic in grant.read.iter_mut().chain(&mut grant.write) {
+                if let Granted::Beginning(start) = &mut topic.value {
+                    start.insert_str(0, prefix.as_str());
+                }
+            }
+            match grant.group.as_mut().map(|group| &mut group.value) {
+                Some(Granted::One(id)) => *id = prefix.group(id),
+                Some(Granted::Beginning(start)) => start.insert_str(0, prefix.as_str()),
+                None => {}
+            }
+        }
+        for Right { resource, name, pattern, .. } in access.acls.iter_mut().map(|acl| &mut acl.value.right) {
+            let is_literal = *pattern == Pattern::Literal;
+            let is_unprefixed = |topic: &Topic| !topic.is_prefixed && topic.name.as_str() == name;
+            match resource {
+                Resource::Cluster | Resource::DelegationToken | Resource::User => {}
+                // Those of Kafka, of a registry and of the ownership records belong to the whole cluster.
+                Resource::Topic if name.starts_with("__") || name == "_schemas" => {}
+                Resource::Topic if is_literal && self.topics.iter().any(is_unprefixed) => {}
+                _ if is_literal && name == "*" => (*name, *pattern) = (prefix.to_string(), Pattern::Prefixed),
+                _ => name.insert_str(0, prefix.as_str()),
+            }
+        }
+    }
+}

@@ -1,0 +1,269 @@
+//! Checks the prefixes of environments, and the topics that exist only in some.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use crate::access::{self, Operation, Pattern, Resource, Right};
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::explain::Rule;
+use crate::ir::{Cluster, Environment, Implementation, Service, Side, SubjectNameStrategy, Topic, Topology};
+use crate::name::TopicName;
+use crate::source::Location;
+
+const MISSING_TOPIC: Rule = Rule {
+    code: "environment::missing-topic",
+    severity: Severity::Error,
+    summary: "A service that uses a topic which does not exist in one of its environments.",
+    why: "One build of a service runs in all its environments, and it does not start until all its topics exist.",
+    example: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {} } }
+topics: { traces: { value: string, environments: [dev] } }
+producers: { probe: { topics: [traces] } }
+consumers: { viewer: { topics: [traces], environments: [dev] } }
+",
+    fix: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {} } }
+topics: { traces: { value: string, environments: [dev] } }
+producers: { probe: { topics: [traces], environments: [dev] } }
+consumers: { viewer: { topics: [traces], environments: [dev] } }
+",
+};
+
+const UNUSABLE_PREFIX: Rule = Rule {
+    code: "environment::unusable-prefix",
+    severity: Severity::Error,
+    summary: "A prefix that gives a topic a name which is too long or taken, or hides a subject from its clients.",
+    why: "A topic name has at most 249 characters, and two declarations cannot have the same one. With the subject name strategy \
+          `record`, brokers and the serializers of other languages derive the subject from the record alone, so they would use that \
+          of another environment.",
+    example: "\
+environments: { dev: { cluster: {}, prefix: dev. } }
+topics: { orders: { value: string }, dev.orders: { value: string, external: true } }
+producers: { shop: { topics: [orders] } }
+consumers: { audit: { topics: [orders, dev.orders] } }
+",
+    fix: "\
+environments: { dev: { cluster: {}, prefix: shop-dev. } }
+topics: { orders: { value: string }, dev.orders: { value: string, external: true } }
+producers: { shop: { topics: [orders] } }
+consumers: { audit: { topics: [orders, dev.orders] } }
+",
+};
+
+const SHARED_TOPIC: Rule = Rule {
+    code: "environment::shared-topic",
+    severity: Severity::Warning,
+    summary: "An environment with a prefix that writes to an external topic without one.",
+    why: "An external topic keeps its name, so the records of this environment reach the consumers of every other one on the cluster.",
+    example: "\
+environments: { dev: { cluster: {}, prefix: dev. } }
+topics: { charges: { value: string, external: true } }
+producers: { shop: { topics: [charges] } }
+",
+    fix: "\
+environments: { dev: { cluster: {}, prefix: dev., topics: { charges: { prefixed: true } } } }
+topics: { charges: { value: string, external: true } }
+producers: { shop: { topics: [charges] } }
+",
+};
+
+const OVERLAP: Rule = Rule {
+    code: "environment::overlap",
+    severity: Severity::Warning,
+    summary: "Two environments on one cluster whose prefixes do not separate them.",
+    why: "If one prefix begins with the other, or an environment has none, both can arrive at the same name, and a prefixed or \
+          wildcard ACL of one can match the names of the other.",
+    example: "\
+environments:
+  dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
+  eu: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev.eu. }
+topics: { orders: { value: string }, eu.orders: { value: string } }
+producers: { shop: { topics: [orders, eu.orders] } }
+consumers: { audit: { topics: [orders, eu.orders] } }
+",
+    fix: "\
+environments:
+  dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
+  eu: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: eu. }
+topics: { orders: { value: string }, eu.orders: { value: string } }
+producers: { shop: { topics: [orders, eu.orders] } }
+consumers: { audit: { topics: [orders, eu.orders] } }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[MISSING_TOPIC, UNUSABLE_PREFIX, SHARED_TOPIC, OVERLAP];
+
+/// An environment, with the topology as it is on its cluster.
+struct Deployed<'t> {
+    environment: &'t Environment,
+    topology: Cow<'t, Topology>,
+}
+
+pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    missing_topics(topology, findings);
+    if topology.environments.iter().all(|environment| environment.overrides.namespace.prefix.is_none()) {
+        return;
+    }
+    let all = topology.environments.iter().map(|environment| Deployed {
+        environment,
+        topology: topology.with_environment(Some(environment.name.as_str())),
+    });
+    let all: Vec<Deployed<'_>> = all.collect();
+    for own in &all {
+        if let Some(prefix) = &own.environment.overrides.namespace.prefix {
+            findings.extend(own.unusable_name(prefix.location));
+            findings.extend(own.hidden_subjects(prefix.location));
+            findings.extend(own.shared_topics(prefix.location));
+        }
+        findings.extend(all.iter().filter_map(|other| own.overlap(other)));
+    }
+}
+
+fn missing_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    for (id, service) in topology.services() {
+        let mut seen = BTreeSet::new();
+        for used in service.reads().chain(service.writes()).filter(|topic| seen.insert(topic.value)) {
+            let lacking = topology.environments.iter().filter_map(|environment| {
+                let namespace = &environment.overrides.namespace;
+                let list = namespace.absent_topics.get(&used.value)?;
+                (!namespace.absent_services.contains_key(&id)).then(|| (format!("`{}`", environment.name), *list))
+            });
+            let (names, lists): (Vec<String>, Vec<Location>) = lacking.unzip();
+            let Some(list) = lists.first() else { continue };
+            let (noun, topic, place) =
+                (service.noun(), &topology[used.value].name, super::environments::suffix(&names));
+            findings.push(
+                MISSING_TOPIC
+                    .finding(format!("{noun} `{}` uses topic `{topic}`, which does not exist{place}", service.name))
+                    .label(used.location, "used here")
+                    .label(*list, "the topic exists only in these environments")
+                    .note("The service would wait for the topic, and never start.")
+                    .help(format!("give the {noun} the same `environments`, or add to those of the topic")),
+            );
+        }
+    }
+}
+
+impl Deployed<'_> {
+    /// The names of the internal topics, each with the location of its service.
+    fn internal_topics(&self) -> impl Iterator<Item = (String, Location)> {
+        self.topology.services.iter().flat_map(|service| {
+            Topology::internal_topic_names(service).into_iter().map(|name| (name, service.declared))
+        })
+    }
+
+    /// The first topic whose name the prefix makes too long, or equal to that of a topic without it.
+    fn unusable_name(&self, prefix: Location) -> Option<Diagnostic> {
+        let (prefixed, plain): (Vec<&Topic>, Vec<&Topic>) =
+            self.topology.existing_topics().partition(|topic| topic.is_prefixed);
+        let declared = prefixed.iter().map(|topic| (topic.name.to_string(), topic.declared));
+        declared.chain(self.internal_topics()).find_map(|(name, place)| {
+            let own = &name[self.topology.prefix().len()..];
+            let problem = match name.parse::<TopicName>() {
+                Err(error) if own.parse::<TopicName>().is_ok() => error.to_string(),
+                Ok(name) if plain.iter().any(|other| other.name == name) => format!("is that of topic `{name}`"),
+                _ => return None,
+            };
+            let environment = &self.environment.name;
+            let message =
+                format!("with the prefix of environment `{environment}`, the name of topic `{own}` {problem}");
+            let finding = UNUSABLE_PREFIX.finding(message).label(prefix, "this prefix");
+            Some(finding.label(place, "the topic is declared here").help("choose another prefix, or another name"))
+        })
+    }
+
+    /// The topics whose subjects have a prefix that the broker or a writer does not know.
+    fn hidden_subjects(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
+        let topology = &*self.topology;
+        topology.topics().filter(|(_, topic)| topic.is_prefixed).filter_map(move |(id, topic)| {
+            [Side::Key, Side::Value].into_iter().find(|side| {
+                topic.strategy(*side) == SubjectNameStrategy::Record && !topology.named(topic, *side).is_empty()
+            })?;
+            let writes = |service: &&Service| {
+                !matches!(service.implementation, Implementation::Generated)
+                    && service.writes().any(|written| written.value == id)
+            };
+            let writer = topology.services.iter().find(writes).map(|service| service.declared);
+            let (name, environment) = (&topology.as_declared()[id].name, &self.environment.name);
+            let message =
+                format!("the subjects of topic `{name}` cannot have the prefix of environment `{environment}`");
+            Some(
+                UNUSABLE_PREFIX
+                    .finding(message)
+                    .label(topic.validate.or(writer)?, "this looks for a subject that is named after the record alone")
+                    .label(prefix, "this prefix")
+                    .help("use `subject_name_strategy: topic_record`"),
+            )
+        })
+    }
+
+    /// The external topics that it writes, where the manifest does not decide whether they have the prefix.
+    fn shared_topics(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
+        let Environment { name: environment, overrides, .. } = self.environment;
+        let mut seen: BTreeSet<_> = overrides.namespace.prefixed.keys().copied().collect();
+        let written = self.topology.services.iter().flat_map(Service::writes);
+        written.filter(move |to| !self.topology[to.value].is_prefixed && seen.insert(to.value)).map(move |to| {
+            let name = &self.topology[to.value].name;
+            SHARED_TOPIC
+                .finding(format!("environment `{environment}` writes to the external topic `{name}` without its prefix"))
+                .label(to.location, "written here")
+                .label(prefix, "an external topic does not get this prefix")
+                .help(format!(
+                    "add `topics: {{ {name}: {{ prefixed: true }} }}` to the environment, or `prefixed: false` if that is intended"
+                ))
+        })
+    }
+
+    /// Its topics and groups, except those that it shares on purpose.
+    fn resources(&self) -> BTreeSet<(Resource, String)> {
+        let topics = self.topology.managed_topics();
+        let topics = topics.filter(|topic| topic.is_prefixed || self.topology.prefix().is_empty());
+        let topics = topics.map(|topic| topic.name.to_string()).chain(self.internal_topics().map(|(name, _)| name));
+        let groups =
+            self.topology.services.iter().filter_map(Service::group).flat_map(|group| {
+                [(Resource::Group, group.to_string()), (Resource::TransactionalId, format!("{group}-"))]
+            });
+        topics.map(|name| (Resource::Topic, name)).chain(groups).collect()
+    }
+
+    /// The first name of `other` that this environment has too, or allows access to.
+    fn overlap(&self, other: &Self) -> Option<Diagnostic> {
+        let (Cluster::External(own), Cluster::External(theirs)) =
+            (&self.environment.cluster, &other.environment.cluster)
+        else {
+            return None;
+        };
+        let is_shared =
+            own.bootstrap_servers.value.iter().any(|server| theirs.bootstrap_servers.value.contains(server));
+        let prefix = other.environment.overrides.namespace.prefix.as_ref()?;
+        let rest = prefix.value.as_str().strip_prefix(self.topology.prefix())?;
+        if !is_shared || rest.is_empty() {
+            return None;
+        }
+        let (names, resources) = ((&self.environment.name, &other.environment.name), other.resources());
+        let same = self.resources().intersection(&resources).next().map(|(resource, name)| {
+            let message = format!("environments `{}` and `{}` both have {resource} `{name}`", names.0, names.1);
+            OVERLAP.finding(message).label(prefix.location, "this prefix")
+        });
+        let covered = || {
+            self.topology.access.as_ref()?;
+            let acls = access::declared(&self.topology).into_iter().filter(|declared| !declared.acl.is_denial);
+            let mut patterns = acls.filter(|it| it.acl.right.pattern == Pattern::Prefixed || it.acl.right.name == "*");
+            patterns.find_map(|declared| {
+                let all = Right { operation: Operation::All, ..declared.acl.right };
+                let (resource, name) = resources
+                    .iter()
+                    .find(|(resource, name)| all.allows(&Right::of(*resource, name, Operation::Read)))?;
+                let message =
+                    format!("an ACL of environment `{}` also matches {resource} `{name}` of `{}`", names.0, names.1);
+                Some(
+                    OVERLAP
+                        .finding(message)
+                        .label(declared.place, "this pattern")
+                        .label(prefix.location, "this prefix"),
+                )
+            })
+        };
+        Some(same.or_else(covered)?.help("give each environment on the cluster a prefix that no other one begins with"))
+    }
+}

@@ -1,0 +1,97 @@
+//! Tests of prefixes, and of declarations that exist only in some environments.
+
+use crate::access;
+use crate::compatibility::{Promise, against};
+use crate::testing::load_section;
+
+const SHOP: &str = r#"environments:
+  prod: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, registry: { url: "http://registry" } }
+  dev:
+    cluster: { provider: external, bootstrap_servers: kafka:9092 }
+    registry: { url: "http://registry" }
+    prefix: dev.
+    topics: { theirs: { prefixed: true } }
+schemas: { order: schemas/order.avsc }
+topics:
+  orders: { key: string, value: order, subject_name_strategy: record, was: sales }
+  audit: { value: string, environments: [prod] }
+  rates: { value: string, external: true }
+  theirs: { value: string, external: true }
+producers:
+  web: { topics: [orders], outbox: sqlite }
+  auditor: { topics: [audit], environments: [prod] }
+consumers: { log: { topics: [orders, rates, theirs], produces: [theirs], group: logs, guarantee: exactly_once, on_error: { then: dead_letter } } }
+access:
+  grants: [{ principal: "User:bi", read: [audit, "ord*"], group: "bi-*" }]
+  acls:
+    - { principal: "User:ops", allow: [describe], topic: [rates, orders, __topology_claims] }
+"#;
+
+fn messages(text: &str) -> Vec<String> {
+    let found = crate::check_on(&load_section(text), None).into_iter();
+    let own = found.filter(|found| {
+        ["environment::", "name::", "reference::", "manifest::"].iter().any(|it| found.code.starts_with(it))
+    });
+    own.map(|found| found.message).collect()
+}
+
+#[test]
+fn every_acl_is_within_the_prefix_and_selecting_again_leaves_no_trace() {
+    assert_eq!(messages(SHOP), [""; 0]);
+    let mut topology = load_section(&SHOP.replace("[rates, orders, __", "[\"*\", rates, orders, __")).topology.unwrap();
+    let declared = access::declared(&topology);
+    topology.select(Some("dev"));
+    let mut names: Vec<String> = access::declared(&topology).into_iter().map(|it| it.acl.right.name).collect();
+    names.sort();
+    names.dedup();
+    assert_eq!(
+        names.join(" "),
+        "__topology_claims dev. dev.bi- dev.logs dev.logs- dev.logs-dead-letters dev.logs-retry dev.ord dev.orders \
+         dev.shop-web.outbox dev.theirs rates"
+    );
+    assert_eq!(topology.topics[0].was.as_ref().unwrap().value.as_str(), "dev.sales");
+    assert!(topology.subjects().iter().all(|subject| subject.name.starts_with("dev.")));
+    let variables: Vec<String> = topology.prefix_variables().into_iter().map(|(_, value)| value).collect();
+    assert_eq!(variables, ["dev.", "rates"]);
+    topology.select(Some("prod"));
+    assert_eq!(access::declared(&topology), declared);
+}
+
+#[test]
+fn a_revision_is_compared_by_its_declared_names() {
+    let text = SHOP.replace(" subject_name_strategy: record,", "");
+    let [old, new] = [text.clone(), text.replace("schemas/order.avsc", "setting.avsc")]
+        .map(|text| load_section(&text).topology.unwrap());
+    let found = |name| against(&new.with_environment(Some(name)), &old, Promise::default(), &mut |file| file).len();
+    assert!(found("dev") > 0 && found("dev") == found("prod"));
+}
+
+#[test]
+fn reports_what_an_environment_cannot_have() {
+    let long = "x".repeat(247);
+    for (old, new, expected) in [
+        ("prefix: dev.", "prefix: dev", "prefix `dev` does not end with a separator, as `dev.` does"),
+        ("prefix: dev.", "prefix: __dev.", "prefix `__dev.` does not start with a letter or a digit"),
+        ("string, environments: [prod]", "string, environments: [prd]", "environment `prd` is not declared"),
+        (
+            "[audit], environments: [prod]",
+            "[audit]",
+            "producer `auditor` uses topic `audit`, which does not exist in environment `dev`",
+        ),
+        (
+            "topics:\n  orders",
+            &format!("topics:\n  {long}: {{ value: string }}\n  orders"),
+            "has 251 characters; 249 are allowed",
+        ),
+        (
+            "outbox: sqlite",
+            "external: true",
+            "the subjects of topic `orders` cannot have the prefix of environment `dev`",
+        ),
+        ("[orders], outbox", "[orders, rates], outbox", "writes to the external topic `rates` without its prefix"),
+        ("\"bi-*\"", "\"d*\"", "an ACL of environment `prod` also matches group `dev.logs` of `dev`"),
+    ] {
+        let found = messages(&SHOP.replace(old, new));
+        assert!(matches!(&found[..], [one] if one.ends_with(expected)), "{new}: {found:?}");
+    }
+}

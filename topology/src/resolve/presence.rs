@@ -1,0 +1,39 @@
+//! Resolves the key `environments` of topics and services, once the environments are known.
+
+use std::sync::Arc;
+
+use super::declared::Declared;
+use super::fields::Field;
+use super::policy::non_empty;
+use crate::findings::Findings;
+use crate::ir::{Environment, ServiceId, TopicId};
+
+/// The declarations that have `environments`, each with that field.
+pub(super) type OnlyIn<'t, Id> = Vec<(Id, Field<'t>)>;
+
+/// Notes in each environment which topics and services it lacks.
+pub(super) fn resolve<'t>(
+    (topics, services): (&OnlyIn<'t, TopicId>, &OnlyIn<'t, ServiceId>),
+    environments: &mut [Environment],
+    names: &Declared<'t, usize>,
+    findings: &mut Findings,
+) {
+    let count = environments.len();
+    let mut lacking = |field: &Field<'t>| -> Vec<usize> {
+        let items = non_empty(field, "a list of environments", findings);
+        let found: Vec<_> = items.iter().map(|item| Some(names.find(item, findings)?.value)).collect();
+        // A list with a mistake restricts nothing, so that the mistake is the only finding.
+        let is_valid = !found.is_empty() && !found.contains(&None);
+        (0..count).filter(|index| is_valid && !found.contains(&Some(*index))).collect()
+    };
+    for (id, field) in topics {
+        for index in lacking(field) {
+            Arc::make_mut(&mut environments[index].overrides).namespace.absent_topics.insert(*id, field.location());
+        }
+    }
+    for (id, field) in services {
+        for index in lacking(field) {
+            Arc::make_mut(&mut environments[index].overrides).namespace.absent_services.insert(*id, field.location());
+        }
+    }
+}
