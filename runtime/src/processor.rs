@@ -37,6 +37,7 @@ use crate::engine::stateless::RecordFn;
 use crate::record::error::HandlerError;
 use crate::record::message::Message;
 use crate::schema::format::Format;
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::ServiceInfo;
@@ -72,7 +73,7 @@ impl Processor {
     /// Declares the earlier names of renamed sinks, so that the results which an earlier version has held back for them are not lost.
     #[must_use]
     pub fn former_sinks(mut self, names: &'static [&'static str]) -> Self {
-        self.application.pending.get_or_insert_default().former_sinks = names;
+        self.application.pending.get_or_insert_default().former_sinks = prefix::topics(names);
         self
     }
 
@@ -132,7 +133,7 @@ impl Processor {
     /// consumed.
     #[must_use]
     pub fn repartition<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
-        self.application.own_topics.push(topic.name());
+        self.application.own_topics.push(topic.cluster_name());
         self.sink(topic)
     }
 

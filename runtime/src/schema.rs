@@ -1,10 +1,12 @@
 //! Serialization: formats, topics, schema ids and schema evolution.
 //!
 //! * [`mod@format`]: how keys and values are encoded. [`topic`]: a topic's name and formats.
+//! * [`prefix`]: the names of topics, groups and subjects on the cluster.
 //! * [`topic_schemas`]: the schema ids of one topic. [`registry`]: the schema registry client.
 //! * [`resolution`]: reads Avro data of another writer schema. [`protobuf`]: message indexes.
 
 pub(crate) mod format;
+pub(crate) mod prefix;
 pub(crate) mod protobuf;
 pub(crate) mod registry;
 pub(crate) mod resolution;

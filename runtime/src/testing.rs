@@ -178,6 +178,7 @@ impl Harness {
 
     /// Sets the partition count of a topic, which the `partition` of a sink depends on. Default: 1.
     pub fn set_partition_count(&mut self, topic: &str, count: i32) {
+        let topic = &format!("{}{topic}", crate::schema::prefix::of_topic(topic));
         self.producer.set_partition_count(topic, count);
         self.topics.counts.insert(topic.to_owned(), count);
     }
@@ -224,7 +225,7 @@ impl Harness {
         value: &V::Borrowed,
     ) -> Outcome {
         let record = self.encode(topic, key, value);
-        self.handle(topic.name(), vec![record])
+        self.handle(topic.cluster_name(), vec![record])
     }
 
     /// Sends a record with a timestamp, in milliseconds since the Unix epoch.
@@ -240,7 +241,7 @@ impl Harness {
         value: &V::Borrowed,
     ) -> Outcome {
         let record = OwnedRecord { timestamp: Some(time), ..self.encode(topic, key, value) };
-        self.handle(topic.name(), vec![record])
+        self.handle(topic.cluster_name(), vec![record])
     }
 
     /// Sends records as one batch. Returns the last outcome other than [`Outcome::Done`], if there is one.
@@ -254,7 +255,7 @@ impl Harness {
         records: &[(&K::Borrowed, &V::Borrowed)],
     ) -> Outcome {
         let records = records.iter().map(|(key, value)| self.encode(topic, key, value)).collect();
-        self.handle(topic.name(), records)
+        self.handle(topic.cluster_name(), records)
     }
 
     /// Sends a record with the timestamp and headers of `message`. Its partition and offset are ignored.
@@ -289,7 +290,7 @@ impl Harness {
             OwnedRecord { timestamp: message.timestamp, headers, ..record }
         };
         let records = messages.iter().map(given).collect();
-        self.handle(topic.name(), records)
+        self.handle(topic.cluster_name(), records)
     }
 
     /// Sends raw bytes, for example a malformed record from another producer.
@@ -305,7 +306,7 @@ impl Harness {
     ) -> Outcome {
         let record =
             OwnedRecord { key: key.map(<[u8]>::to_vec), value: value.map(<[u8]>::to_vec), ..OwnedRecord::default() };
-        self.handle(topic.name(), vec![record])
+        self.handle(topic.cluster_name(), vec![record])
     }
 
     /// Advances time, runs the retries that become due, and returns their outcomes. With `idle`, windows also close and
@@ -345,11 +346,11 @@ impl Harness {
 
     /// The committed offset of `topic`, at which the service would resume after a restart. Offsets start at 0.
     pub fn committed<K: Format, V: Format>(&self, topic: &Topic<K, V>) -> i64 {
-        self.topics.committed(topic.name())
+        self.topics.committed(topic.cluster_name())
     }
 
     fn encode<K: Format, V: Format>(&self, topic: &Topic<K, V>, key: &K::Borrowed, value: &V::Borrowed) -> OwnedRecord {
-        let schemas = self.schemas(topic.name());
+        let schemas = self.schemas(topic.cluster_name());
         let written = |write: &dyn Fn(&mut Vec<u8>) -> Presence| {
             let mut bytes = Vec::new();
             (write(&mut bytes) == Presence::Bytes).then_some(bytes)

@@ -100,7 +100,7 @@ impl History {
             return Err(event.to_error(self.event_log.schemas.topic));
         }
         let (service, topic) = (&self.driver.service, self.changelog);
-        let topics = [TopicSchemas::of(Topic::<Bytes, Bytes>::new(topic))];
+        let topics = [TopicSchemas::of(Topic::<Bytes, Bytes>::on_cluster(topic))];
         let writer = StateWriter::connect(&config::producer_config(service, &topics), &topics, service)?;
         writer.producer.await_topics(service).await?;
         let schemas = self.read_changelog(|_| {}).await?;

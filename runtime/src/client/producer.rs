@@ -288,7 +288,8 @@ impl Producer {
         value: &V::Borrowed,
         out: &mut Vec<u8>,
     ) -> Result<(usize, Span, Span), SendError> {
-        let number = self.number(topic.name())?;
+        let number = self.shared.topics.iter().position(|schemas| schemas.declared == topic.name());
+        let number = number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.name().to_owned() })?;
         let schemas = &self.shared.topics[number];
         let key = Span::written(out, |out| K::encode(key, &schemas.key, out));
         let value = Span::written(out, |out| V::encode(value, &schemas.value, out));

@@ -23,6 +23,7 @@ use super::transactions::Transactions;
 use crate::client::config;
 use crate::client::producer::Producer;
 use crate::schema::format::Format;
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::ServiceInfo;
@@ -82,7 +83,7 @@ macro_rules! common_settings {
         /// Sets the retry topics and the dead-letter topic. Default: none.
         #[must_use]
         pub fn failure_topics(mut self, topics: FailureTopics) -> Self {
-            self.application.failure_topics = topics;
+            self.application.failure_topics = topics.on_cluster();
             self
         }
 
@@ -151,7 +152,7 @@ impl<R: Clone> Application<R> {
     pub(crate) fn new(info: ServiceInfo, group: &'static str) -> Self {
         Self {
             info,
-            group,
+            group: prefix::name(group),
             start: Start::default(),
             on_error: OnError::default(),
             failure_topics: FailureTopics::default(),

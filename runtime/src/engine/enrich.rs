@@ -89,7 +89,12 @@ impl EnrichConfig {
             Some(Box::pin(async move { future.await.map(|answer| Box::new(answer) as EnrichResult) }))
         };
         let permits = Arc::new(Semaphore::new(concurrency.get()));
-        self.enrichers.push(Enricher { topic: topic.name(), make_call: Box::new(make_call), permits, deadline });
+        self.enrichers.push(Enricher {
+            topic: topic.cluster_name(),
+            make_call: Box::new(make_call),
+            permits,
+            deadline,
+        });
     }
 
     /// The enrichers of a topic, each with its index.

@@ -17,6 +17,7 @@ use crate::client::producer::{AckTracker, Producer};
 use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 use crate::schema::format::Bytes;
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use circuit_breaker::CircuitBreaker;
@@ -42,6 +43,12 @@ pub struct FailureTopics {
 }
 
 impl FailureTopics {
+    /// The same topics with their names on the cluster.
+    pub(crate) fn on_cluster(self) -> Self {
+        let retry = prefix::each(self.retry, |(name, delay)| (prefix::topic(name), delay));
+        Self { retry, dead_letters: self.dead_letters.map(prefix::topic) }
+    }
+
     fn names(&self) -> impl Iterator<Item = &'static str> {
         self.retry.iter().map(|(name, _)| *name).chain(self.dead_letters)
     }
@@ -54,7 +61,7 @@ impl FailureTopics {
     pub(crate) fn schemas(&self, sources: &[TopicSchemas]) -> Vec<TopicSchemas> {
         let largest = sources.iter().filter_map(|topic| topic.max_message_bytes).max().unwrap_or_default();
         let limit = largest.max(config::MAX_MESSAGE_BYTES) + HEADER_BYTES;
-        let topic = |name| TopicSchemas::of(Topic::<Bytes, Bytes>::new(name).with_max_message_bytes(limit));
+        let topic = |name| TopicSchemas::of(Topic::<Bytes, Bytes>::on_cluster(name).with_max_message_bytes(limit));
         self.names().map(topic).collect()
     }
 }

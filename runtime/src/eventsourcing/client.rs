@@ -23,6 +23,7 @@ use crate::librdkafka::partitions::{notes, partition_of};
 use crate::producer_service::ProducerService;
 use crate::record::error::SendError;
 use crate::schema::format::Format;
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::service::token::HttpTokens;
 use crate::service::{Service, ServiceError};
@@ -287,7 +288,7 @@ impl Producer {
             let owned = |span: crate::client::producer::Span| span.of(&bytes).unwrap_or_default().to_vec();
             Ok(Command::new(owned(key), owned(value)))
         });
-        CommandRequest { producer: self, topic: topic.name(), request }
+        CommandRequest { producer: self, topic: topic.cluster_name(), request }
     }
 }
 
@@ -296,7 +297,7 @@ impl ProducerService {
     /// it.
     #[must_use]
     pub fn asks<K: Format, V: Format>(mut self, topic: Topic<K, V>, group: &'static str) -> Self {
-        let topic = topic.name();
+        let (topic, group) = (topic.cluster_name(), prefix::name(group));
         self.extensions.push(Box::new(move |service| Ok(CommandClient::of(service, group, topic)?)));
         self
     }

@@ -248,7 +248,7 @@ impl<S: State> SubTopology<S> {
         step: Step<K, V, S>,
         today: fn(V::Value) -> V::Value,
     ) -> Self {
-        self.stages.events = Some(topic.name());
+        self.stages.events = Some(topic.cluster_name());
         self.stages.past =
             Some(Box::new(EventLog::of::<K, V>(self.stages.state_type, typed_input(topic, step), today)));
         self

@@ -78,7 +78,8 @@ impl Encoder {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Result<Row, SendError> {
-        let number = self.number(topic.name())?;
+        let number = self.topics.iter().position(|schemas| schemas.declared == topic.name());
+        let number = number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.name().to_owned() })?;
         let has_ids =
             self.topics[number].sides().iter().all(|side| side.registered().iter().all(|one| one.id().is_some()));
         let schemas = if has_ids { &self.topics[number] } else { &self.numbered[number] };
@@ -89,7 +90,7 @@ impl Encoder {
         let described = |side, payload: &Option<Vec<u8>>| described(side, payload.as_deref()).unwrap_or_default();
         let described = [described(&schemas.key, &key), described(&schemas.value, &value)];
         Ok(Row {
-            topic: topic.name().to_owned(),
+            topic: schemas.topic.to_owned(),
             schemas: (!has_ids && described.iter().any(|schema| !schema.is_null()))
                 .then(|| json!(described).to_string()),
             key,

@@ -20,6 +20,7 @@ use crate::producer_service::drive;
 use crate::record::error::HandlerError;
 use crate::record::owned::OwnedRecord;
 use crate::schema::format::Format;
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::backoff::Backoff;
@@ -44,7 +45,7 @@ pub struct OutboxService<D> {
 impl<D: Storage> OutboxService<D> {
     /// Creates a service. `name` identifies its outbox in the tables, and is its consumer group and transactional id.
     pub fn new(info: ServiceInfo, name: &'static str) -> Self {
-        Self { info, name, topics: Vec::new(), numbered: Vec::new(), database: PhantomData }
+        Self { info, name: prefix::name(name), topics: Vec::new(), numbered: Vec::new(), database: PhantomData }
     }
 
     /// Declares a topic that the service produces to.

@@ -15,6 +15,7 @@ use crate::eventsourcing::event_log::EventLog;
 use crate::eventsourcing::gateway::CommandTopic;
 use crate::record::time::milliseconds;
 use crate::schema::format::{Bytes, Format, Nullable};
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::checkpoint::placement::StateTopics;
@@ -91,7 +92,7 @@ impl Processor {
         state_type.create().each(&mut |changelog, store| {
             self.streams.changelogs.push(changelog);
             self.streams.dated.extend(store.has_dated_values().then_some(changelog));
-            self.application.sink(Topic::<Bytes, Nullable<Bytes>>::new(changelog));
+            self.application.sink(Topic::<Bytes, Nullable<Bytes>>::on_cluster(changelog));
         });
         let factory = TaskFactory::new(self.streams.kept.len(), part);
         let topics: Vec<TopicSchemas> = factory.schemas().cloned().collect();
@@ -117,7 +118,7 @@ impl Processor {
     /// writes. `warnings` are reasons why the rebuilt state may differ, which the operator has to accept.
     #[must_use]
     pub fn replay_scope(mut self, tables: &'static [&'static str], warnings: &'static [&'static str]) -> Self {
-        self.streams.replay_scope = Some(ReplayScope { tables, warnings });
+        self.streams.replay_scope = Some(ReplayScope { tables: prefix::topics(tables), warnings });
         self
     }
 
@@ -125,6 +126,7 @@ impl Processor {
     /// pairs, and a later version that still writes such a topic without that stage refuses to start.
     #[must_use]
     pub fn holds_back(mut self, holders: &'static [(&'static str, &'static str)]) -> Self {
+        let holders = prefix::each(holders, |(topic, holder)| (prefix::topic(topic), holder));
         self.application.pending.get_or_insert_default().holders = Some(holders);
         self
     }
@@ -155,7 +157,7 @@ impl Processor {
     /// Lets an internal topic carry watermarks, so that its readers process it in event-time order.
     #[must_use]
     pub fn shuffle(mut self, shuffle: Shuffle) -> Self {
-        self.streams.event_time.shuffles.push(shuffle);
+        self.streams.event_time.shuffles.push(shuffle.on_cluster());
         self
     }
 
@@ -185,7 +187,7 @@ impl Processor {
     /// that are named later, or not at all.
     #[must_use]
     pub fn table_input(mut self, topic: &'static str) -> Self {
-        self.streams.event_time.tables.push(topic);
+        self.streams.event_time.tables.push(prefix::topic(topic));
         self
     }
 
@@ -193,7 +195,7 @@ impl Processor {
     /// all inputs of its sub-topology, which would deadlock if one of them is computed from `topic`.
     #[must_use]
     pub fn waits_for(mut self, topic: &'static str, inputs: &'static [&'static str]) -> Self {
-        self.streams.event_time.waits.push((topic, inputs));
+        self.streams.event_time.waits.push((prefix::topic(topic), prefix::topics(inputs)));
         self
     }
 

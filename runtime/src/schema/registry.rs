@@ -114,14 +114,15 @@ impl Registry {
     pub(crate) async fn look_up(&self, subject: &str, contract: &'static Contract) -> Result<u32, RegistryError> {
         let subject = subject.to_owned();
         self.on_blocking_thread(move |this| {
-            let mut versions = BTreeMap::new();
+            let (mut versions, prefix) = (BTreeMap::new(), super::prefix::of_references(&subject));
             for reference in contract.references {
-                let question = question(contract.format, reference.text, reference.refers_to, &versions);
-                let body = this.ask(&format!("/subjects/{}", encoded(reference.name)), Some(question))?;
+                let question = question(contract.format, reference.text, reference.refers_to, &versions, prefix);
+                let path = format!("/subjects/{}", encoded(&format!("{prefix}{}", reference.name)));
+                let body = this.ask(&path, Some(question))?;
                 let version = body["version"].as_i64().ok_or_else(|| this.unexpected("a version"))?;
                 versions.insert(reference.name, version);
             }
-            let question = question(contract.format, contract.text, contract.refers_to, &versions);
+            let question = question(contract.format, contract.text, contract.refers_to, &versions, prefix);
             let body = this.ask(&format!("/subjects/{}", encoded(&subject)), Some(question))?;
             id_of(&body).ok_or_else(|| this.unexpected("an id"))
         })
@@ -264,15 +265,22 @@ impl std::fmt::Debug for Server {
 }
 
 /// A schema to look up. It matches only with the references, and their versions, that it was registered with.
-fn question(format: SchemaFormat, text: &str, refers_to: &[&str], versions: &BTreeMap<&str, i64>) -> Value {
+fn question(
+    format: SchemaFormat,
+    text: &str,
+    refers_to: &[&str],
+    versions: &BTreeMap<&str, i64>,
+    prefix: &str,
+) -> Value {
     let mut question = json!({ "schema": text });
     if format != SchemaFormat::Avro {
         question["schemaType"] = format.as_str().into();
     }
     if !refers_to.is_empty() {
-        let references = refers_to.iter();
-        let references = references
-            .map(|name| json!({ "name": name, "subject": name, "version": versions.get(name).copied().unwrap_or(1) }));
+        let references = refers_to.iter().map(|name| {
+            let version = versions.get(name).copied().unwrap_or(1);
+            json!({ "name": name, "subject": format!("{prefix}{name}"), "version": version })
+        });
         question["references"] = references.collect();
     }
     question

@@ -4,6 +4,7 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use super::format::{Format, Unused};
+use super::prefix;
 
 /// A topic whose keys are written as `K` and whose values as `V`.
 ///
@@ -16,6 +17,8 @@ use super::format::{Format, Unused};
 /// ```
 pub struct Topic<K: Format, V: Format> {
     name: &'static str,
+    /// Whether the name is already that on the cluster.
+    is_on_cluster: bool,
     key_subjects: &'static [&'static str],
     value_subjects: &'static [&'static str],
     partitioning_subjects: &'static [&'static str],
@@ -29,12 +32,18 @@ impl<K: Format, V: Format> Topic<K, V> {
     pub const fn new(name: &'static str) -> Self {
         Self {
             name,
+            is_on_cluster: false,
             key_subjects: &[],
             value_subjects: &[],
             partitioning_subjects: &[],
             max_message_bytes: None,
             formats: PhantomData,
         }
+    }
+
+    /// A handle for a name that already has the prefix of the environment.
+    pub(crate) const fn on_cluster(name: &'static str) -> Self {
+        Self { is_on_cluster: true, ..Self::new(name) }
     }
 
     /// Sets the subjects of the key schemas, in the order of the schemas.
@@ -72,13 +81,34 @@ impl<K: Format, V: Format> Topic<K, V> {
 
     /// The same topic with other formats.
     pub(crate) const fn with_formats<L: Format, W: Format>(self) -> Topic<L, W> {
-        let Self { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: _ } = self;
-        Topic { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: PhantomData }
+        let Self {
+            name,
+            is_on_cluster,
+            key_subjects,
+            value_subjects,
+            partitioning_subjects,
+            max_message_bytes,
+            formats: _,
+        } = self;
+        Topic {
+            name,
+            is_on_cluster,
+            key_subjects,
+            value_subjects,
+            partitioning_subjects,
+            max_message_bytes,
+            formats: PhantomData,
+        }
     }
 
-    /// The topic's name on the cluster.
+    /// The topic's name in the manifest. On the cluster, the prefix of the environment precedes it.
     pub const fn name(&self) -> &'static str {
         self.name
+    }
+
+    /// The topic's name on the cluster. With a prefix this takes a lock, so it is not for each record of a task.
+    pub(crate) fn cluster_name(&self) -> &'static str {
+        if self.is_on_cluster { self.name } else { prefix::topic(self.name) }
     }
 
     pub(crate) const fn key_subjects(&self) -> &'static [&'static str] {

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use topology_codec::{Contract, ReadError, SchemaFormat};
 
 use super::format::Format;
+use super::prefix;
 use super::protobuf::{self, Outline};
 use super::registry::WriterSchema;
 use super::resolution::{self, Plan, Resolution, ResolutionError};
@@ -329,7 +330,10 @@ fn split_frame(payload: &[u8]) -> Result<(u32, &[u8]), Undecodable> {
 /// Both sides of a topic.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicSchemas {
+    /// The name on the cluster.
     pub(crate) topic: &'static str,
+    /// The name of its [`Topic`], by which a handle is matched for each record.
+    pub(crate) declared: &'static str,
     pub(crate) key: Arc<SideSchemas>,
     pub(crate) value: Arc<SideSchemas>,
     pub(crate) partitioning: Arc<Partitioning>,
@@ -340,14 +344,16 @@ pub(crate) struct TopicSchemas {
 impl TopicSchemas {
     /// The schemas of a topic's formats, under the subjects that it names.
     pub(crate) fn of<K: Format, V: Format>(topic: Topic<K, V>) -> Self {
-        let side = |side, contracts, subjects| {
-            Arc::new(SideSchemas::new(format!("{}-{side}", topic.name()), contracts, subjects))
-        };
+        let name = topic.cluster_name();
+        let subjects = |declared| if name == topic.name() { declared } else { prefix::each(declared, prefix::name) };
+        let side =
+            |side, contracts, own| Arc::new(SideSchemas::new(format!("{name}-{side}"), contracts, subjects(own)));
         Self {
-            topic: topic.name(),
+            topic: name,
+            declared: topic.name(),
             key: side("key", K::CONTRACTS, topic.key_subjects()),
             value: side("value", V::CONTRACTS, topic.value_subjects()),
-            partitioning: Arc::new(Partitioning::new(topic.partitioning_subjects())),
+            partitioning: Arc::new(Partitioning::new(subjects(topic.partitioning_subjects()))),
             max_message_bytes: topic.max_message_bytes(),
         }
     }

@@ -140,6 +140,7 @@ impl Settings {
     }
 
     fn read(mut env: Environment) -> Result<Self, SettingsError> {
+        env.check_prefix();
         let kafka = env.kafka_properties();
         let settings = Self {
             bootstrap_servers: env.bootstrap_servers(),

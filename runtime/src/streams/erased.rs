@@ -13,6 +13,7 @@ use super::state::store::Store;
 use super::sub_topology::{State, Tick};
 use crate::engine::output::Output;
 use crate::record::error::HandlerError;
+use crate::schema::prefix;
 
 /// The associated functions of a [`State`].
 #[derive(Clone, Copy)]
@@ -26,7 +27,7 @@ pub(crate) struct StateType {
 impl StateType {
     pub(crate) fn of<S: State>() -> Self {
         Self {
-            create: || AnyState(Box::new(S::new())),
+            create: || AnyState::of(Box::new(S::new())),
             schemas: S::schemas,
             identities: S::identities,
             is_on_disk: S::is_on_disk(),
@@ -55,29 +56,46 @@ impl StateType {
 }
 
 /// A value of any [`State`].
-pub(crate) struct AnyState(Box<dyn DynState>);
+pub(crate) struct AnyState {
+    state: Box<dyn DynState>,
+    /// The names of its changelogs on the cluster, in the order of its stores. Empty without a prefix.
+    changelogs: Vec<&'static str>,
+}
 
 impl AnyState {
+    fn of(mut state: Box<dyn DynState>) -> Self {
+        let mut changelogs = Vec::new();
+        if !prefix::PREFIX.is_empty() {
+            state.each_store(&mut |declared, _| changelogs.push(prefix::topic(declared)));
+        }
+        Self { state, changelogs }
+    }
+
     /// A state without stores. It does not allocate.
     pub(crate) fn stateless() -> Self {
-        Self(Box::new(Stateless))
+        Self::of(Box::new(Stateless))
     }
 
     /// Visits every store, with the name of its changelog topic.
     #[inline]
     pub(crate) fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        self.0.each_store(see);
+        if self.changelogs.is_empty() {
+            return self.state.each_store(see);
+        }
+        let mut changelogs = self.changelogs.iter();
+        self.state
+            .each_store(&mut |_, store| see(changelogs.next().expect("a state always has the same stores"), store));
     }
 
     /// Registers every queryable stage with a query.
     pub(crate) fn show(&self, query: &mut Query) {
-        self.0.show_stages(query);
+        self.state.show_stages(query);
     }
 
     /// The typed state, for a function of the sub-topology that created it.
     #[inline]
     pub(crate) fn typed<S: State>(&mut self) -> &mut S {
-        let state: &mut dyn Any = &mut *self.0;
+        let state: &mut dyn Any = &mut *self.state;
         state.downcast_mut().expect("`SubTopology<S>` accepts only functions of `S`")
     }
 }

@@ -151,7 +151,7 @@ impl<K: Format, V: Format, S: State> Input for TypedInput<K, V, S> {
         if matches!(passed, Err(Failure::Undecodable { .. }))
             && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
         {
-            output.dropped(self.topic.name(), DropReason::ObsoleteAggregate);
+            output.dropped(self.schemas.topic, DropReason::ObsoleteAggregate);
             return Ok(());
         }
         passed?.map_err(Failure::Handler)

@@ -33,7 +33,7 @@ impl Written {
         let schemas = TopicSchemas::of(*topic);
         register(std::slice::from_ref(&schemas), &self.ids);
         let decode = |record: &OwnedRecord| RawRecord::given(record).decode(topic, &schemas);
-        let here = self.records.extract_if(.., |(name, _)| *name == topic.name());
+        let here = self.records.extract_if(.., |(name, _)| *name == topic.cluster_name());
         here.map(|(_, record)| decode(&record).expect("the produced record matches the topic's formats")).collect()
     }
 }

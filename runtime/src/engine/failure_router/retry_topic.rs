@@ -29,7 +29,7 @@ pub(super) fn routes(topics: &'static [(&'static str, Duration)], routes: &[Arc<
     let by_topic: Routes = routes.iter().map(|route| (route.schemas().topic, Arc::clone(route))).collect();
     let by_topic = Arc::new(by_topic);
     let retry_routes = topics.iter().map(|(name, delay)| {
-        let schemas = TopicSchemas::of(Topic::<Bytes, Bytes>::new(name));
+        let schemas = TopicSchemas::of(Topic::<Bytes, Bytes>::on_cluster(name));
         Arc::new(RetryTask { schemas, delay: *delay, routes: Arc::clone(&by_topic) }) as Arc<dyn Route>
     });
     retry_routes.collect()

@@ -14,9 +14,9 @@ fn encodes_what_a_path_cannot_hold() {
 
 #[test]
 fn asks_with_the_type_and_the_versions_of_references() {
-    assert_eq!(question(SchemaFormat::Avro, "{}", &[], &BTreeMap::new()), json!({ "schema": "{}" }));
+    assert_eq!(question(SchemaFormat::Avro, "{}", &[], &BTreeMap::new(), ""), json!({ "schema": "{}" }));
     let versions = BTreeMap::from([("money.proto", 3), ("other.proto", 1)]);
-    let asked = question(SchemaFormat::Protobuf, "syntax = \"proto3\";", &["money.proto"], &versions);
+    let asked = question(SchemaFormat::Protobuf, "syntax = \"proto3\";", &["money.proto"], &versions, "");
     let references = json!([{ "name": "money.proto", "subject": "money.proto", "version": 3 }]);
     let expected = json!({ "schema": "syntax = \"proto3\";", "schemaType": "PROTOBUF", "references": references });
     assert_eq!(asked, expected);

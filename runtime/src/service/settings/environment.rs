@@ -10,6 +10,7 @@ use auth::{Credentials, Server};
 use ureq::http::Uri;
 
 use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
+use crate::schema::prefix;
 use crate::service::logging::LogFormat;
 use crate::service::token::HttpTokens;
 
@@ -179,6 +180,30 @@ impl Environment {
             }
         }
         security
+    }
+
+    /// Checks the variables of [`prefix`], which has read them from the process. This precedes [`Self::kafka_properties`].
+    pub(super) fn check_prefix(&mut self) {
+        const MISTAKEN: &str = "TOPOLOGY_PREFIX";
+        if self.variables.remove(MISTAKEN).is_some_and(|value| !value.is_empty()) {
+            self.problem(MISTAKEN, format!("unknown variable; did you mean `{}`?", prefix::PREFIX_VARIABLE));
+        }
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+        let given = [
+            (prefix::PREFIX_VARIABLE, self.variables.remove(prefix::PREFIX_VARIABLE), &*prefix::PREFIX),
+            (prefix::UNPREFIXED_VARIABLE, self.take(prefix::UNPREFIXED_VARIABLE), &*prefix::UNPREFIXED),
+        ];
+        for (variable, value, applied) in given {
+            let Some(value) = value else { continue };
+            if variable == prefix::PREFIX_VARIABLE && !value.chars().all(is_allowed) {
+                self.problem(variable, format!("expected letters, digits, `.`, `_` and `-`, found `{value}`"));
+            } else if value != *applied {
+                self.problem(
+                    variable,
+                    "applies to all services of a process; set it in the environment of the process",
+                );
+            }
+        }
     }
 
     /// The librdkafka properties, by canonical name.

@@ -24,6 +24,21 @@ fn needs_only_the_brokers() {
 }
 
 #[test]
+fn refuses_a_prefix_that_would_be_ignored() {
+    for (variable, value, expected) in [
+        ("TOPOLOGY_KAFKA_PREFIX", "dev.", "set it in the environment of the process"),
+        ("TOPOLOGY_KAFKA_PREFIX", "dev/", "found `dev/`"),
+        ("TOPOLOGY_UNPREFIXED_TOPICS", "rates", "set it in the environment of the process"),
+        ("TOPOLOGY_PREFIX", "dev.", "did you mean `TOPOLOGY_KAFKA_PREFIX`?"),
+    ] {
+        let problems = problems(&[(variable, value)]);
+        assert!(matches!(&problems[..], [one] if one.ends_with(expected)), "{problems:?}");
+    }
+    // Earlier releases pass the variable to librdkafka, and rely on this to refuse it.
+    assert!(properties::fault("prefix", "dev.").is_some());
+}
+
+#[test]
 fn names_every_problem_at_once() {
     let error = read(&[
         ("TOPOLOGY_HTTP_LISTEN", "nowhere"),

@@ -79,7 +79,7 @@ impl Globals {
         topic: &Topic<K, V>,
         key: &K::Borrowed,
     ) -> io::Result<Option<Arc<V::Value>>> {
-        let Some(table) = self.get(topic.name()) else { return Ok(None) };
+        let Some(table) = self.0.iter().find(|table| table.schemas.declared == topic.name()) else { return Ok(None) };
         let mut bytes = Vec::new();
         K::write(key, &mut bytes);
         match &table.rows {

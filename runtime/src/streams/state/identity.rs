@@ -13,6 +13,7 @@ use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, StateIdent
 use super::evolution::{SchemaCatalog, is_schema_key};
 use super::store::{ChangeSink, IncompatibleState};
 use crate::engine::flow_settings::FlowSettings;
+use crate::schema::prefix;
 use crate::service::ServiceError;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
@@ -64,7 +65,7 @@ impl StoreIdentity {
     /// If that is not such JSON.
     pub fn new(changelog: &'static str, json: &'static str) -> Self {
         let declared = serde_json::from_str(json).expect("`topology generate` has written the identity of a store");
-        Self { changelog, declared, files: Vec::new(), settings: Vec::new() }
+        Self { changelog: prefix::topic(changelog), declared, files: Vec::new(), settings: Vec::new() }
     }
 
     /// Adds the `functions` file, or one that it includes.

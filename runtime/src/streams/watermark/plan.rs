@@ -10,6 +10,7 @@ use crate::engine::flow_settings::FlowSettings;
 use crate::engine::{Failure, RawRecord, header};
 use crate::record::time;
 use crate::schema::format::Format;
+use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::erased::{AnyTick, any_tick};
@@ -52,6 +53,7 @@ pub(crate) struct WatermarkStage {
 
 impl<S: State> From<Watermark<S>> for WatermarkStage {
     fn from(Watermark { stage, changelog, inputs, delay, after, drops_late, fire }: Watermark<S>) -> Self {
+        let (changelog, inputs) = (changelog.map(prefix::topic), prefix::topics(inputs));
         Self { stage, changelog, inputs, delay, after, drops_late, fire: fire.map(any_tick) }
     }
 }
@@ -65,6 +67,14 @@ pub struct Shuffle {
     pub writers: &'static [Writer],
     /// Whether a downstream stage has a clock. A timestamp far in the future then fails its record before it is written.
     pub is_timed: bool,
+}
+
+impl Shuffle {
+    /// The same shuffle with the names of its topics on the cluster.
+    pub(crate) fn on_cluster(self) -> Self {
+        let writers = prefix::each(self.writers, |writer| Writer { inputs: prefix::topics(writer.inputs), ..writer });
+        Self { topic: prefix::topic(self.topic), writers, ..self }
+    }
 }
 
 /// A kind of task that writes a [`Shuffle`]: there is one for each partition of its inputs.
@@ -134,7 +144,7 @@ impl Declared {
             let lent = AssertUnwindSafe(|| raw.lend(&topic, schemas, |key, value| time(key, value, timestamp)));
             settings.scope(|| catch_unwind(lent)).unwrap_or(Ok(None))
         };
-        self.extractors.push((topic.name(), Arc::new(extractor)));
+        self.extractors.push((topic.cluster_name(), Arc::new(extractor)));
     }
 
     pub(super) fn shuffle(&self, topic: &str) -> Option<&Shuffle> {

@@ -5,6 +5,7 @@ use topology_codec::state_schema::{Accumulator, Definition, Layout, RowType, Sta
 use topology_codec::{Contract, Event, SchemaFormat};
 
 use super::function::StoredFunction;
+use crate::schema::prefix;
 use crate::schema::resolution::UnknownSymbols;
 
 /// The largest record of schemas. Brokers accept about twice that by default.
@@ -46,7 +47,7 @@ impl StoreSchema {
     pub fn new(changelog: &'static str, id: u64, fingerprint: u32, layout: Layout) -> Self {
         let (rows, functions) = (Vec::new(), Vec::new());
         Self {
-            changelog,
+            changelog: prefix::topic(changelog),
             id,
             fingerprint,
             layout,
