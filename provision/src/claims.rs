@@ -71,6 +71,9 @@ pub struct Claim {
     /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
+    /// The environments of the manifest that have applied the resource. Empty in claims of earlier releases.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub environments: BTreeSet<String>,
 }
 
 /// The result of reading the ownership records.
@@ -180,6 +183,7 @@ struct Stored {
 
 /// What a record of the topic says.
 #[derive(Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "nearly every record is a claim")]
 pub(crate) enum Entry {
     Claim(Claimed, Claim),
     /// It is of a later release.

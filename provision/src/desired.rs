@@ -26,11 +26,13 @@ use crate::claims::{Claimant, Deletion};
 
 mod access;
 mod clients;
+mod environment;
 mod external;
 mod partitioning;
 
 pub use access::{DesiredAccess, DesiredRight};
 pub use clients::DesiredUser;
+pub use environment::DesiredEnvironment;
 pub use external::{External, ExternalSubject, ExternalTopic};
 pub use partitioning::{KeyedSource, Partitioning};
 
@@ -69,6 +71,9 @@ pub struct Desired {
     /// Where the manifest is applied from, if manifests of the same name are to be told apart.
     #[serde(skip)]
     pub origin: Option<crate::plan::Origin>,
+    /// The environment that is applied, if claims are to record it.
+    #[serde(skip)]
+    pub environment: Option<DesiredEnvironment>,
 }
 
 /// A service whose consumer group is derived from its name.
@@ -212,7 +217,7 @@ impl Desired {
     #[must_use]
     pub fn claimed_by(mut self, topology: &Topology) -> Self {
         let protected = topology.topics.iter().filter(|topic| topic.protected).map(|topic| topic.name.to_string());
-        let (manifest, protected) = (topology.name.value.to_string(), protected.collect());
+        let (manifest, protected) = (topology.prefixed_name(), protected.collect());
         self.claimant = Some(Claimant { manifest, protected, deletion: None });
         self
     }
@@ -261,7 +266,7 @@ impl DesiredReader {
     fn of(topology: &Topology, service: &Service) -> Option<Self> {
         let reading = service.reading().filter(|reading| reading.group_named.is_none())?;
         let topics = service.reads_as_group().map(|topic| topology[topic.value].name.clone()).collect();
-        let prefix = format!("{}-", topology.name.value);
+        let prefix = format!("{}-", topology.prefixed_name());
         let own = topology.flow_topics(service);
         let changelogs = own.iter().filter(|topic| topic.role.is_changelog());
         let name = |topic: &FlowTopic| topic.name.clone();

@@ -75,6 +75,7 @@ mod external;
 mod teams;
 mod sharing;
 mod origin;
+mod environments;
 mod repairs;
 mod handover;
 mod progress;

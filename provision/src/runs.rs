@@ -127,6 +127,7 @@ pub struct RunStep {
 /// The owner of a resource.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[expect(clippy::large_enum_variant, reason = "nearly every resource has an owner")]
 pub enum Owner {
     /// No manifest owns the resource.
     Nobody,

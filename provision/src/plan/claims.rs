@@ -70,6 +70,7 @@ pub(super) fn compare(
     view.hand_on(findings);
     view.release_external(findings);
     view.warn_of_namesake(findings);
+    view.warn_of_environments(findings);
     view.warn_of_unowned(findings);
     view.warn_of_foreign_schemas(findings);
     view.keep_declared_subjects(findings);
@@ -77,6 +78,7 @@ pub(super) fn compare(
     findings.external_uses = view.external_uses();
     view.tell_unclaimed(findings);
     findings.mended = view.repairs(findings);
+    view.record_environment(findings);
     view.planned(&findings.steps)
 }
 
@@ -307,7 +309,11 @@ impl View<'_> {
 
     /// What is to be remembered of these steps.
     pub(super) fn planned(&self, steps: &[Step]) -> Vec<PlannedClaim> {
-        steps.iter().filter_map(|step| self.planned_of(step)).collect()
+        let recorded = |planned: PlannedClaim| PlannedClaim {
+            after: planned.after.map(|claim| self.with_environment(&planned.claimed, claim)),
+            ..planned
+        };
+        steps.iter().filter_map(|step| self.planned_of(step)).map(recorded).collect()
     }
 
     fn planned_of(&self, step: &Step) -> Option<PlannedClaim> {

@@ -50,6 +50,9 @@ pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) 
         }
         None => findings.problems.push(not_known(&claims.log)),
     }
+    if let Some(view) = View::of(desired, observed, claims) {
+        view.warn_of_environments(&mut findings);
+    }
     Plan { undoes: Some(run.id.clone()), ..findings.into_plan(desired, observed, claims, planned) }
 }
 

@@ -1,0 +1,91 @@
+//! Records which environments have applied a resource, and warns a plan of another one.
+//!
+//! Environments with different prefixes own their resources under different names, as two manifests do. Those with the same prefix, or
+//! with none, are one owner, and nothing but this record shows that they meet on a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::change::Change;
+use super::claims::View;
+use super::findings::Findings;
+use super::repairs::ClaimRepair;
+use crate::claims::{Claim, Claimed};
+
+impl View<'_> {
+    /// Adds a risk to each step that changes what another environment has applied, or replaces a topic with another prefix.
+    pub(super) fn warn_of_environments(&self, findings: &mut Findings) {
+        let Some(own) = &self.desired.environment else { return };
+        let earlier = self.under_other_prefixes();
+        for step in &mut findings.steps {
+            let claimed = step.change.subject_matter();
+            let others = self.ours(&claimed).into_iter().flat_map(|claim| &claim.environments);
+            let others: Vec<String> =
+                others.filter(|name| **name != own.name).map(|name| format!("`{name}`")).collect();
+            if !others.is_empty() {
+                step.risks.push(format!(
+                    "This was applied from environment {} on the same cluster, and changes there too. To separate `{}`, give it \
+                     a `prefix` of its own.",
+                    others.join(" and "),
+                    own.name
+                ));
+            }
+            let Change::CreateTopic(created) = &step.change else { continue };
+            let Some((old, claim)) =
+                created.topic.as_str().strip_prefix(&own.prefix).and_then(|name| earlier.get(name))
+            else {
+                continue;
+            };
+            let used = if claim.environments.is_empty() { "may have used" } else { "has used" };
+            step.risks.push(format!(
+                "Environment `{}` {used} topic `{old}` before its prefix changed. Records, committed offsets and state do not \
+                 move to the new name, and the old topic is not deleted.",
+                own.name
+            ));
+        }
+    }
+
+    /// The topics that this environment may have applied with another prefix, by their declared names.
+    fn under_other_prefixes(&self) -> BTreeMap<&str, (&str, &Claim)> {
+        let topics = self.claimed.iter().filter_map(|(claimed, claim)| {
+            let (Claimed::Topic(name), own) = (claimed, self.desired.environment.as_ref()?) else { return None };
+            let prefix = claim.manifest.strip_suffix(&own.topology).filter(|prefix| *prefix != own.prefix)?;
+            // Earlier releases have recorded no environment, and had no prefixes.
+            let is_own = claim.environments.contains(&own.name) || (claim.environments.is_empty() && prefix.is_empty());
+            self.other(claimed).filter(|_| is_own)?;
+            Some((name.strip_prefix(prefix)?, (name.as_str(), claim)))
+        });
+        topics.collect()
+    }
+
+    /// A claim after a step of this environment. The plan has named the others, so those that no longer use the name are forgotten.
+    pub(super) fn with_environment(&self, claimed: &Claimed, claim: Claim) -> Claim {
+        let Some(own) = &self.desired.environment else { return claim };
+        if claim.manifest != self.claimant.manifest {
+            // The new owner of a resource that is handed over has environments of its own.
+            let is_handed_over = self.ours(claimed).is_some();
+            return if is_handed_over { Claim { environments: BTreeSet::new(), ..claim } } else { claim };
+        }
+        let recorded = self.ours(claimed).into_iter().flat_map(|claim| claim.environments.intersection(&own.peers));
+        Claim { environments: recorded.chain([&own.name]).cloned().collect(), ..claim }
+    }
+
+    /// Adds this environment to the claims on declared resources that need no step.
+    pub(super) fn record_environment(&self, findings: &mut Findings) {
+        let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
+        let changed = findings.steps.iter().map(|step| step.change.subject_matter());
+        let changed: BTreeSet<Claimed> = changed.chain(findings.mended.iter().map(|it| it.claimed.clone())).collect();
+        for (claimed, claim) in self.claimed {
+            let is_missing =
+                !claim.environments.contains(&own.name) && (own.may_share || !claim.environments.is_empty());
+            if is_missing
+                && self.ours(claimed).is_some()
+                && claimed.is_declared(self.desired)
+                && !changed.contains(claimed)
+            {
+                let mut claim = claim.clone();
+                claim.environments.insert(own.name.clone());
+                findings.mended.push(ClaimRepair { claimed: claimed.clone(), after: Some(claim) });
+            }
+        }
+    }
+}
