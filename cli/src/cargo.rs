@@ -65,7 +65,7 @@ pub(crate) async fn build(
 ) -> Result<Built, Failure> {
     let began = Instant::now();
     let mut collected = Messages::default();
-    let services = service_crates(topology);
+    let services = service_crates(topology.as_declared());
     if !codegen::is_rust_project(topology) {
         terminal.step("Built", "nothing: no service is generated");
         return Ok(Built::default());

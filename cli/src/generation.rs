@@ -12,7 +12,7 @@ use crate::terminal::Terminal;
 
 /// Brings the project's generated files up to date.
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
-    let settled = renamed::settle(&project.root, topology)?;
+    let settled = renamed::settle(&project.root, topology.as_declared())?;
     disk::write(&project.root, &files(project, topology)?, settled)
 }
 

@@ -5,7 +5,7 @@ use topology::Topology;
 
 /// Describes a run of this manifest by the current user.
 pub(crate) fn invocation(topology: &Topology, purpose: Purpose) -> Invocation {
-    Invocation { manifest: topology.name.value.to_string(), purpose, undoes: None, by: current_user() }
+    Invocation { manifest: topology.prefixed_name(), purpose, undoes: None, by: current_user() }
 }
 
 /// The user and the machine, such as `ana@laptop`.

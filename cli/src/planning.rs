@@ -23,6 +23,7 @@ mod state;
 mod wire_format;
 
 use provision::claims::Deletion;
+use provision::desired::DesiredEnvironment;
 use provision::runs::{Run, Runs};
 use provision::{Connection, Desired, Observed, Plan};
 use topology::Topology;
@@ -58,7 +59,7 @@ pub(crate) fn goal(
             (Desired::nothing_of(topology, accepted), origin.destroying(declared()))
         }
     };
-    Desired { origin: Some(origin), ..goal }
+    Desired { origin: Some(origin), environment: Some(DesiredEnvironment::of(topology, environment)), ..goal }
 }
 
 /// The two states behind a plan, for showing schema incompatibilities.

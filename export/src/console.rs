@@ -93,7 +93,7 @@ pub(crate) fn acls(topology: &Topology, resources: &Resources) -> Vec<DeclaredAc
     for name in resources.topics.iter().map(|topic| topic.name.as_str()).chain(["__topology_claims"]) {
         allow(Resource::Topic, name, Pattern::Literal, &[Read, DescribeConfigs]);
     }
-    for topic in topology.topics.iter().filter(|topic| topic.external.is_some()) {
+    for topic in topology.existing_topics().filter(|topic| topic.external.is_some()) {
         allow(Resource::Topic, topic.name.as_str(), Pattern::Literal, &[Describe, DescribeConfigs]);
     }
     // The prefix covers the group that records which dead letters were replayed.

@@ -46,6 +46,7 @@ fn containing(root: &Path, paths: &[&str]) -> BuildContext {
 
 /// Renders the Dockerfile of the project in `root`.
 pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) -> File {
+    let topology = topology.as_declared();
     let BuildContext { context, project } = self::context(topology, root);
     let command = |(service, crates): (&Service, ServiceCrates)| {
         let (binary, called) = (&crates.binary, image(pattern, topology, service));

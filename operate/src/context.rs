@@ -72,6 +72,11 @@ impl ClusterContext {
         self.topology.as_deref()
     }
 
+    /// The topic that a name on the command line means: with the environment's prefix, if the manifest gives it one.
+    pub fn topic_named(&self, name: &str) -> String {
+        self.topology().map_or_else(|| name.to_owned(), |topology| topology.topic_on_cluster(name))
+    }
+
     /// The declaration of a topic in the manifest.
     pub fn declared(&self, topic: &str) -> Option<&ir::Topic> {
         self.topology()?.topics.iter().find(|declared| declared.name.as_str() == topic)

@@ -1,5 +1,6 @@
 //! Inspects and controls the processes that `topology up` supervises on this machine.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use launch::control;
@@ -7,7 +8,8 @@ use launch::folder::Project as StateFolder;
 use launch::proc::identity::Identity;
 use launch::state::{Phase, State};
 use launch::supervisor::{self, Action, Changes};
-use topology::ir::{Environment, EnvironmentSetting, Service};
+use topology::Topology;
+use topology::ir::{Environment, EnvironmentSetting, Namespace, Service};
 
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
@@ -81,6 +83,13 @@ pub fn known_settings<'e>(
         let value = value.fill(|name| std::env::var(name).ok()).ok()?;
         Some((format!("TOPOLOGY_SETTING_{}", setting.to_uppercase()), value))
     })
+}
+
+/// The variables that give a child process the prefix of the selected environment, and override one that it would inherit.
+pub fn prefix_variables(topology: &Topology) -> BTreeMap<String, String> {
+    let inherited = [Namespace::PREFIX_VARIABLE, Namespace::UNPREFIXED_VARIABLE].into_iter();
+    let cleared = inherited.filter(|name| std::env::var_os(name).is_some()).map(|name| (name, String::new()));
+    cleared.chain(topology.prefix_variables()).map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 /// Converts an error of `launch`. `message` names the operation that failed.

@@ -19,7 +19,7 @@ use topology::ir::{Environment, EnvironmentSetting, Service};
 
 use self::error_output::ErrorOutput;
 use crate::failure::Failure;
-use crate::local::known_settings;
+use crate::local::{known_settings, prefix_variables};
 
 /// The built executable of a service.
 #[derive(Clone, Copy, Debug)]
@@ -54,10 +54,11 @@ impl ServiceProgram<'_> {
         Ok(())
     }
 
-    /// A process in the project directory, with the service's settings.
+    /// A process in the project directory, with the service's settings and the environment's prefix.
     pub(crate) fn process(&self) -> Helper {
         let process = Helper::new(self.executable, self.run).current_dir(self.root);
-        known_settings(self.environment, self.service).fold(process, |process, (name, value)| process.env(name, value))
+        let variables = known_settings(self.environment, self.service).chain(prefix_variables(self.topology));
+        variables.fold(process, |process, (name, value)| process.env(name, value))
     }
 
     /// A process that connects to the cluster and handles one request.

@@ -43,7 +43,7 @@ impl ReplicaOperation {
         topics: &BTreeSet<String>,
     ) -> Result<Plan, Failure> {
         let managed = |mut observed: Observed| {
-            let declared = topology.into_iter().flat_map(|topology| &topology.topics);
+            let declared = topology.into_iter().flat_map(|topology| topology.topics().map(|(_, topic)| topic));
             for topic in declared.filter(|topic| topics.is_empty() && topic.external.is_some()) {
                 observed.placement.topics.remove(topic.name.as_str());
             }

@@ -54,16 +54,16 @@ struct Row {
 }
 
 fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<Answer, Failure> {
-    let declared = declared(topology);
-    let is_known = topology.topics.iter().any(|topic| topic.name.as_str() == args.topic);
+    let (declared, name) = (declared(topology), topology.topic_on_cluster(&args.topic));
+    let is_known = topology.existing_topics().any(|topic| topic.name.as_str() == name);
     let operation = match args.deed {
         Deed::Read => Operation::Read,
         Deed::Write => Operation::Write,
     };
-    let right = Right::topic(operation, &args.topic);
-    if !is_known && !declared.iter().any(|known| known.acl.right.name == args.topic) {
-        let failure = Failure::usage(format!("the manifest has no topic `{}`", args.topic));
-        let near = nearest(&args.topic, topology.topics.iter().map(|topic| topic.name.as_str()));
+    let right = Right::topic(operation, &name);
+    if !is_known && !declared.iter().any(|known| known.acl.right.name == name) {
+        let failure = Failure::usage(format!("the manifest has no topic `{name}`"));
+        let near = nearest(&name, topology.existing_topics().map(|topic| topic.name.as_str()));
         return Err(near.map(|near| format!("did you mean `{near}`?")).into_iter().fold(failure, Failure::help));
     }
     let rights = rights(&args.endpoints, project, topology, scope);
@@ -90,7 +90,7 @@ fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Sc
         reasons: reasons(&acls, project),
         decision: rights.as_ref().map(|rights| decision(rights, principal, &right)),
     });
-    let question = json!({ "operation": right.operation, "topic": args.topic });
+    let question = json!({ "operation": right.operation, "topic": name });
     Ok(Answer { question, titles: ["PRINCIPAL", "principal"], rows: rows.collect() })
 }
 

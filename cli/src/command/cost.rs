@@ -8,6 +8,7 @@ use std::path::Path;
 
 use topology::Topology;
 use topology::cost::{self, Estimate, Load, Prices, Provider};
+use topology::ir::Environment;
 
 use crate::args::{CostArgs, Format};
 use crate::baseline;
@@ -34,7 +35,7 @@ pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let question = Question { load, prices, region: args.region.clone() };
     let mut answer = question.ask(&args.providers)?;
     if let Some(revision) = &args.diff {
-        compare(&mut answer, &question, revision, &project)?;
+        compare(&mut answer, &question, revision, (&project, topology.environment(scope.global.env.as_deref())))?;
     }
     scope.terminal.result(&match args.format {
         Format::Human => text::report(topology, &question, &answer, args.explain),
@@ -59,13 +60,19 @@ struct Earlier {
 }
 
 /// Adds the estimates for a revision, with the same prices.
-fn compare(answer: &mut Answer, question: &Question, revision: &str, project: &Project) -> Result<(), Failure> {
+fn compare(
+    answer: &mut Answer,
+    question: &Question,
+    revision: &str,
+    (project, environment): (&Project, Option<&Environment>),
+) -> Result<(), Failure> {
     let old = baseline::load(project, revision)?;
     let Some(topology) = old.topology.as_ref().filter(|_| old.is_whole()) else {
         return Err(Failure::usage(format!("the manifest has errors at revision `{revision}`"))
             .help("compare with a revision that `topology lint` accepts"));
     };
-    let load = Load { internet: question.load.internet, ..Load::of(topology) };
+    let topology = topology.with_environment(environment.map(|environment| environment.name.as_str()));
+    let load = Load { internet: question.load.internet, ..Load::of(&topology) };
     if load.is_idle() {
         return Err(Failure::usage(format!("no topic has `traffic` at revision `{revision}`"))
             .help("compare with a revision that declares `traffic`"));

@@ -110,7 +110,7 @@ fn warn_of_omissions(topology: &Topology, environment: &Environment, scope: &Sco
             .report(&format!("skipped: the `mode` of schema `{}`; set it with `topology apply`", schema.name));
     }
     let is_new_cluster = !matches!(environment.cluster, Cluster::External(_));
-    for topic in topology.topics.iter().filter(|topic| is_new_cluster && topic.external.is_some()) {
+    for topic in topology.existing_topics().filter(|topic| is_new_cluster && topic.external.is_some()) {
         scope.terminal.report(&format!(
             "skipped: external topic `{}`; create it and its schemas on the exported cluster, or its services will wait",
             topic.name

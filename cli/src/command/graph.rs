@@ -43,15 +43,19 @@ fn draw(topology: &Topology, args: &GraphArgs, scope: &Scope) -> Result<Graph, F
 }
 
 fn topic(topology: &Topology, name: &str) -> Result<TopicId, Failure> {
-    let found = topology.topics().find(|(_, topic)| topic.name.as_str() == name);
-    let names = topology.topics.iter().map(|topic| topic.name.as_str());
+    let on_cluster = topology.topic_on_cluster(name);
+    let found = topology.topics().find(|(_, topic)| topic.name.as_str() == on_cluster);
+    let names = topology.existing_topics().map(|topic| topic.name.as_str());
     found.map(|(id, _)| id).ok_or_else(|| unknown("topic", name, names))
 }
 
 /// The topic, schema or service with a name such as `orders`, or `topic:orders` if the name is ambiguous.
 fn entry(topology: &Topology, name: &str) -> Result<Entry, Failure> {
     let (noun, plain) = name.split_once(':').map_or((None, name), |(noun, plain)| (Some(noun), plain));
-    let is_meant = |entry: &Entry| entry.name(topology) == plain && noun.is_none_or(|noun| noun == entry.noun());
+    let topic = topology.topic_on_cluster(plain);
+    let wanted = |entry: &Entry| if matches!(entry, Entry::Topic(_)) { topic.as_str() } else { plain };
+    let is_meant =
+        |entry: &Entry| entry.name(topology) == wanted(entry) && noun.is_none_or(|noun| noun == entry.noun());
     let found: Vec<Entry> = Entry::all(topology).filter(is_meant).collect();
     match found[..] {
         [] => {

@@ -21,16 +21,20 @@ pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, 
             print(&offsets::list(&connect(args.endpoints)?, args.service.as_deref())?, listing, args.format, terminal);
         }
         OffsetsCommand::Reset(args) => {
-            let selection = Selection { topic: args.topic.as_deref(), partitions: &args.partition };
+            let context = connect(args.endpoints)?;
+            let topic = args.topic.map(|name| context.topic_named(&name));
+            let selection = Selection { topic: topic.as_deref(), partitions: &args.partition };
             let options = options(args.moving, &terminal);
-            let change = offsets::reset(&connect(args.endpoints)?, &args.service, selection, args.to, options)?;
+            let change = offsets::reset(&context, &args.service, selection, args.to, options)?;
             print(&change, offset_change, args.moving.format, terminal);
         }
         OffsetsCommand::Skip(args) => {
             let flags = || Some(Place { topic: args.topic?, partition: args.partition?, offset: args.offset? });
             let missing = || Failure::usage("no record was specified").help("pass TOPIC:PARTITION:OFFSET");
             let (record, options) = (args.record.or_else(flags).ok_or_else(missing)?, options(args.moving, &terminal));
-            let change = offsets::skip(&connect(args.endpoints)?, &args.service, &record, options)?;
+            let context = connect(args.endpoints)?;
+            let record = Place { topic: context.topic_named(&record.topic), ..record };
+            let change = offsets::skip(&context, &args.service, &record, options)?;
             print(&change, offset_change, args.moving.format, terminal);
         }
         OffsetsCommand::Export(args) => {

@@ -18,7 +18,8 @@ use crate::table::Table;
 pub(crate) fn run(args: &ReplayArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let session = Session::open(scope, &args.endpoints)?;
     let (context, name, terminal) = (&session.context, &args.service, scope.terminal);
-    let selection = Selection { topic: args.topic.as_deref(), partitions: &args.partition };
+    let topic = args.topic.as_ref().map(|name| context.topic_named(name));
+    let selection = Selection { topic: topic.as_deref(), partitions: &args.partition };
     let (options, format) = (options(args.moving, &terminal), args.moving.format);
     match (args.from, args.to) {
         (None, _) => rebuild(&session, args, scope)?,

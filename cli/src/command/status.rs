@@ -52,7 +52,7 @@ async fn observe(project: &Project, state: State) -> (Status, Groups) {
     let Some(topology) = &project.topology else {
         return (Status::observe(state).await, Err("the manifest cannot be read".to_owned()));
     };
-    let subscriptions = Subscription::all(topology);
+    let subscriptions = Subscription::all(&topology.with_environment(Some(&state.environment)));
     let environment = topology.environment(Some(&state.environment));
     let connection = match (Endpoints::from_record(&state.endpoints), environment) {
         (Some(endpoints), Some(environment)) => connect::external(project, environment, &endpoints)

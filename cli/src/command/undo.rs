@@ -20,14 +20,15 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let accepted = args.accept_loss.iter().cloned().collect();
-    let Desired { external, origin, .. } =
+    let Desired { external, origin, environment, .. } =
         planning::goal(&project, topology, environment, Some(Deletion { everything: true, ..Deletion::default() }));
-    let desired = Desired { external, origin, ..Desired::default() }.claimed_by(topology).deleting(accepted);
+    let desired =
+        Desired { external, origin, environment, ..Desired::default() }.claimed_by(topology).deleting(accepted);
     let (plan, run) = unresponsive::block_on(&connection, scope.terminal, async {
         let remembered = provision::runs(&connection).await?;
         let run = planning::find_run(&remembered, &args.run)?;
         let manifest = &run.errand.manifest;
-        if *manifest != topology.name.value.to_string() {
+        if *manifest != topology.prefixed_name() {
             return Err(Failure::usage(format!("run {} belongs to manifest `{manifest}`, not to this one", run.id))
                 .help("run `topology undo` in the project of that manifest"));
         }

@@ -254,6 +254,7 @@ impl Job<'_> {
             None => BTreeMap::new(),
         };
         variables.insert("TOPOLOGY_BOOTSTRAP_SERVERS".to_owned(), endpoints.bootstrap_servers.join(","));
+        variables.extend(operate::local::prefix_variables(self.topology));
         if let Some(url) = &endpoints.registry_url {
             variables.insert("TOPOLOGY_SCHEMA_REGISTRY_URL".to_owned(), url.clone());
         }

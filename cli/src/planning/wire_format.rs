@@ -13,7 +13,7 @@ use super::latest;
 
 /// Adds a problem for each such key or value whose recent records all start with a schema id.
 pub(super) async fn check(topology: &Topology, observed: &Observed, connection: &Connection, plan: &mut Plan) {
-    let external = topology.topics.iter().filter(|topic| topic.external.is_some());
+    let external = topology.existing_topics().filter(|topic| topic.external.is_some());
     let sides = external.flat_map(|topic| [(topic, Side::Key), (topic, Side::Value)]);
     let strings: Vec<(&Topic, Side)> =
         sides.filter(|(topic, side)| topic.payload(*side).value == Payload::String).collect();

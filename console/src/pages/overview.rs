@@ -79,8 +79,11 @@ fn problems(topology: Option<&Topology>, reasons: &[Reason]) -> Markup {
 /// The produce rates, highest first, without the internal topics of Kafka and of services.
 fn rates<'a>(topology: Option<&Topology>, seen: &'a Seen) -> Vec<(&'a str, f64)> {
     let Ok(comparison) = &seen.comparison else { return Vec::new() };
-    let declared: std::collections::BTreeSet<&str> =
-        topology.iter().flat_map(|topology| &topology.topics).map(|topic| topic.name.as_str()).collect();
+    let declared: std::collections::BTreeSet<&str> = topology
+        .iter()
+        .flat_map(|topology| topology.topics().map(|(_, topic)| topic))
+        .map(|topic| topic.name.as_str())
+        .collect();
     let is_listed = |name: &str| Origin::of(comparison, name, |name| declared.contains(name)) < Origin::Service;
     let (names, now_ms) = (comparison.observed.topics.keys().map(String::as_str), now());
     let rates = names.filter_map(|name| Some((name, seen.throughput.rate(name, now_ms)?)));

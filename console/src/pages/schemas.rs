@@ -87,7 +87,7 @@ fn table(view: &View, topology: Option<&Topology>, rows: Vec<Subject>) -> Markup
 /// The topics whose keys or values use each subject.
 fn topics_by_subject(topology: &Topology) -> BTreeMap<String, BTreeSet<&str>> {
     let mut topics: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-    for topic in &topology.topics {
+    for topic in topology.existing_topics() {
         for side in [Side::Key, Side::Value] {
             let named = topology.named(topic, side).into_iter();
             for subject in named.filter_map(|(schema, _)| topology.subject_name(topic, side, schema)) {

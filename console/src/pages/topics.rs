@@ -89,8 +89,11 @@ pub(crate) fn topics(view: &View, topology: Option<&Topology>, seen: &Seen, layo
 
 fn rows<'a>(topology: Option<&Topology>, comparison: &'a Comparison) -> Vec<Row<'a>> {
     let Comparison { desired, observed, .. } = comparison;
-    let declared: BTreeSet<&str> =
-        topology.iter().flat_map(|topology| &topology.topics).map(|topic| topic.name.as_str()).collect();
+    let declared: BTreeSet<&str> = topology
+        .iter()
+        .flat_map(|topology| topology.topics().map(|(_, topic)| topic))
+        .map(|topic| topic.name.as_str())
+        .collect();
     let desired = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::as_str);
     let absent = desired.filter(|name| !observed.topics.contains_key(*name)).map(|name| (name, None));
     let all = observed.topics.iter().map(|(name, topic)| (name.as_str(), Some(topic))).chain(absent);

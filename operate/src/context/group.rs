@@ -92,13 +92,14 @@ impl ClusterContext {
     pub fn owner(&self, name: &str) -> Result<Owner, Failure> {
         let owners = self.owners();
         let named = owners.iter().find(|owner| owner.name() == name);
-        if let Some(owner) = named.or_else(|| owners.iter().find(|owner| owner.group.as_str() == name)) {
+        let id = self.topology().map_or_else(|| name.to_owned(), |topology| topology.group_on_cluster(name));
+        if let Some(owner) = named.or_else(|| owners.iter().find(|owner| owner.group.as_str() == id)) {
             return Ok(owner.clone());
         }
         if self.services().iter().any(|service| service.name.as_str() == name) {
             return Err(Failure::usage(format!("`{name}` is a producer, so it has no consumer group")));
         }
-        let group = GroupId::existing(name).ok_or_else(|| self.unknown(name))?;
+        let group = GroupId::existing(&id).ok_or_else(|| self.unknown(name))?;
         Ok(Owner { service: None, group })
     }
 

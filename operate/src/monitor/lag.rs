@@ -45,7 +45,10 @@ fn outbox_groups(topology: &Topology) -> Vec<String> {
 fn unread(topology: Option<&Topology>, groups: &[GroupStatus]) -> Vec<String> {
     let partitions = groups.iter().flat_map(|group| &group.partitions).filter(|partition| partition.lag.is_some());
     let read: BTreeSet<&str> = partitions.map(|partition| partition.topic.as_str()).collect();
-    let declared = topology.into_iter().flat_map(|topology| &topology.topics).map(|topic| topic.name.as_str());
+    let declared = topology
+        .into_iter()
+        .flat_map(|topology| topology.topics().map(|(_, topic)| topic))
+        .map(|topic| topic.name.as_str());
     declared.filter(|name| !read.contains(name)).map(str::to_owned).collect()
 }
 

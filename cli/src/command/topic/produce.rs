@@ -13,7 +13,7 @@ use crate::session::Session;
 
 pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let (context, terminal) = (Session::open(scope, &args.endpoints)?.context, scope.terminal);
-    let (topic, key, headers) = (&args.topic, args.key.as_deref(), &args.header);
+    let (topic, key, headers) = (&context.topic_named(&args.topic), args.key.as_deref(), &args.header);
     let options = ProduceOptions { topic, partition: args.partition, key, timestamp: args.timestamp, headers };
     let producer = TopicProducer::new(&context, options)?;
     let drafts = drafts(args, &producer)?;

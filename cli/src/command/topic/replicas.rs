@@ -28,8 +28,9 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
     if cancel {
         return Request { operation: ReplicaOperation::Cancel, topics, dry_run, execution }.run(scope);
     }
-    let connection = Session::open(scope, &execution.endpoints)?.context.connection;
-    let listing = replicas::reassignments(&connection, &topics)?;
+    let context = Session::open(scope, &execution.endpoints)?.context;
+    let topics: Vec<String> = topics.iter().map(|name| context.topic_named(name)).collect();
+    let listing = replicas::reassignments(&context.connection, &topics)?;
     if execution.format == Format::Json {
         scope.terminal.result(&reports::json(&listing));
     } else if listing.reassignments.is_empty() {
@@ -56,8 +57,8 @@ impl Request {
     fn run(self, scope: &Scope) -> Result<ExitStatus, Failure> {
         let Self { operation, topics, dry_run, execution } = self;
         let Session { context, target, .. } = Session::open(scope, &execution.endpoints)?;
-        let plan =
-            operation.plan_for(context.topology.as_deref(), &context.connection, &topics.into_iter().collect())?;
+        let topics = topics.iter().map(|name| context.topic_named(name)).collect();
+        let plan = operation.plan_for(context.topology.as_deref(), &context.connection, &topics)?;
         if plan.is_empty() && execution.format == Format::Human {
             for notice in &plan.notices {
                 scope.terminal.result(&format!("{notice}\n"));

@@ -17,11 +17,12 @@ use crate::terminal;
 pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
     let from = args.from.unwrap_or(if args.until_end { Point::Earliest } else { Point::Latest });
-    let mut scan = TopicScan::new(&context, &args.topic, &args.partition, from)?;
+    let topic = context.topic_named(&args.topic);
+    let mut scan = TopicScan::new(&context, &topic, &args.partition, from)?;
     if !args.until_end {
         scan = scan.follow();
         let count = counted(scan.partition_count(), "partition");
-        scope.terminal.step("Following", &format!("{} ({count}); press Ctrl-C to stop", args.topic));
+        scope.terminal.step("Following", &format!("{topic} ({count}); press Ctrl-C to stop"));
     }
     let summary = scan.run(args.filter.as_ref(), args.limit, |found, decoded, document| {
         scope.terminal.result(&match args.format {

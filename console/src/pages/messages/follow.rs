@@ -50,7 +50,7 @@ fn form(view: &View, topology: Option<&Topology>, is_declared: bool) -> Markup {
                     Some(topology) => select name="topic" {
                         option value="" { "All declared topics" }
                         @if !start.is_empty() && !is_declared { option selected { (start) } }
-                        @for topic in &topology.topics { option selected[topic.name.as_str() == start] { (topic.name) } }
+                        @for topic in topology.existing_topics() { option selected[topic.name.as_str() == start] { (topic.name) } }
                     },
                 }
             }
