@@ -25,6 +25,7 @@ mod manual;
 mod mermaid;
 mod owners;
 mod permissions;
+mod prefixes;
 mod progress;
 mod promises;
 mod registered;
