@@ -26,6 +26,7 @@ mod manual;
 mod mermaid;
 mod owners;
 mod permissions;
+mod prefixes;
 mod progress;
 mod promises;
 mod registered;

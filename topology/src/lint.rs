@@ -7,6 +7,7 @@
 mod flows;
 mod usage;
 mod environments;
+mod namespaces;
 mod topics;
 mod external;
 mod internal;
@@ -89,6 +90,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     }));
     policies.check_boundaries(topology, &mut findings);
     policies.finish(topology, &mut findings);
+    namespaces::check(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);
     cycle::check(topology, &flows, &mut findings);
@@ -112,6 +114,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     [
         usage::RULES,
         environments::RULES,
+        namespaces::RULES,
         topics::RULES,
         external::RULES,
         internal::RULES,

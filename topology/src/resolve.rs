@@ -15,6 +15,7 @@
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates): the sections.
 //! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
+//! * [`presence`]: topics and services that exist only in some environments.
 //! * [`internal`]: the retention of internal topics.
 //! * [`policy`]: policies and their exemptions; [`delegation`]: what included files may do to the declarations of others.
 //! * [`access`]: grants, ACLs, users and quotas.
@@ -40,6 +41,7 @@ mod flow;
 mod implementation;
 mod overrides;
 mod internal;
+mod presence;
 mod policy;
 mod delegation;
 mod access;
@@ -92,7 +94,7 @@ pub(crate) fn resolve(
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
-    let topic::Topics { list: topics, settings, declared } =
+    let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve(&section, &defaults, &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
@@ -104,8 +106,9 @@ pub(crate) fn resolve(
     };
     let services = Services::resolve(&roots, &scope, project, findings);
     let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services };
-    let (environments, environment_names) =
+    let (mut environments, environment_names) =
         environment::resolve(&roots, &targets, name.location, project.sources, findings);
+    presence::resolve((&only_in, &services.only_in), &mut environments, &environment_names, findings);
     let names = policy::Names {
         environments: &environment_names,
         schemas: &contracts.declared,
@@ -139,6 +142,7 @@ pub(crate) fn resolve(
         services: services.list,
         layers: Arc::new(Layers { defaults, internal_retention, topics: settings, services: services.settings }),
         selected: None,
+        as_declared: None,
         damage: Arc::default(),
     };
     internal::explain_references(&topology, findings);

@@ -1,5 +1,6 @@
 //! The keys of `producers`, `consumers`, `processors` and `aggregates`.
 
+use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
 use super::stage::STAGE;
 use super::test::TEST;
@@ -56,6 +57,7 @@ pub(crate) const PRODUCER: Shape = Shape {
         key("topics", TOPICS, "The topics that it writes. Required."),
         key("outbox", word::<Database>(), "The database of a transactional outbox."),
         INSTANCES,
+        ONLY_IN,
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
@@ -81,6 +83,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         START,
         DOWNTIME,
         INSTANCES,
+        ONLY_IN,
         key("concurrency", Type::Integer, "The number of records that an instance handles at once, in order per key."),
         key("batch", Type::Integer, "The maximum number of records of one partition in a handler call."),
         key("deadline", Type::Duration, "The handler timeout for one record."),
@@ -110,6 +113,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         START,
         DOWNTIME,
         INSTANCES,
+        ONLY_IN,
         GUARANTEE,
         SETTINGS,
         PORTS,
@@ -161,6 +165,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
         STANDBY,
         GROUP,
         INSTANCES,
+        ONLY_IN,
         SETTINGS,
         PORTS,
         RESOURCES_KEY,

@@ -1,5 +1,6 @@
 //! The keys of `topics` and `defaults`.
 
+use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::ir::SubjectNameStrategy;
@@ -74,6 +75,7 @@ pub(crate) const TOPIC: Shape = Shape {
         CLEANUP,
         CONFIG,
         TRAFFIC_KEY,
+        ONLY_IN,
         ALLOW,
     ],
     later: &["tiered", "dead_letter"],

@@ -6,6 +6,7 @@ mod environments;
 mod expressions;
 mod formats;
 mod lookups;
+mod namespaces;
 mod ordering;
 mod platforms;
 mod policies;
