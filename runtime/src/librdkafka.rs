@@ -1,7 +1,7 @@
 //! Bindings to librdkafka's C API, for the cases where the Rust client is too slow, hides errors or panics.
 //!
 //! This is the only module with `unsafe`. It calls documented librdkafka functions, on pointers that this module or the
-//! Rust client owns, and three functions of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned
+//! Rust client owns, and a few functions of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned
 //! version. In reading order:
 //!
 //! * [`fetch`]: takes fetched records in batches.
@@ -14,6 +14,7 @@
 //! * [`offsets`], [`partitions`]: offset lists, the partitioner, and the metadata of committed offsets.
 //! * [`exit`](mod@exit): terminates a process whose clients hang.
 //! * [`host_name`](mod@host_name): the name of this machine.
+//! * [`open_files`]: the limit of open files.
 //! * [`memory`]: allocator settings, and waiting for client threads.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
@@ -25,6 +26,7 @@ mod headers;
 mod host_name;
 mod memory;
 mod offsets;
+mod open_files;
 mod outgoing;
 pub(crate) mod partitions;
 mod report;
@@ -40,6 +42,7 @@ pub(crate) use group_members::group_members;
 pub(crate) use headers::{Header, Headers};
 pub(crate) use host_name::host_name;
 pub(crate) use memory::{return_large_blocks, share_arenas, wait_for_clients};
+pub(crate) use open_files::{open_files_advice, raise_open_files_limit};
 pub(crate) use outgoing::CombineFn;
 pub(crate) use outgoing::{Compaction, Outgoing};
 pub(crate) use report::{Receipt, Report, Reports};

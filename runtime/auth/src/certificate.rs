@@ -11,6 +11,8 @@ use std::{fmt, fs};
 
 use humantime::format_rfc3339_seconds as timestamp;
 
+#[cfg(feature = "tls")]
+pub(crate) use self::pem::authorities;
 use crate::{Error, locked};
 
 /// A client certificate with the private key that matches it.

@@ -3,54 +3,86 @@
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use ureq::Agent;
 use ureq::config::ConfigBuilder;
 use ureq::http::request::Builder;
 use ureq::typestate::AgentScope;
 
-use crate::{Certificate, Credentials, Error, locked};
+use crate::{Certificate, Credentials, Error, Route, TrustFile, locked};
 
 type AgentConfig = ConfigBuilder<AgentScope>;
+
+/// Shorter passwords and header values are not removed from messages, where they would match ordinary words.
+const MIN_REDACTED_BYTES: usize = 8;
 
 /// The connections to one server. It trusts the system's CA certificates and those of the credentials.
 pub struct HttpClient {
     url: String,
+    route: Result<Route, Error>,
     credentials: Credentials,
+    trust: Option<TrustFile>,
     config: Box<dyn Fn() -> AgentConfig + Send + Sync>,
-    /// The agent, with the certificate that it presents.
-    current: Mutex<Option<(Agent, Option<Arc<Certificate>>)>>,
+    current: Mutex<Option<CurrentAgent>>,
+    /// The last `Authorization` header that a caller has passed.
+    authorization: Mutex<String>,
+}
+
+/// An agent, with the certificates that it presents and trusts.
+struct CurrentAgent {
+    agent: Agent,
+    certificate: Option<Arc<Certificate>>,
+    trusted: Option<Arc<[u8]>>,
 }
 
 impl HttpClient {
-    /// A client for the server at `url`. `config` has the settings other than TLS.
+    /// A client for the server at `url`, which has no login. `config` has the settings other than TLS and the proxy.
     pub fn new(url: &str, credentials: Credentials, config: impl Fn() -> AgentConfig + Send + Sync + 'static) -> Self {
-        Self { url: url.to_owned(), credentials, config: Box::new(config), current: Mutex::default() }
+        let route = Route::to(url);
+        let trust = route.as_ref().ok().and_then(|route| trust_file(url, route, credentials.ca_file()));
+        let (current, authorization) = (Mutex::default(), Mutex::default());
+        Self { url: url.to_owned(), route, credentials, trust, config: Box::new(config), current, authorization }
     }
 
-    /// The agent for the next request. It is replaced when the client certificate changes.
+    /// The agent for the next request. It is replaced when the client certificate or the CA certificates change.
     pub fn agent(&self) -> Result<Agent, Error> {
+        let route = self.route.as_ref().map_err(Clone::clone)?;
         let certificate = self.credentials.certificate()?;
+        let trusted = self.trust.as_ref().map(TrustFile::current).transpose()?;
         let mut current = locked(&self.current);
-        if let Some((agent, presented)) = &*current
-            && presented.as_ref().map(Arc::as_ptr) == certificate.as_ref().map(Arc::as_ptr)
+        if let Some(current) = &*current
+            && current.certificate.as_ref().map(Arc::as_ptr) == certificate.as_ref().map(Arc::as_ptr)
+            && current.trusted == trusted
         {
-            return Ok(agent.clone());
+            return Ok(current.agent.clone());
         }
-        let agent = agent((self.config)(), &self.url, self.credentials.ca_file(), certificate.as_deref())?;
-        *current = Some((agent.clone(), certificate));
+        let agent = agent((self.config)(), (&self.url, route), trusted.as_deref(), certificate.as_deref());
+        *current = Some(CurrentAgent { agent: agent.clone(), certificate, trusted });
         Ok(agent)
     }
 
-    /// Removes the token from a message of the server, which may echo it.
+    /// How the server is reached.
+    pub fn route(&self) -> Route {
+        self.route.clone().unwrap_or_default()
+    }
+
+    /// Removes the token, the password and the values of headers from a message of the server, which may echo them.
     pub fn redact(&self, message: &str) -> String {
-        match self.credentials.tokens.as_ref().and_then(|tokens| tokens.last()) {
-            Some(token) => message.replace(token.reveal(), "***"),
-            None => message.to_owned(),
-        }
+        let token = self.credentials.tokens.as_ref().and_then(|tokens| tokens.last());
+        let authorization = locked(&self.authorization).clone();
+        let sent = authorization.split_once(' ').map_or("", |(_, sent)| sent);
+        let login = String::from_utf8(BASE64_STANDARD.decode(sent).unwrap_or_default()).unwrap_or_default();
+        let password = login.split_once(':').map_or("", |(_, password)| password);
+        let headers = self.credentials.extensions.iter().map(|(_, value)| value.as_str());
+        let others = [sent, password].into_iter().chain(headers).filter(|secret| secret.len() >= MIN_REDACTED_BYTES);
+        let secrets = token.iter().map(crate::Token::reveal).chain(others);
+        secrets.fold(message.to_owned(), |message, secret| message.replace(secret, "***"))
     }
 
     /// Starts a request with the configured headers, and with the token or else `authorization`. May wait for a token.
     pub fn request(&self, authorization: Option<&str>) -> Result<Builder, Error> {
+        authorization.unwrap_or_default().clone_into(&mut locked(&self.authorization));
         let bearer = self.credentials.token()?.map(|token| format!("Bearer {}", token.reveal()));
         let authorization = bearer.as_deref().or(authorization).map(|value| ("Authorization", value));
         let headers = self.credentials.extensions.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -58,18 +90,32 @@ impl HttpClient {
     }
 }
 
+/// The file of CA certificates, if a connection on this route uses TLS.
+pub(crate) fn trust_file(url: &str, route: &Route, ca_file: Option<&str>) -> Option<TrustFile> {
+    ca_file.filter(|_| has_tls(url, route)).map(TrustFile::new)
+}
+
+fn has_tls(url: &str, route: &Route) -> bool {
+    !url.starts_with("http://") || route.has_tls()
+}
+
 #[cfg(not(feature = "https"))]
-pub(crate) fn agent(config: AgentConfig, _: &str, _: Option<&str>, _: Option<&Certificate>) -> Result<Agent, Error> {
-    Ok(config.build().into())
+pub(crate) fn agent(
+    config: AgentConfig,
+    (_, route): (&str, &Route),
+    _: Option<&[u8]>,
+    _: Option<&Certificate>,
+) -> Agent {
+    route.configure(config).build().into()
 }
 
 #[cfg(feature = "https")]
 pub(crate) fn agent(
     config: AgentConfig,
-    url: &str,
-    ca_file: Option<&str>,
+    (url, route): (&str, &Route),
+    trusted: Option<&[u8]>,
     certificate: Option<&Certificate>,
-) -> Result<Agent, Error> {
+) -> Agent {
     use ureq::tls::{self, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig};
 
     fn certificates(pem: &[u8]) -> Vec<tls::Certificate<'static>> {
@@ -79,17 +125,11 @@ pub(crate) fn agent(
             .collect()
     }
 
-    if url.starts_with("http://") {
-        return Ok(config.build().into());
+    let config = route.configure(config);
+    if !has_tls(url, route) {
+        return config.build().into();
     }
-    let mut roots = Vec::new();
-    if let Some(file) = ca_file {
-        let unusable = |reason: String| Error::Authorities { file: file.to_owned(), reason };
-        roots = certificates(&std::fs::read(file).map_err(|error| unusable(error.to_string()))?);
-        if roots.is_empty() {
-            return Err(unusable("it contains no PEM certificate".to_owned()));
-        }
-    }
+    let mut roots = certificates(trusted.unwrap_or_default());
     roots.extend(
         rustls_native_certs::load_native_certs().certs.iter().map(|der| tls::Certificate::from_der(der).to_owned()),
     );
@@ -98,7 +138,7 @@ pub(crate) fn agent(
         ClientCert::new_with_certs(&certificates(&certificate.chain), key)
     });
     let tls = TlsConfig::builder().root_certs(RootCerts::Specific(Arc::new(roots))).client_cert(identity).build();
-    Ok(config.tls_config(tls).build().into())
+    config.tls_config(tls).build().into()
 }
 
 impl fmt::Debug for HttpClient {

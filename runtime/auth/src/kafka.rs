@@ -1,7 +1,7 @@
 //! Creates librdkafka clients that always have the current certificate and token.
 //!
-//! librdkafka reads a certificate only once, and the Rust client refreshes a token only while it is polled, without SASL
-//! extensions. `handshake` and `oauthbearer` close these gaps, and `rebootstrap` reconnects a client that has lost all of its
+//! librdkafka reads certificates only once, and the Rust client refreshes a token only while it is polled, without SASL
+//! extensions. `handshake`, `trust` and `oauthbearer` close these gaps, and `rebootstrap` reconnects a client that has lost all of its
 //! brokers. `producer` is the client of every transactional writer, and `epoch` protects it from delayed requests. These
 //! modules are the only `unsafe` code of the crate.
 
@@ -11,6 +11,8 @@ mod handshake;
 mod oauthbearer;
 mod producer;
 mod rebootstrap;
+#[cfg(feature = "tls")]
+mod trust;
 
 use std::ffi::CString;
 use std::fmt;
@@ -97,6 +99,9 @@ impl ClientConfig {
         if self.credentials.has_token() {
             properties.remove("sasl.mechanisms").set("sasl.mechanism", "OAUTHBEARER");
         }
+        #[cfg(feature = "tls")]
+        let create = |properties: &rdkafka::ClientConfig| trust::reloading(properties, || create(properties));
+        let create = |properties: &rdkafka::ClientConfig| create(properties).map_err(without_value);
         let client = match &self.credentials.certificate {
             None => create(&properties)?,
             #[cfg(feature = "tls")]
@@ -123,6 +128,12 @@ impl<T> Deref for Authenticated<T> {
     fn deref(&self) -> &T {
         &self.client
     }
+}
+
+/// The error of a rejected property repeats its value, which may be a secret.
+fn without_value(error: KafkaError) -> KafkaError {
+    let KafkaError::ClientConfig(code, reason, name, value) = error else { return error };
+    KafkaError::ClientConfig(code, reason.replace(&format!("\"{value}\""), "\"***\""), name, "***".to_owned())
 }
 
 fn c_string(text: &str) -> CString {

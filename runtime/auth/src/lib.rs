@@ -3,6 +3,8 @@
 //! * [`Credentials`]: what one kind of server requires, read from `TOPOLOGY_*` variables.
 //! * [`Certificate`]: a client certificate, read again for each new connection.
 //! * [`Token`]: a bearer token, which a background thread refreshes.
+//! * [`TrustFile`]: CA certificates, read again for each new connection.
+//! * [`Url`]: a URL whose login is never printed. [`Route`]: the proxy for a URL.
 //! * [`HttpClient`], `kafka`: the clients that present them.
 //!
 //! No message and no `Debug` output of this crate contains a secret.
@@ -15,7 +17,10 @@ mod credentials;
 mod http;
 #[cfg(feature = "kafka")]
 pub mod kafka;
+mod proxy;
 mod token;
+mod trust;
+mod url;
 mod variables;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -23,7 +28,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub use certificate::Certificate;
 pub use credentials::Credentials;
 pub use http::HttpClient;
+pub use proxy::Route;
 pub use token::Token;
+pub use trust::{Authority, TrustFile};
+pub use url::Url;
 pub use variables::{Server, VariableError};
 
 /// Why a client has no usable credentials.
@@ -45,6 +53,20 @@ pub enum Error {
         file: String,
         /// The cause: a phrase.
         reason: String,
+    },
+    /// The proxy that the environment selects cannot be used.
+    #[error(
+        "cannot reach {host} through the proxy {proxy}, from {variable}: {reason}; correct it, or add the host to NO_PROXY"
+    )]
+    Proxy {
+        /// Its URL, without a login.
+        proxy: String,
+        /// The variable that names it.
+        variable: &'static str,
+        /// The host of the server.
+        host: String,
+        /// The cause: a phrase.
+        reason: &'static str,
     },
     /// The token source has no valid token.
     #[error("cannot get a token from {origin}: {reason}")]

@@ -50,6 +50,14 @@ pub(crate) enum Source {
     },
 }
 
+/// When a token response was generated. Its `expires_in` counts from then (RFC 6749, section 5.1).
+#[derive(Clone, Copy)]
+enum Issued {
+    Now,
+    /// The response may have been stored or cached.
+    NoLaterThan(SystemTime),
+}
+
 impl Token {
     /// The secret itself.
     pub fn reveal(&self) -> &str {
@@ -77,16 +85,20 @@ impl Token {
     }
 
     /// Parses a bare token, or a token response of OAuth 2.0.
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str, issued: Issued) -> Result<Self, String> {
         let text = text.trim_start_matches('\u{feff}').trim();
         if !text.starts_with('{') {
             return Self::new(text, None);
         }
         let response: Value = serde_json::from_str(text).map_err(|_| "the JSON is incomplete")?;
         let value = response["access_token"].as_str().ok_or("the JSON has no `access_token`")?;
-        // Unlike the claim `exp`, this does not depend on the provider's clock.
         let lifetime = seconds(&response["expires_in"]).filter(|lifetime| !lifetime.is_zero());
-        Self::new(value, lifetime.map(|lifetime| SystemTime::now() + lifetime))
+        let expires = lifetime.map(|lifetime| match issued {
+            // Unlike the claim `exp`, this does not depend on the provider's clock.
+            Issued::Now => SystemTime::now() + lifetime,
+            Issued::NoLaterThan(time) => claimed_expiry(value).into_iter().fold(time + lifetime, SystemTime::min),
+        });
+        Self::new(value, expires)
     }
 
     fn new(value: &str, expires: Option<SystemTime>) -> Result<Self, String> {
@@ -100,7 +112,7 @@ impl Token {
         if is_jwt && value.split('.').count() < 3 {
             return Err("the token is truncated".to_owned());
         }
-        let expires = expires.or_else(|| Some(UNIX_EPOCH + seconds(&payload(value)?["exp"])?));
+        let expires = expires.or_else(|| claimed_expiry(value));
         match expires {
             Some(time) if time <= SystemTime::now() => {
                 Err(format!("the token expired at {}", humantime::format_rfc3339_seconds(time)))
@@ -114,11 +126,11 @@ impl Source {
     /// Gets a token. The error is a phrase.
     fn fetch(&self) -> Result<Token, String> {
         match self {
-            Self::Static(value) => Token::parse(value),
+            Self::Static(value) => Token::parse(value, Issued::NoLaterThan(SystemTime::now())),
             // The file may be in the middle of a rewrite, so a failure counts only if it lasts.
             Self::File(path) => (0..10).find_map(|_| read_settled(path).ok()).map_or_else(|| read_settled(path), Ok),
-            Self::Command(program) => Token::parse(&program.output()?),
-            Self::Oidc(client) => Token::parse(&client.request()?),
+            Self::Command(program) => Token::parse(&program.output()?, Issued::NoLaterThan(SystemTime::now())),
+            Self::Oidc(client) => Token::parse(&client.request()?, Issued::Now),
             #[cfg(feature = "tls")]
             Self::MskIam { region } => aws::token(region),
         }
@@ -128,17 +140,23 @@ impl Source {
 fn read_settled(path: &str) -> Result<Token, String> {
     let read = || File::open(path).and_then(read_limited).map_err(|error| error.to_string());
     let first = read();
+    let modified = std::fs::metadata(path).and_then(|file| file.modified()).ok();
     thread::sleep(SETTLE_TIME);
     if first != read() {
         return Err("it keeps changing while it is read".to_owned());
     }
-    Token::parse(&first?)
+    Token::parse(&first?, Issued::NoLaterThan(modified.unwrap_or_else(SystemTime::now)))
 }
 
 fn read_limited(reader: impl Read) -> io::Result<String> {
     let mut limited = reader.take(MAX_BYTES);
     let text = io::read_to_string(&mut limited)?;
     if limited.limit() == 0 { Err(io::Error::other("it is larger than 512 KiB")) } else { Ok(text) }
+}
+
+/// The claim `exp` of a JWT.
+fn claimed_expiry(token: &str) -> Option<SystemTime> {
+    Some(UNIX_EPOCH + seconds(&payload(token)?["exp"])?)
 }
 
 /// The claims of a JWT. The signature is not verified; that is the server's job.
@@ -183,3 +201,6 @@ impl fmt::Debug for Token {
         f.debug_struct("Token").field("expires", &self.expires).finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests;

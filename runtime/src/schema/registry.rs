@@ -54,9 +54,10 @@ pub(crate) struct WriterSchema {
 pub(crate) enum RegistryError {
     #[error("TOPOLOGY_SCHEMA_REGISTRY_URL is not set, but a topic of this service uses a schema")]
     NotConfigured,
-    #[error("no response from {url}")]
+    #[error("{}", route.explain(format_args!("no response from {url}")))]
     Unreachable {
         url: String,
+        route: auth::Route,
         #[source]
         cause: Box<ureq::Error>,
     },
@@ -105,7 +106,7 @@ impl Registry {
         Self { server }
     }
 
-    /// Checks that the certificate files can be used.
+    /// Checks that the certificate files and the proxy can be used.
     pub(crate) fn check_certificates(&self) -> Result<(), auth::Error> {
         self.server.iter().try_for_each(|server| server.http.agent().map(drop))
     }
@@ -198,7 +199,11 @@ impl Registry {
             }
             None => request.body(()).map_err(ureq::Error::from).and_then(|request| agent.run(request)),
         };
-        let unreachable = |cause| RegistryError::Unreachable { url: server.url.clone(), cause: Box::new(cause) };
+        let unreachable = |cause| RegistryError::Unreachable {
+            url: server.url.clone(),
+            route: server.http.route(),
+            cause: Box::new(cause),
+        };
         let mut answer = sent.map_err(unreachable)?;
         let status = answer.status().as_u16();
         if (300..400).contains(&status) {

@@ -5,7 +5,8 @@ use std::io;
 use std::time::Duration;
 
 use super::settings::SettingsError;
-use crate::record::error::SendError;
+use crate::librdkafka::open_files_advice;
+use crate::record::error::{Chain, SendError};
 use crate::schema::registry::RegistryError;
 
 /// An error that stops a service with exit code 1.
@@ -63,9 +64,7 @@ pub(crate) enum ServiceError {
          directory with enough space for the state; its contents can be deleted while the service is stopped"
     )]
     NoStateFolder,
-    #[error(
-        "cannot read or write the state store on disk; check that TOPOLOGY_STATE_DIR is writable and has free space"
-    )]
+    #[error("cannot read or write the state store on disk; {}", disk_advice(.0))]
     Disk(#[source] io::Error),
     #[error("a state store on disk is corrupt or stalled; check the device of TOPOLOGY_STATE_DIR")]
     CorruptStore(#[source] io::Error),
@@ -81,6 +80,25 @@ pub(crate) enum ServiceError {
 
 impl ServiceError {
     pub(crate) fn client(error: impl fmt::Display) -> Self {
-        Self::Client { reason: error.to_string() }
+        let reason = error.to_string();
+        let help = open_files_advice(&reason).map(|advice| format!("\n  help: {advice}"));
+        Self::Client { reason: reason + &help.unwrap_or_default() }
+    }
+}
+
+fn disk_advice(error: &io::Error) -> String {
+    open_files_advice(&Chain(error).to_string())
+        .unwrap_or_else(|| "check that TOPOLOGY_STATE_DIR is writable and has free space".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_that_runs_out_of_files_names_the_limit() {
+        let message = |code| ServiceError::Disk(io::Error::other(io::Error::from_raw_os_error(code))).to_string();
+        assert!(message(libc::EMFILE).contains("open files; raise it"), "{}", message(libc::EMFILE));
+        assert!(message(libc::ENOSPC).contains("free space"));
     }
 }

@@ -58,6 +58,7 @@ where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
     librdkafka::share_arenas();
+    librdkafka::raise_open_files_limit();
     let (runtime, service) = match open(info, settings, routes) {
         Ok(opened) => opened,
         Err(error) => return report(&error),

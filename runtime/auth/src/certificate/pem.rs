@@ -10,6 +10,7 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::CertifiedKey;
 
 use super::{Certificate, CertificateFiles, timestamp};
+use crate::Authority;
 
 /// How far the clock of a certificate's issuer may be ahead.
 const CLOCK_SKEW: Duration = Duration::from_secs(60);
@@ -51,6 +52,12 @@ impl CertificateFiles {
             format!("the key `{}` {problem}", self.key_file)
         })
     }
+}
+
+/// The certificates in a PEM file.
+pub(crate) fn authorities(pem: &[u8]) -> Vec<Authority> {
+    let authority = |found: &X509| Some(Authority { subject: subject(found), expires: time(found.not_after()).ok()? });
+    X509::stack_from_pem(pem).unwrap_or_default().iter().filter_map(authority).collect()
 }
 
 /// The admin client and the HTTP client use rustls, which accepts less than OpenSSL. The HTTP client would panic.

@@ -10,6 +10,7 @@ use ureq::http::Response;
 use ureq::{Agent, Body};
 
 use super::{excerpt, read_limited};
+use crate::{Route, TrustFile, http};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Everything but the unreserved characters of RFC 3986.
@@ -35,28 +36,40 @@ impl OidcClient {
         ];
         let encoded = encode(&self.secret);
         let basic = BASE64_STANDARD.encode(format!("{}:{encoded}", encode(&self.id)));
-        let response = agent(&self.endpoint, self.ca_file.as_deref())?
+        let route = route(&self.endpoint)?;
+        let response = agent(&self.endpoint, &route, self.ca_file.as_deref())?
             .post(&self.endpoint)
             .header("Authorization", format!("Basic {basic}"))
             .send_form(fields.into_iter().filter_map(|(name, value)| Some((name, value?))));
-        json(response, &[&self.secret, &encoded, &basic]).map(|body| body.to_string())
+        json(response, &route, &[&self.secret, &encoded, &basic]).map(|body| body.to_string())
     }
 }
 
+/// The route to a token source.
+pub(super) fn route(url: &str) -> Result<Route, String> {
+    Route::to(url).map_err(|error| error.to_string())
+}
+
 /// A client for one request. It follows no redirect, which would send credentials elsewhere.
-pub(super) fn agent(url: &str, ca_file: Option<&str>) -> Result<Agent, String> {
+pub(super) fn agent(url: &str, route: &Route, ca_file: Option<&str>) -> Result<Agent, String> {
     let config = Agent::config_builder().timeout_global(Some(TIMEOUT)).http_status_as_error(false).max_redirects(0);
-    crate::http::agent(config.accept("application/json"), url, ca_file, None).map_err(|error| error.to_string())
+    let trusted = http::trust_file(url, route, ca_file).as_ref().map(TrustFile::current).transpose();
+    let trusted = trusted.map_err(|error| error.to_string())?;
+    Ok(http::agent(config.accept("application/json"), (url, route), trusted.as_deref(), None))
 }
 
 /// The JSON object of a successful response, or the server's reason. A server may echo `secrets`, so they are removed.
-pub(super) fn json(response: Result<Response<Body>, ureq::Error>, secrets: &[&str]) -> Result<Value, String> {
+pub(super) fn json(
+    response: Result<Response<Body>, ureq::Error>,
+    route: &Route,
+    secrets: &[&str],
+) -> Result<Value, String> {
     let failed = |error: ureq::Error| match error {
         ureq::Error::Timeout(_) => format!("no response within {} s", TIMEOUT.as_secs()),
         ureq::Error::Io(error) => error.to_string(),
         other => other.to_string(),
     };
-    let (head, body) = response.map_err(failed)?.into_parts();
+    let (head, body) = response.map_err(|error| route.explain(failed(error)))?.into_parts();
     let body = read_limited(body.into_reader()).map_err(|error| failed(error.into()))?;
     let body: Value = serde_json::from_str(&body).unwrap_or_default();
     if head.status.is_success() {

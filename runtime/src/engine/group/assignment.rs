@@ -31,6 +31,8 @@ pub(crate) struct Owned {
     pub(crate) is_full: bool,
     /// Whether the committed offset's metadata names this instance as the owner.
     pub(crate) is_announced: bool,
+    /// Whether the group is known to have had no offset at the time of assignment, and still lacks its first.
+    pub(crate) lacks_offset: bool,
     progress_sample: Option<PartitionProgress>,
 }
 
@@ -47,6 +49,7 @@ impl Owned {
             end: -1,
             is_full: false,
             is_announced: false,
+            lacks_offset: false,
             progress_sample,
         }
     }

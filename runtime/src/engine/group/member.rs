@@ -203,6 +203,7 @@ fn poll_until_shutdown(
             stored = Instant::now();
             member.store_progress(client);
             member.announce(client);
+            member.commit_log_starts(client);
             member.report_stuck();
             recreation_watch
                 .take(&member.readiness)
@@ -369,6 +370,7 @@ impl Member {
             );
             let mut owned = Owned::new(partition_state, task, waker);
             owned.committed = start;
+            owned.lacks_offset = element.offset() == Offset::Beginning;
             assignment.insert(topic, partition, owned);
         }
     }
@@ -533,6 +535,36 @@ impl Member {
                     has_moved: false,
                 });
             }
+        }
+    }
+
+    /// Commits the log start offset of partitions that have no offset, and whose records have all expired. Without a committed
+    /// offset, tools such as KEDA count every record that was ever written as lag.
+    fn commit_log_starts(&self, client: &Client) {
+        // The offsets of a stateful processor must match its checkpoints.
+        if self.checkpointer.is_some() {
+            return;
+        }
+        let mut starts = TopicPartitionList::new();
+        for (topic, partition, owned) in self.assignment().iter_mut() {
+            let partition_state = &owned.partition_state;
+            let is_unread = owned.lacks_offset && partition_state.is_idle() && partition_state.next().is_none();
+            if !is_unread || owned.first == 0 || owned.first != owned.end {
+                continue;
+            }
+            if let Some(transactions) = &self.transactions {
+                let partition_state = Arc::clone(partition_state);
+                transactions.renew(ProcessedOffset { partition_state, topic, end: owned.first, has_moved: false });
+                owned.committed = Some(owned.first);
+            } else {
+                assignment::add_offset(&mut starts, topic, partition, owned.first);
+            }
+            owned.lacks_offset = false;
+        }
+        if starts.count() > 0
+            && let Err(error) = client.store_offsets(&starts)
+        {
+            tracing::debug!(group = self.group, "cannot store offsets: {error}");
         }
     }
 

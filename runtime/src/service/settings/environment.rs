@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::time::Duration;
 
-use auth::{Credentials, Server};
+use auth::{Credentials, Server, Url};
 use ureq::http::Uri;
 
 use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
@@ -104,7 +104,8 @@ impl Environment {
         let username = self.take("TOPOLOGY_SCHEMA_REGISTRY_USERNAME");
         let password = self.take("TOPOLOGY_SCHEMA_REGISTRY_PASSWORD");
         let authentication = self.credentials(Server::Registry).unwrap_or_default();
-        let url = self.take(URL)?.trim_end_matches('/').to_owned();
+        let written = Url::from(self.take(URL)?.as_str());
+        let url = written.address().trim_end_matches('/').to_owned();
         if !(url.starts_with("http://") || url.starts_with("https://")) {
             self.problem(URL, "expected a URL that begins with http:// or https://");
         } else if url.parse::<Uri>().is_err() {
@@ -113,7 +114,8 @@ impl Environment {
         if url.starts_with("https://") && !cfg!(feature = "tls") {
             self.problem(URL, "https needs the cargo feature `tls` of topology-runtime");
         }
-        let credentials = username.map(|name| (name, Secret::new(password.unwrap_or_default())));
+        let login = username.map(|name| (name, password.unwrap_or_default())).or_else(|| written.reveal_login());
+        let credentials = login.map(|(name, password)| (name, Secret::new(password)));
         if authentication.has_certificate() && url.starts_with("http://") {
             self.problem(URL, "a client certificate needs an https:// URL");
         }
@@ -164,6 +166,9 @@ impl Environment {
                     MECHANISM,
                     "`OAUTHBEARER` needs TOPOLOGY_OAUTH_TOKEN_ENDPOINT, _TOKEN_FILE, _TOKEN_COMMAND or _TOKEN",
                 );
+            }
+            Some("GSSAPI") if properties::fault("builtin.features", "sasl_gssapi").is_some() => {
+                self.problem(MECHANISM, "this build of librdkafka has no Kerberos (`GSSAPI`); use SCRAM, OAUTHBEARER or a client certificate");
             }
             None
             | Some(

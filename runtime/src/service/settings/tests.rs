@@ -109,6 +109,7 @@ fn names_the_values_that_are_possible() {
         ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092,c:port", "found `c:port`"),
         ("TOPOLOGY_SECURITY_PROTOCOL", "tls", "plaintext, ssl, sasl_plaintext or sasl_ssl, found `tls`"),
         ("TOPOLOGY_SASL_MECHANISM", "scram", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `SCRAM`"),
+        ("TOPOLOGY_SASL_MECHANISM", "gssapi", "has no Kerberos"),
         ("TOPOLOGY_STATE_MEMORY", "128", "such as 512MiB or 2GiB, found `128`"),
         ("TOPOLOGY_STATE_MEMORY", "0MiB", "a size of at least 1MiB"),
         ("TOPOLOGY_STUCK_AFTER", "60", "a duration such as 90s or 5m, or off, found `60`"),

@@ -6,19 +6,26 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use auth::{Route, TrustFile, Url};
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
-use opentelemetry_otlp::WithHttpConfig as _;
+use opentelemetry_otlp::{WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 use ureq::Agent;
-use ureq::http::Uri;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::http::header::AUTHORIZATION;
+use ureq::http::{HeaderValue, Uri};
+use ureq::tls::{self, Certificate, PemItem, RootCerts, TlsConfig};
 
 use super::exporter_option;
 
 /// The default of `OTEL_EXPORTER_OTLP_TIMEOUT`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The default of `OTEL_EXPORTER_OTLP_ENDPOINT`.
+const DEFAULT_ENDPOINT: &str = "http://localhost:4318";
+
+type Pem = Arc<[u8]>;
 
 /// The destination of spans.
 #[derive(Debug)]
@@ -32,11 +39,17 @@ impl Collector {
     /// The error names the variable to correct.
     pub(super) fn from_env() -> Result<Self, String> {
         check_supported()?;
-        let config = Agent::config_builder().timeout_global(Some(timeout()?)).tls_config(tls_config()?);
-        // A redirect would pass the credentials in the headers to another host.
-        let agent = config.http_status_as_error(false).max_redirects(0).build().into();
-        let client = Arc::new(CollectorClient { agent, last_error: Mutex::default() });
+        let (endpoint, written) = endpoint();
+        let client = Arc::new(CollectorClient {
+            route: Route::to(&endpoint).map_err(|error| error.to_string())?,
+            url: written,
+            timeout: timeout()?,
+            trust: trust_file()?,
+            current: Mutex::default(),
+            last_error: Mutex::default(),
+        });
         let builder = opentelemetry_otlp::SpanExporter::builder().with_http().with_shared_http_client(client.clone());
+        let builder = builder.with_endpoint(endpoint);
         let exporter = builder.build().map_err(|error| error.to_string())?;
         Ok(Self { exporter, client, is_failing: AtomicBool::new(false) })
     }
@@ -67,28 +80,67 @@ impl SpanExporter for Collector {
 /// Blocks the SDK's export thread, which has no other work.
 #[derive(Debug)]
 struct CollectorClient {
-    agent: Agent,
+    /// The exporter logs its endpoint, so only this client knows the login in it.
+    url: Url,
+    route: Route,
+    timeout: Duration,
+    /// Replaces the CA certificates of the system.
+    trust: Option<TrustFile>,
+    /// The agent, with the contents of that file.
+    current: Mutex<Option<(Agent, Pem)>>,
     /// Why the last request got no response. The exporter reports only "network error".
     last_error: Mutex<Option<String>>,
 }
 
+impl CollectorClient {
+    /// The agent for the next request. It is replaced when the CA certificates change.
+    fn agent(&self) -> Agent {
+        let pem = self.trust.as_ref().and_then(|file| file.current().ok()).unwrap_or_default();
+        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((agent, _)) = current.as_ref().filter(|(_, trusted)| *trusted == pem) {
+            return agent.clone();
+        }
+        let tls = tls_config(self.trust.as_ref().map(|_| &*pem));
+        let config = self.route.configure(Agent::config_builder()).timeout_global(Some(self.timeout)).tls_config(tls);
+        // A redirect would pass the credentials in the headers to another host.
+        let agent: Agent = config.http_status_as_error(false).max_redirects(0).build().into();
+        *current = Some((agent.clone(), pem));
+        agent
+    }
+}
+
 #[async_trait::async_trait]
 impl HttpClient for CollectorClient {
-    async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        let response = self.agent.run(request.map(Vec::from)).and_then(|response| {
+    async fn send_bytes(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        if let Some(login) = self.url.reveal_authorization() {
+            request.headers_mut().entry(AUTHORIZATION).or_insert(HeaderValue::try_from(login)?);
+        }
+        let response = self.agent().run(request.map(Vec::from)).and_then(|response| {
             let (head, mut body) = response.into_parts();
             Ok(Response::from_parts(head, Bytes::from(body.read_to_vec()?)))
         });
-        let error = response.as_ref().err().map(ToString::to_string);
+        let error = response.as_ref().err().map(|error| self.route.explain(error));
         *self.last_error.lock().unwrap_or_else(PoisonError::into_inner) = error;
         Ok(response?)
     }
 }
 
+/// The URL for traces without a login, and the URL as it is written.
+fn endpoint() -> (String, Url) {
+    let (name, text) = exporter_option("ENDPOINT").unwrap_or_else(|| (String::new(), DEFAULT_ENDPOINT.to_owned()));
+    let url = Url::from(text.as_str());
+    if name.contains("_TRACES_") {
+        return (url.to_string(), url);
+    }
+    (format!("{}/v1/traces", url.address().trim_end_matches('/')), url)
+}
+
 /// Refuses the options with which no span would ever arrive.
 fn check_supported() -> Result<(), String> {
     let is_url = |text: &str| text.parse::<Uri>().is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
-    if let Some((name, _)) = exporter_option("ENDPOINT").filter(|(_, endpoint)| !is_url(endpoint)) {
+    if let Some((name, _)) =
+        exporter_option("ENDPOINT").filter(|(_, endpoint)| !is_url(Url::from(endpoint.as_str()).address()))
+    {
         return Err(format!("{name} is not an HTTP URL; set it to one such as `http://collector:4318`"));
     }
     if let Some((name, protocol)) = exporter_option("PROTOCOL")
@@ -110,19 +162,21 @@ fn timeout() -> Result<Duration, String> {
     }
 }
 
-/// Trusts the certificate authorities of `OTEL_EXPORTER_OTLP_CERTIFICATE`, or else those of the system.
-fn tls_config() -> Result<TlsConfig, String> {
-    let trusted = match exporter_option("CERTIFICATE") {
-        None => rustls_native_certs::load_native_certs().certs,
-        Some((name, file)) => {
-            let loaded = rustls_native_certs::load_certs_from_paths(Some(file.as_ref()), None);
-            if loaded.certs.is_empty() {
-                let cause = loaded.errors.first().map_or("it has no PEM certificate".to_owned(), ToString::to_string);
-                return Err(format!("cannot use `{file}` ({name}): {cause}"));
-            }
-            loaded.certs
-        }
+fn trust_file() -> Result<Option<TrustFile>, String> {
+    let Some((name, path)) = exporter_option("CERTIFICATE") else { return Ok(None) };
+    let file = TrustFile::new(&path);
+    file.current().map_err(|error| format!("{error} ({name})"))?;
+    Ok(Some(file))
+}
+
+/// Trusts the CA certificates in `pem`, or else those of the system.
+fn tls_config(pem: Option<&[u8]>) -> TlsConfig {
+    let trusted = if let Some(pem) = pem {
+        let items = tls::parse_pem(pem).map_while(Result::ok);
+        items.filter_map(|item| if let PemItem::Certificate(found) = item { Some(found) } else { None }).collect()
+    } else {
+        let native = rustls_native_certs::load_native_certs().certs;
+        native.iter().map(|certificate| Certificate::from_der(certificate.as_ref()).to_owned()).collect()
     };
-    let trusted = trusted.iter().map(|certificate| Certificate::from_der(certificate.as_ref()).to_owned());
-    Ok(TlsConfig::builder().root_certs(RootCerts::Specific(Arc::new(trusted.collect()))).build())
+    TlsConfig::builder().root_certs(RootCerts::Specific(Arc::new(trusted))).build()
 }

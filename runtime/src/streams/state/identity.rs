@@ -7,8 +7,10 @@
 //! version with another order [translates](super::evolution) them. The last identity applies to all values, including those before it.
 //! A restore that has read values in another order therefore starts again.
 
+use std::sync::Once;
+
 pub(crate) use topology_codec::state_identity::KEY;
-use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, StateIdentity};
+use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, SettingValue, StateIdentity};
 
 use super::evolution::{SchemaCatalog, is_schema_key};
 use super::store::{ChangeSink, IncompatibleState};
@@ -24,6 +26,9 @@ pub(crate) const LOCAL_ORDER_KEY: &[u8] = b"\xff\xfftopology-order\x01";
 const REPEAT_INTERVAL: usize = 100;
 /// How many offsets a commit takes beside its changes: checkpoints, the id of the schemas, and the transaction marker.
 const OFFSETS_PER_COMMIT: usize = 4;
+
+/// A digest of 16 bits is useless for finding a random secret of this length.
+const MIN_SECRET_BYTES: usize = 16;
 
 /// What the content of a state store depends on, as generated code declares it.
 #[derive(Clone, Debug)]
@@ -88,7 +93,14 @@ impl StoreIdentity {
             let read = self.settings.iter().find(|(name, _)| *name == setting.name);
             setting.value = read.map(|(_, read)| settings.scope(read));
         }
-        identity.resolve(&FunctionIndex::new(self.files.iter().copied()))
+        let is_short = |setting: &&SettingValue| {
+            setting.is_secret && setting.value.as_ref().is_some_and(|value| value.len() < MIN_SECRET_BYTES)
+        };
+        let short: Vec<String> =
+            identity.settings.iter().filter(is_short).map(|setting| setting.name.clone()).collect();
+        let identity = identity.resolve(&FunctionIndex::new(self.files.iter().copied()));
+        warn_of_short_secrets(&short, &identity);
+        identity
     }
 }
 
@@ -231,6 +243,22 @@ impl Checkpointed {
             }
         }
         state
+    }
+}
+
+/// Whatever lets the service notice a changed secret also lets a reader of the changelog test guesses.
+fn warn_of_short_secrets(short: &[String], identity: &StateIdentity) {
+    static WARNING: Once = Once::new();
+    let recorded = || identity.dependencies.values().flat_map(|dependency| dependency.properties.keys());
+    let mut exposed = short.iter().filter(|name| recorded().any(|what| what.ends_with(&format!("setting `{name}`"))));
+    if let Some(name) = exposed.next() {
+        WARNING.call_once(|| {
+            tracing::warn!(
+                stage = identity.stage.as_str(),
+                "the state depends on the secret setting `{name}`, so its changelog records a 16-bit digest of it, against which a \
+                 reader can test guesses; use a random secret of at least {MIN_SECRET_BYTES} characters"
+            );
+        });
     }
 }
 

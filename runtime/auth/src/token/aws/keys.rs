@@ -9,7 +9,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 
-use crate::token::oidc::{agent, json};
+use crate::Route;
+use crate::token::oidc::{agent, json, route};
 use crate::token::{Program, seconds};
 
 pub(super) struct AccessKey {
@@ -60,25 +61,28 @@ fn of_web_identity(file: &str, region: &str) -> Result<Value, String> {
     let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
     let url = variable("AWS_ENDPOINT_URL_STS").or_else(|| variable("AWS_ENDPOINT_URL"));
     let url = url.unwrap_or_else(|| format!("https://sts.{region}.{domain}/"));
-    let response = agent(&url, variable("AWS_CA_BUNDLE").as_deref())?.post(&url).send_form([
+    let route = route(&url)?;
+    let response = agent(&url, &route, variable("AWS_CA_BUNDLE").as_deref())?.post(&url).send_form([
         ("Action", "AssumeRoleWithWebIdentity"),
         ("Version", "2011-06-15"),
         ("RoleArn", &role),
         ("RoleSessionName", &session),
         ("WebIdentityToken", &token),
     ]);
-    Ok(json(response, &[&token])?["AssumeRoleWithWebIdentityResponse"]["AssumeRoleWithWebIdentityResult"]["Credentials"].clone())
+    Ok(json(response, &route, &[&token])?["AssumeRoleWithWebIdentityResponse"]["AssumeRoleWithWebIdentityResult"]["Credentials"].clone())
 }
 
 /// Task roles on ECS, and EKS Pod Identity.
 fn of_container(url: &str) -> Result<Value, String> {
     let token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE").map(|file| read(&file)).transpose()?;
     let token = token.or_else(|| variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
-    let mut request = agent(url, None)?.get(url).config().proxy(None).build();
+    // The endpoint is on this host, where a proxy cannot reach it.
+    let direct = Route::default();
+    let mut request = agent(url, &direct, None)?.get(url);
     if let Some(token) = &token {
         request = request.header("Authorization", token);
     }
-    json(request.call(), token.as_deref().as_slice())
+    json(request.call(), &direct, token.as_deref().as_slice())
 }
 
 fn of_cli() -> Result<Value, String> {

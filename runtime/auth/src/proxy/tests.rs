@@ -1,0 +1,57 @@
+//! Tests of the choice of a proxy. They open no connection.
+
+use super::{Error, Route};
+
+fn route(url: &str, variables: &[(&str, &str)]) -> Result<Route, Error> {
+    Route::choose(url, |name| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned()))
+}
+
+#[test]
+fn the_scheme_selects_the_variable() {
+    let all = ["https_proxy", "HTTPS_PROXY", "http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];
+    let chosen = |url, from: usize| {
+        let variables: Vec<_> =
+            all.iter().enumerate().map(|(at, name)| (*name, if at < from { "" } else { "p:1" })).collect();
+        route(url, &variables).unwrap().proxy.map(|(_, variable)| variable)
+    };
+    assert_eq!([0, 1, 2, 5].map(|from| chosen("https://a.test", from)), [0, 1, 4, 5].map(|at| Some(all[at])));
+    assert_eq!([0, 3, 6].map(|from| chosen("http://a.test", from)), [Some("http_proxy"), Some("all_proxy"), None]);
+}
+
+#[test]
+fn loopback_and_listed_hosts_are_reached_directly() {
+    for (host, list, is_direct) in [
+        ("127.8.0.1:8081", "", true),
+        ("LOCALHOST.", "", true),
+        ("registry.localhost", "", true),
+        ("[::1]:1", "", true),
+        ("[::ffff:127.0.0.1]", "", true),
+        ("localhost.test", "", false),
+        ("a.test", "*", true),
+        ("a.test", ",, .", false),
+        ("a.corp.test:1", "other, Corp.Test.", true),
+        ("corp.test", "other .corp.test", true),
+        ("a.corp.test", "*.corp.test", true),
+        ("notcorp.test", "corp.test", false),
+        ("192.0.2.130", "192.0.2.128/25", true),
+        ("192.0.2.127", "192.0.2.128/25,2.127,::/0,192.0.2.127/33", false),
+        ("192.0.2.1", "192.0.2.1", true),
+        ("[2001:db8::1]", "2001:db8::/32", true),
+        ("[2001:db8::1]", "::/0", true),
+    ] {
+        let route = route(&format!("https://{host}/a"), &[("HTTPS_PROXY", "p:1"), ("NO_PROXY", list)]).unwrap();
+        assert_eq!(route.is_direct(), is_direct, "{host} with {list}");
+    }
+}
+
+#[test]
+fn messages_name_the_proxy_and_its_variable_but_not_its_login() {
+    let through = |proxy| route("https://a.test", &[("HTTPS_PROXY", proxy)]);
+    let usable = through("http://ada:hunter2@p:1").unwrap();
+    assert_eq!(usable.explain("refused"), "refused (through the proxy p:1, from HTTPS_PROXY)");
+    assert!(!format!("{usable:?}").contains("hunter2"));
+    for proxy in ["socks5://ada:hunter2@p:1", "http://ada:hunter2 @p:1", "http://ada:hunter2/x@p:1"] {
+        let error = through(proxy).unwrap_err().to_string();
+        assert!(error.contains("p:1") && error.contains("HTTPS_PROXY") && !error.contains("hunter2"), "{error}");
+    }
+}

@@ -1,0 +1,78 @@
+//! Separates the login in a URL from its address, as soon as the URL is read.
+
+use std::fmt;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use percent_encoding::percent_decode_str;
+
+/// A URL that was written with or without `USER:PASSWORD@`. It is printed without them.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Url {
+    address: String,
+    login: Option<(String, String)>,
+}
+
+impl Url {
+    /// The URL without its login.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    /// The user name and the password, percent-decoded.
+    pub fn reveal_login(&self) -> Option<(String, String)> {
+        self.login.clone()
+    }
+
+    /// The value of the header `Authorization` for the login.
+    pub fn reveal_authorization(&self) -> Option<String> {
+        self.login
+            .as_ref()
+            .map(|(user, password)| format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
+    }
+}
+
+/// Accepts any string, so that an error about a malformed URL does not repeat its password either.
+impl From<&str> for Url {
+    fn from(text: &str) -> Self {
+        let (scheme, rest) = text.split_at(text.find("://").map_or(0, |end| end + "://".len()));
+        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+        let host = authority.rsplit('@').next().unwrap_or_default();
+        let has_port = |(_, port): (&str, &str)| port.bytes().all(|byte| byte.is_ascii_digit()) || port.ends_with(']');
+        // Generated passwords contain `/`, which users rarely encode.
+        let searched = if host.rsplit_once(':').is_none_or(has_port) { authority } else { rest };
+        let Some(end) = searched.rfind('@') else { return Self { address: text.to_owned(), login: None } };
+        let (user, password) = rest[..end].split_once(':').unwrap_or((&rest[..end], ""));
+        Self { address: format!("{scheme}{}", &rest[end + 1..]), login: Some((decoded(user), decoded(password))) }
+    }
+}
+
+impl From<&String> for Url {
+    fn from(text: &String) -> Self {
+        text.as_str().into()
+    }
+}
+
+/// A string that is not percent-encoded as a whole is taken literally.
+fn decoded(text: &str) -> String {
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    match percent_decode_str(text).decode_utf8() {
+        Ok(decoded) if text.split('%').skip(1).all(is_escape) => decoded.into_owned(),
+        _ => text.to_owned(),
+    }
+}
+
+impl fmt::Display for Url {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.address)
+    }
+}
+
+impl fmt::Debug for Url {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.address, f)
+    }
+}
+
+#[cfg(test)]
+mod tests;
