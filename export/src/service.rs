@@ -140,7 +140,7 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
         // A value without variable references can be exported literally.
         let text = known(name).and_then(|known| literal(&known.value));
         match (known(name), text) {
-            (_, Some(text)) if setting.kind != SettingKind::Secret => Some(Variable::text(&variable, text)),
+            (Some(known), Some(text)) if !known.is_secret(setting) => Some(Variable::text(&variable, text)),
             (None, _) if setting.default.is_some() && is_generated(service) => None,
             (None, _) if setting.default.is_some() && setting.kind != SettingKind::Secret => {
                 setting.default.as_ref().map(|default| Variable::text(&variable, default))

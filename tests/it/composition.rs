@@ -80,6 +80,7 @@ fn resolved_values_name_their_origin_and_hide_secrets() {
 fn against_compares_across_files_and_environments() {
     let folder = company();
     let root = folder.path();
+    write(root, "topology.yaml", &ROOT.replace("hunter2", "\"${TOKEN}\""));
     commit(root);
     fs::rename(root.join("teams/sales"), root.join("teams/orders")).expect("the directory is writable");
     let against = || binary::run(root, &["lint", "--against", "HEAD"]);

@@ -6,8 +6,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 
 use crate::ir::{
-    Cluster, Environment, Layer, Registry, Service, ServiceId, ServiceSettings, SettingKind, Topic, TopicId,
-    TopicSettings, Topology,
+    Cluster, Environment, Layer, Registry, Service, ServiceId, ServiceSettings, Topic, TopicId, TopicSettings, Topology,
 };
 use crate::source::{Location, Sources, Spanned};
 
@@ -233,7 +232,7 @@ impl Builder<'_> {
             let given =
                 given.find(|given| given.service == service.name.as_str() && given.setting == setting.name.as_str());
             let (value, origin) = match given {
-                Some(given) if setting.kind == SettingKind::Secret => {
+                Some(given) if given.is_secret(setting) => {
                     (Some("<secret>".to_owned()), (Layer::Environment, given.declared))
                 }
                 Some(given) => {

@@ -13,6 +13,7 @@
 //! * [`grammar`]: the keys of the manifest, with their types and descriptions.
 //! * `encoding`: UTF-8 decoding.
 //! * `findings`: collects the findings of a run.
+//! * `secret`: finds secrets in URLs and in text that does not parse.
 //! * `syntax`: parses YAML to a tree with source locations.
 //! * `resolve`: resolves that tree to a topology, and reports errors.
 //! * [`mod@load`]: the entry point, from the bytes of a manifest to findings and a topology.
@@ -49,6 +50,7 @@ pub mod ir;
 pub mod grammar;
 mod encoding;
 mod findings;
+mod secret;
 mod syntax;
 mod resolve;
 pub mod load;

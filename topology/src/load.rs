@@ -90,7 +90,9 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     let file_name = name.rsplit_once('/').map_or(name, |(_, file_name)| file_name);
     let manifest = sources.add_at(name.to_owned(), file_name.to_owned(), text.clone());
     if let Some(fault) = fault {
-        return Loaded { sources, topology: None, diagnostics: vec![fault.finding(manifest)] };
+        let diagnostics = vec![fault.finding(manifest)];
+        crate::secret::conceal_written(&mut sources, &diagnostics);
+        return Loaded { sources, topology: None, diagnostics };
     }
     let mut findings = Findings::new();
     let texts = Arena::new();
@@ -98,8 +100,12 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     let mut project = Project { sources: &mut sources, files };
     let included = resolve::included(&root, &texts, &mut project, &mut findings);
     let topology = resolve::resolve(&root, &included, &mut project, &mut findings);
-    findings.concealed().iter().for_each(|place| sources.conceal(*place));
-    Loaded { sources, topology, diagnostics: findings.finish() }
+    let (secrets, diagnostics) = (findings.concealed().to_vec(), findings.finish());
+    crate::secret::conceal_written(&mut sources, &diagnostics);
+    for place in secrets {
+        sources.conceal(place);
+    }
+    Loaded { sources, topology, diagnostics }
 }
 
 fn too_large(name: &str, mut sources: Sources) -> Loaded {

@@ -147,7 +147,7 @@ pub(crate) const REGISTRY: Shape = Shape {
         USERNAME,
         PASSWORD,
         TOKEN_KEY,
-        key("headers", TEXT_MAP, "HTTP headers to send with the token, such as `target-sr-cluster`. Not for secrets."),
+        key("headers", TEXT_MAP, "HTTP headers to send with the token, such as `target-sr-cluster`."),
         CA_FILE,
         CERT_FILE,
         KEY_FILE,

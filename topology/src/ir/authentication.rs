@@ -3,6 +3,7 @@
 //! The CLI, `up` and the exports all configure clients from [`Authentication::variables`], so they cannot disagree. Passwords
 //! are in [`Sasl`](super::Sasl) and [`Registry`](super::Registry).
 
+use crate::secret::is_secret_header;
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -117,7 +118,26 @@ impl Authentication {
     pub fn registry_variables(&self) -> Vec<AuthVariable> {
         let mut variables = Variables { prefix: "TOPOLOGY_SCHEMA_REGISTRY_", list: Vec::new() };
         variables.credentials(&self.registry, "HEADERS");
+        let written = self.secret_headers().find(|value| value.variables().next().is_none());
+        if let Some((written, headers)) = written.zip(variables.list.last_mut()) {
+            headers.value = Template::new(headers.value.written(), written.location());
+            headers.kind = AuthVariableKind::Secret;
+        }
         variables.list
+    }
+
+    /// The variable of the registry's headers with `<secret>` in place of credentials, if any header carries them.
+    pub fn redacted_headers(&self) -> Option<AuthVariable> {
+        let location = self.secret_headers().next()?.location();
+        let pairs = self.registry.extensions.iter().map(|(name, value)| {
+            format!("{name}={}", if is_secret_header(name) { "<secret>" } else { value.written() })
+        });
+        let value = Template::new(pairs.collect::<Vec<_>>().join(","), location);
+        Some(AuthVariable { name: "TOPOLOGY_SCHEMA_REGISTRY_HEADERS".to_owned(), value, kind: AuthVariableKind::Plain })
+    }
+
+    fn secret_headers(&self) -> impl Iterator<Item = &Template> {
+        self.registry.extensions.iter().filter(|(name, _)| is_secret_header(name)).map(|(_, value)| value)
     }
 }
 

@@ -3,9 +3,10 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use super::{Authentication, Overrides};
+use super::{Authentication, Overrides, Setting, SettingKind};
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
+use crate::secret::UrlLogin;
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -147,13 +148,20 @@ pub enum Registry {
     Local,
     /// An externally managed registry.
     External {
-        /// Its base URL, as written: it may contain `${VARIABLE}`s.
+        /// Its base URL, which may contain `${VARIABLE}`s. A login that was written into it is in `credentials`.
         url: Spanned<String>,
         /// Basic authentication.
         credentials: Option<(Template, Template)>,
     },
     /// No registry. Valid only if no topic has a schema.
     Absent,
+}
+
+impl EnvironmentSetting {
+    /// Whether the value must never be shown: its setting is a secret, or it is a URL with a password.
+    pub fn is_secret(&self, setting: &Setting) -> bool {
+        setting.kind == SettingKind::Secret || UrlLogin::find(self.value.written()).is_some()
+    }
 }
 
 impl ExternalCluster {

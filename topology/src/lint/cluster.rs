@@ -3,9 +3,10 @@
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
-    AuthVariableKind, Cluster, Coordination, Environment, KafkaCluster, Payload, Registry, SaslMechanism,
-    SecurityProtocol, TokenSource, Topic, Topology,
+    AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
+    SaslMechanism, SecurityProtocol, TokenSource, Topic, Topology,
 };
+use crate::secret::UrlLogin;
 use crate::source::Location;
 use crate::template::Template;
 
@@ -90,7 +91,7 @@ environments:
 const WRITTEN_SECRET: Rule = Rule {
     code: "cluster::written-password",
     severity: Severity::Warning,
-    summary: "A password in plain text in the manifest.",
+    summary: "A password or another secret in plain text in the manifest.",
     why: "A manifest is committed to version control, so anyone who can read the repository or its history has the \
           password.",
     example: "\
@@ -136,6 +137,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let secrets =
             environment.authentication.variables().into_iter().filter(|it| it.kind == AuthVariableKind::Secret);
         findings.extend(secrets.filter_map(|secret| written_password(&secret.value)));
+        findings.extend(secret_settings(topology, environment).filter_map(written_setting));
         findings.extend(unencrypted_endpoints(environment));
     }
 }
@@ -268,6 +270,28 @@ fn written_password(password: &Template) -> Option<Diagnostic> {
         WRITTEN_SECRET
             .finding("the manifest contains a password in plain text")
             .label(password.location(), "visible to anyone who can read this file")
+            .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
+    })
+}
+
+fn secret_settings<'t>(
+    topology: &'t Topology,
+    environment: &'t Environment,
+) -> impl Iterator<Item = &'t EnvironmentSetting> {
+    environment.settings.iter().filter(|given| {
+        let services = topology.services.iter().filter(|service| service.name.as_str() == given.service);
+        services
+            .flat_map(|service| &service.settings)
+            .any(|it| it.name.as_str() == given.setting && given.is_secret(it))
+    })
+}
+
+fn written_setting(EnvironmentSetting { service, setting, value, .. }: &EnvironmentSetting) -> Option<Diagnostic> {
+    let is_written = value.variables().next().is_none() || UrlLogin::find(value.written()).is_some();
+    (is_written && !value.written().is_empty()).then(|| {
+        WRITTEN_SECRET
+            .finding(format!("the manifest contains the secret of setting `{setting}` of `{service}` in plain text"))
+            .label(value.location(), "visible to anyone who can read this file")
             .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
     })
 }

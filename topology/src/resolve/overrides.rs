@@ -59,6 +59,7 @@ pub(super) fn resolve<'t>(
         workload::check(&service.workload.clone().overridden_by(&own.workload), findings);
         overrides.services.insert(id.value, Spanned::new(own, whole(&entry)));
     }
+    super::setting::conceal_secret_values(&values, &targets.services.list, findings);
     (overrides, settings(&values, findings))
 }
 

@@ -4,13 +4,33 @@ use super::fields::{Field, Fields, name};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::service::SETTING;
-use crate::ir::{Setting, SettingKind};
+use crate::ir::{Service, Setting, SettingKind};
+use crate::secret::literal_text;
 use crate::syntax::Kind;
 
 /// Reads `settings` of a service.
 pub(super) fn settings(fields: &Fields<'_>, findings: &mut Findings) -> Vec<Setting> {
     let entries = fields.get("settings").and_then(|field| field.named_entries(findings)).unwrap_or_default();
     entries.iter().filter_map(|entry| setting(entry, findings)).collect()
+}
+
+/// Hides the values that an environment gives to secret settings, and the strings that it gives to unknown ones.
+pub(super) fn conceal_secret_values(values: &[(&str, Field<'_>)], services: &[Service], findings: &mut Findings) {
+    for (service, mapping) in values {
+        let Kind::Mapping(entries) = mapping.value.kind() else { continue };
+        let service = services.iter().find(|known| known.name.as_str() == *service);
+        for (key, value) in entries.iter() {
+            let setting = service.and_then(|service| service.settings.iter().find(|it| it.name.as_str() == key.text()));
+            let is_secret = match setting {
+                Some(setting) => setting.kind == SettingKind::Secret,
+                None => SettingKind::of(value.text()) == SettingKind::String,
+            };
+            let is_variable = matches!(value.kind(), Kind::Scalar(it) if literal_text(&it.text).next().is_none());
+            if is_secret && !is_variable {
+                findings.conceal(value.location());
+            }
+        }
+    }
 }
 
 /// A value, whose kind says what it is, or a mapping.
@@ -37,6 +57,7 @@ fn setting(entry: &Field<'_>, findings: &mut Findings) -> Option<Setting> {
 fn check_default(kind: SettingKind, text: &str, field: &Field<'_>, findings: &mut Findings) {
     let word = kind.as_str();
     if kind == SettingKind::Secret {
+        findings.conceal(field.value.location());
         let finding = Diagnostic::error(
             "manifest::misplaced-secret",
             format!("the secret of {} is in the manifest", field.subject),

@@ -6,6 +6,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::TOKEN;
 use crate::ir::{ClientCertificate, ClientCredentials, OidcClient, Registry, TokenSource};
+use crate::secret::{UrlLogin, is_secret_header, literal_text};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 use crate::template::Template;
@@ -61,6 +62,9 @@ impl<'a> CredentialsReader<'a> {
             _ => ("auth", "", "A name consists of letters"),
         };
         for entry in field.named_entries(findings).unwrap_or_default() {
+            if is_secret_header(entry.key_name()) && !entry.value.text().contains("${") {
+                findings.conceal(entry.value.location());
+            }
             let (name, Some(value)) = (entry.key_name(), template(&entry, findings)) else { continue };
             let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphabetic() || others.contains(c));
             let is_value = value.written().chars().all(|c| c != ',' && (' '..='~').contains(&c));
@@ -121,7 +125,21 @@ fn oidc(endpoint: &Field<'_>, fields: &Fields<'_>, findings: &mut Findings) -> O
     if !url.written().starts_with("${") && !Registry::is_url(url.written()) {
         return endpoint.mismatch("an `https://` URL", findings);
     }
+    let url = match UrlLogin::find(url.written()) {
+        Some(login) => {
+            findings.push(unused_login(endpoint, "`client_id` and `client_secret`"));
+            Template::new(login.removed_from(url.written()), url.location())
+        }
+        None => url,
+    };
     Some(OidcClient { endpoint: url, client_id: client_id?, client_secret: client_secret?, scope, audience })
+}
+
+/// The warning for a login in a URL that has other credentials.
+pub(super) fn unused_login(url: &Field<'_>, others: &str) -> Diagnostic {
+    let finding = Diagnostic::warning("cluster::written-password", "the manifest contains a password in plain text");
+    url.point(finding, "visible to anyone who can read this file")
+        .help(format!("remove the login from the URL: clients send {others} instead"))
 }
 
 /// Arguments take no variables, because any user of the machine can read them in the process list.
@@ -136,7 +154,7 @@ fn command(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<String>> {
 /// Hides the secrets that are written literally in a mapping from all diagnostics.
 pub(super) fn conceal_secrets(fields: &Fields<'_>, findings: &mut Findings) {
     for field in ["password", "key_password", "client_secret", "token"].iter().filter_map(|key| fields.get(key)) {
-        if matches!(field.value.kind(), Kind::Scalar(scalar) if !scalar.text.contains("${")) {
+        if matches!(field.value.kind(), Kind::Scalar(scalar) if literal_text(&scalar.text).next().is_some()) {
             findings.conceal(field.value.location());
         }
     }

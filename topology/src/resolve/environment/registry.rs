@@ -1,14 +1,16 @@
 //! Resolves the `registry` of an environment.
 
 use super::super::fields::{Field, Fields};
-use super::credentials::{CERTIFICATE, CredentialsReader, conceal_secrets, refuse};
+use super::credentials::{CERTIFICATE, CredentialsReader, conceal_secrets, refuse, unused_login};
 use super::template;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::REGISTRY;
 use crate::ir::{ExternalCluster, Registry, SecurityProtocol};
+use crate::secret::UrlLogin;
 use crate::source::Spanned;
 use crate::syntax::Kind;
+use crate::template::Template;
 
 /// The registry; ours in place of one that is broken, so that no check asks why there is none.
 pub(super) fn resolve(field: &Field<'_>, reader: &mut CredentialsReader<'_>, findings: &mut Findings) -> Registry {
@@ -70,7 +72,26 @@ fn external_registry(
         let password = password.and_then(|field| template(&field, findings));
         credentials = Some((username?, password?));
     }
-    Some(Registry::External { url: url?, credentials })
+    let mut url = url?;
+    if let Some(login) = UrlLogin::find(&url.value) {
+        if credentials.is_some() || fields.get("token").is_some() {
+            findings.push(unused_login(&fields.get("url")?, "`token`, or `username` and `password`,"));
+        } else {
+            let [user, password] = [login.user, login.password].map(|text| Template::new(decoded(text), url.location));
+            credentials = Some((user, password));
+        }
+        url.value = login.removed_from(&url.value);
+    }
+    Some(Registry::External { url, credentials })
+}
+
+/// A string that is not percent-encoded as a whole is taken literally, as it is in a variable.
+fn decoded(text: &str) -> String {
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    match percent_encoding::percent_decode_str(text).decode_utf8() {
+        Ok(decoded) if text.split('%').skip(1).all(is_escape) => decoded.into_owned(),
+        _ => text.to_owned(),
+    }
 }
 
 fn url_of(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {

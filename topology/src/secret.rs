@@ -1,0 +1,158 @@
+//! Recognizes the secrets that a manifest contains although its grammar has no key for them.
+//!
+//! The resolver conceals the values that it reads as secrets. An excerpt also shows the lines around a finding, and those may have a
+//! login in a URL, a misspelt or repeated key, or whatever follows a syntax error. They are found here, without the parser.
+
+use std::ops::Range;
+
+use schema::Span;
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::ir::SettingKind;
+use crate::source::{Location, Sources};
+
+/// A login that is written into a URL.
+pub(crate) struct UrlLogin<'u> {
+    pub(crate) user: &'u str,
+    pub(crate) password: &'u str,
+    /// Its place in the URL, without the `@`.
+    range: Range<usize>,
+}
+
+impl<'u> UrlLogin<'u> {
+    /// The login of a URL, unless its secret part consists of `${VARIABLE}`s. Clients separate those when they read the URL.
+    pub(crate) fn find(url: &'u str) -> Option<Self> {
+        let start = url.find("://")? + "://".len();
+        let rest = &url[start..];
+        let authority = rest.split(['/', '?', '#']).next()?;
+        let is_port = |(_, port): (&str, &str)| literal_text(port).all(|c| c.is_ascii_digit()) || port.ends_with(']');
+        // Generated passwords contain `/`, which users rarely encode.
+        let searched =
+            if authority.rsplit('@').next()?.rsplit_once(':').is_none_or(is_port) { authority } else { rest };
+        let login = &rest[..searched.rfind('@')?];
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        // Some HTTP servers take a token as the user name.
+        let secret = if password.is_empty() && url[..start].contains("http") { user } else { password };
+        literal_text(secret).next().map(|_| Self { user, password, range: start..start + login.len() })
+    }
+
+    /// The URL without this login.
+    pub(crate) fn removed_from(&self, url: &str) -> String {
+        format!("{}{}", &url[..self.range.start], &url[self.range.end + 1..])
+    }
+}
+
+/// Whether the name of an HTTP header says that it carries credentials.
+pub(crate) fn is_secret_header(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let words = ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
+    words.iter().any(|word| name.contains(word))
+}
+
+/// The characters of a template outside its variables.
+pub(crate) fn literal_text(template: &str) -> impl Iterator<Item = char> {
+    let after_variables = template.split("${").skip(1).map(|piece| piece.split_once('}').map_or("", |(_, rest)| rest));
+    template.split("${").take(1).chain(after_variables).flat_map(str::chars)
+}
+
+/// Conceals what looks like a secret in the manifest and its included files. After an error the type of a setting may be
+/// unknown, so then every string among an environment's settings and headers counts.
+pub(crate) fn conceal_written(sources: &mut Sources, diagnostics: &[Diagnostic]) {
+    let has_error = diagnostics.iter().any(|finding| finding.severity == Severity::Error);
+    let doubtful: &[&str] = if has_error { &["settings:", "headers:"] } else { &[] };
+    let is_yaml = |path: &str| path.rsplit_once('.').is_some_and(|(_, extension)| matches!(extension, "yaml" | "yml"));
+    let manifests = sources.iter().enumerate().filter(|(index, (_, source))| *index == 0 || is_yaml(source.path()));
+    let places = manifests.flat_map(|(_, (file, source))| {
+        written(&source.text, doubtful).into_iter().filter_map(move |range| {
+            Some(Location { file, span: Span::new(range.start.try_into().ok()?, range.end.try_into().ok()?) })
+        })
+    });
+    for place in places.collect::<Vec<_>>() {
+        sources.conceal(place);
+    }
+}
+
+/// Every string under one of the `doubtful` keys counts as a secret.
+fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
+    let mut doubtful_indent = None;
+    let (mut found, mut start, mut has_credentials) = (Vec::new(), 0, false);
+    for line in text.split_inclusive('\n') {
+        if line.starts_with(char::is_alphabetic) {
+            // Elsewhere, such names are those of fields, stages and topics.
+            has_credentials = line.starts_with("env") || line.starts_with("acc");
+        }
+        let indent = line.len() - line.trim_start().len();
+        doubtful_indent.take_if(|outer| indent <= *outer && !line.trim_start().starts_with('#') && indent < line.len());
+        let after_key = doubtful.iter().filter_map(|key| Some(line.find(key)? + key.len())).min();
+        let doubtful_from = doubtful_indent.map(|_| 0).or(after_key).unwrap_or(line.len());
+        doubtful_indent = doubtful_indent.or(after_key.map(|_| indent));
+        let values = has_credentials.then(|| secret_values(line, doubtful_from)).into_iter().flatten();
+        let logins = line.contains('@').then(|| logins(line)).into_iter().flatten();
+        found.extend(values.chain(logins).map(|range| start + range.start..start + range.end));
+        start += line.len();
+    }
+    found
+}
+
+fn logins(line: &str) -> Vec<Range<usize>> {
+    let (mut found, mut start) = (Vec::new(), 0);
+    for word in line.split_inclusive(char::is_whitespace) {
+        found.extend(UrlLogin::find(word).map(|login| start + login.range.start..start + login.range.end));
+        start += word.len();
+    }
+    found
+}
+
+/// The scalars that follow the keys of secrets in one line, and all strings from `doubtful_from` on.
+fn secret_values(line: &str, doubtful_from: usize) -> Vec<Range<usize>> {
+    let (mut found, mut scanned) = (Vec::new(), 0);
+    let first_brace = line.find('{').unwrap_or(line.len());
+    for (colon, _) in line.match_indices(':') {
+        let is_name = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
+        let key = line[..colon].trim_end_matches(['"', '\'', ' ']).rsplit(|c| !is_name(c)).next().unwrap_or_default();
+        if colon < scanned || !(is_secret_key(key) || colon >= doubtful_from) {
+            continue;
+        }
+        let value = line[colon + 1..].trim_start();
+        let start = line.len() - value.len();
+        let scalar = scalar(value, if first_brace < colon { &[',', '}'] } else { &[] });
+        scanned = start + scalar.len();
+        let is_secret = is_secret_key(key) || SettingKind::of(scalar) == SettingKind::String;
+        if is_secret && literal_text(scalar.trim_matches(['"', '\''])).next().is_some() {
+            found.push(start..scanned);
+        }
+    }
+    found
+}
+
+/// The scalar at the start of `text`, with its quotes; empty if there is something else. A plain one stops at one of `ends`.
+fn scalar<'t>(text: &'t str, ends: &[char]) -> &'t str {
+    let end = match text.chars().next() {
+        None | Some('{' | '[' | '*' | '#' | '|' | '>') => Some(0),
+        Some(quote @ ('"' | '\'')) => {
+            let is_escaped = |at: &usize| {
+                text[..*at].ends_with('\\')
+                    || text[at + 1..].starts_with(quote)
+                    || (*at > 1 && text[..*at].ends_with(quote))
+            };
+            text.match_indices(quote).skip(1).map(|(at, _)| at).find(|at| !is_escaped(at)).map(|at| at + 1)
+        }
+        Some(_) => text
+            .char_indices()
+            .find(|(at, c)| ends.contains(c) || (*c == '#' && text[..*at].ends_with(' ')))
+            .map(|(at, _)| at),
+    };
+    text[..end.unwrap_or(text.len())].trim_end()
+}
+
+fn is_secret_key(key: &str) -> bool {
+    let key = key.to_ascii_lowercase();
+    let last = key.rsplit(['_', '-', '.']).next().unwrap_or_default();
+    // The prefixes include misspellings.
+    ["passw", "pasw", "passo", "passp", "secr"].iter().any(|prefix| last.starts_with(prefix))
+        || ["apikey", "authorization", "cookie", "credentials", "pass", "pwd", "token"].contains(&last)
+        || (last == "key" && key != "key")
+}
+
+#[cfg(test)]
+mod tests;

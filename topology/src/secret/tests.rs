@@ -1,0 +1,49 @@
+//! Tests that secrets are concealed wherever a manifest has them.
+
+use crate::ir::Registry;
+use crate::testing::load_section;
+
+const CLUSTER: &str = "cluster: { provider: external, bootstrap_servers: 'b:1' }";
+
+#[test]
+fn no_source_has_a_secret_whatever_else_is_wrong() {
+    for rest in [
+        "registry: { url: 'https://ada:MARKER@r' }",
+        "registry: { url: 'https://ada:a/MARKER@r', token: MARKER }",
+        "registry: { url: 'ftp://ada:MARKER@r' }",
+        "registry: { url: 'https://r', pasword: MARKER, username: ada }",
+        "registry: { url: 'https://r', username: ada, password: 'it''s MARKER', password: \"a\\\"MARKER\" }",
+        "registry: { url: 'https://r', username: ada, password: 'MARKER${REST}' }",
+        "registry: { url: 'https://r', headers: { X-Auth-User: MARKER, Authorization: Basic MARKER } }",
+        "registry: { url: 'https://r', token: { endpoint: 'https://a:MARKER@i', client_id: a, client_secret: MARKER } }",
+        "registry: ]\n    password: a,MARKER # rest",
+        "services: { log: { settings: { salt: MARKER, slat: MARKER, database: 'postgres://a:MARKER@d' } } }",
+        "settings: { log: { salt: [MARKER] } }",
+        "services: { lgo: { settings: { salt: MARKER } } }",
+        "registry: ]\n    settings:\n      log:\n\n        rate: 5\n        salt: MARKER",
+    ] {
+        let loaded = load_section(&format!(
+            "topics: {{ a: {{ value: string }} }}\n\
+             consumers: {{ log: {{ topics: [a], settings: {{ salt: {{ type: secret, default: MARKER }}, database: d }} }} }}\n\
+             environments:\n  prod:\n    {CLUSTER}\n    {rest}\n"
+        ));
+        let text = &loaded.sources.iter().next().unwrap().1.text;
+        assert!(!format!("{text}{:?}", crate::check(&loaded)).contains("MARKER"), "{text}");
+        assert!(text.contains(CLUSTER), "{text}");
+    }
+}
+
+#[test]
+fn a_written_login_moves_from_the_url_to_the_credentials() {
+    for (written, kept, password) in [
+        ("https://ada:p%40w@r:1/a", "https://r:1/a", Some("p@w")),
+        ("https://ada:${PASSWORD}@r", "https://ada:${PASSWORD}@r", None),
+        ("https://r:${PORT}/a@b", "https://r:${PORT}/a@b", None),
+    ] {
+        let loaded =
+            load_section(&format!("environments: {{ prod: {{ {CLUSTER}, registry: {{ url: '{written}' }} }} }}\n"));
+        let topology = loaded.topology.unwrap();
+        let Registry::External { url, credentials } = &topology.environments[0].registry else { panic!("{written}") };
+        assert_eq!((&*url.value, credentials.as_ref().map(|(_, password)| password.written())), (kept, password));
+    }
+}
