@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use provision::connection::Url;
 
 pub(crate) use self::access::{AccessArgs, AccessCommand, Deed, WhoCanArgs, WhyArgs};
 pub(crate) use self::aggregates::{
@@ -296,8 +297,8 @@ pub(crate) struct Endpoints {
     #[arg(long, value_name = "HOST:PORT,...", env = "TOPOLOGY_BOOTSTRAP_SERVERS", value_parser = servers)]
     pub(crate) bootstrap_servers: Option<String>,
     /// Schema registry to use instead of the environment's.
-    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL")]
-    pub(crate) registry_url: Option<String>,
+    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL", hide_env_values = true)]
+    pub(crate) registry_url: Option<Url>,
 }
 
 #[derive(Debug, Args)]

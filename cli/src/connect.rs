@@ -4,7 +4,7 @@ use std::path::Path;
 
 pub(crate) use operate::program::service_variables;
 use provision::Connection;
-use provision::connection::{RegistryEndpoint, Timeouts, bootstrap_servers, registry_url};
+use provision::connection::{RegistryEndpoint, Timeouts, Url, bootstrap_servers, registry_url};
 use provision::registry::Client;
 use topology::ir::{Cluster, Environment, Registry};
 
@@ -68,10 +68,12 @@ pub(crate) fn connection(
             .with_authentication(&environment.authentication, &project.root, lookup)?
         }
         (Cluster::Embedded(_) | Cluster::Kafka(_), Some(servers)) => Connection::local(split(servers), None),
-        (Cluster::Embedded(_) | Cluster::Kafka(_), None) => local(&running_endpoints(project, environment)?),
+        (Cluster::Embedded(_) | Cluster::Kafka(_), None) => {
+            local_with_login(environment, &running_endpoints(project, environment)?)
+        }
     };
     if let Some(url) = &overrides.registry_url {
-        connection = connection.with_registry_at(url, lookup)?;
+        connection = connection.with_registry_at(url.clone(), lookup)?;
     }
     Ok(connection)
 }
@@ -80,7 +82,7 @@ pub(crate) fn connection(
 pub(crate) fn named(servers: &str, overrides: &Overrides) -> Result<Connection, Failure> {
     let connection = Connection::from_variables(split(servers), lookup)?;
     match &overrides.registry_url {
-        Some(url) => Ok(connection.with_registry_at(url, lookup)?),
+        Some(url) => Ok(connection.with_registry_at(url.clone(), lookup)?),
         None => Ok(connection),
     }
 }
@@ -99,16 +101,29 @@ pub(crate) fn registry(project: &Project, environment: &Environment) -> Result<C
 }
 
 /// A client for the registry at a URL, with the credentials of the process environment.
-pub(crate) fn registry_at(url: &str, ca_file: Option<&Path>, timeouts: Timeouts) -> Result<Client, Failure> {
+pub(crate) fn registry_at(url: &Url, ca_file: Option<&Path>, timeouts: Timeouts) -> Result<Client, Failure> {
     let flag = |name: &str| ca_file.filter(|_| name.ends_with("_SSL_CA_FILE")).map(|file| file.display().to_string());
     let connection = Connection::local(Vec::new(), None).with_timeouts(timeouts);
-    let connection = connection.with_registry_at(url, |name| flag(name).or_else(|| lookup(name)))?;
+    let connection = connection.with_registry_at(url.clone(), |name| flag(name).or_else(|| lookup(name)))?;
     Ok(Client::of(connection.registry.as_ref().expect("the registry was just set"), &connection)?)
 }
 
 /// The connection to the cluster that `up` runs.
 pub(crate) fn local(endpoints: &Endpoints) -> Connection {
     Connection::local(endpoints.bootstrap_servers.clone(), endpoints.registry_url.clone())
+}
+
+/// Like [`local`], with the login of an external registry, which the state of `up` does not record.
+pub(crate) fn local_with_login(environment: &Environment, endpoints: &Endpoints) -> Connection {
+    // The shell of a later command may lack the variables, which a registry without a login does not need.
+    match RegistryEndpoint::fill(&environment.registry, &lookup) {
+        Ok(Some(registry))
+            if endpoints.registry_url.as_ref().is_some_and(|url| url.trim_end_matches('/') == registry.url) =>
+        {
+            local(endpoints).with_registry(registry)
+        }
+        _ => local(endpoints),
+    }
 }
 
 /// The connection to an external cluster, with the registry that `up` started for it, if it did.

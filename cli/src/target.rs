@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use provision::connection::Url;
 use provision::plan::Change;
 use provision::{Connection, Plan};
 
@@ -69,7 +70,8 @@ impl Target {
         // A flag that repeats the variable confirms the shell's other cluster, and with it the shell's registry.
         let is_shell_confirmed =
             servers.is_none() && !is_declared && endpoints.bootstrap_servers == std::env::var(SERVERS.variable).ok();
-        let urls = REGISTRY.inherited(endpoints.registry_url.as_deref()).zip(declared.registry_url.as_deref());
+        let urls =
+            REGISTRY.inherited(endpoints.registry_url.as_ref().map(Url::address)).zip(declared.registry_url.as_deref());
         let differing = urls.filter(|(value, declared)| normalized(&[*value]) != normalized(&[*declared]));
         self.registry = differing
             .filter(|_| !is_shell_confirmed)

@@ -6,7 +6,7 @@
 //! until the deadline, so groups are requested by name.
 //!
 //! * `answer`: the response to one item of a request.
-//! * `login`: certificates, tokens and the principal.
+//! * `login`: certificates, tokens and the principal; `tunnel`: TLS by OpenSSL.
 //! * `broker`: requests to a specific broker; `silence`: unresponsive brokers; `version`: their release.
 //! * `topics`, `configs`, `groups`: reads and changes each kind of resource.
 //! * `follow`: polls consumer lag; `positions`: fetches the committed offsets of many groups at once.
@@ -35,6 +35,8 @@ use crate::error::Error;
 
 mod answer;
 mod login;
+#[cfg(feature = "tls")]
+mod tunnel;
 mod broker;
 mod silence;
 mod version;
@@ -75,6 +77,8 @@ pub(crate) use replicas::Place;
 pub use silence::SilentBroker;
 pub(crate) use silence::silent;
 pub(crate) use topics::TopicToCreate;
+#[cfg(feature = "tls")]
+pub(crate) use tunnel::Tunnel;
 pub(crate) use users::{Credential, CredentialChange};
 pub(crate) use validation::Validation;
 
@@ -94,25 +98,44 @@ pub(crate) struct Cluster {
     may_be_mapped: bool,
 }
 
+async fn open(connection: &Connection) -> Result<Kafka, Error> {
+    let timeouts = connection.timeouts;
+    let has_files = connection.credentials().has_certificate() || connection.ca_file().is_some();
+    let (auth, tunnel) = login::config(connection);
+    let mut builder = Kafka::builder(connection.bootstrap_servers.join(","))
+        .client_id(CLIENT_ID)
+        .tls_reload_interval((has_files && tunnel.is_none()).then_some(login::CERTIFICATE_RELOAD))
+        .request_timeout(timeouts.request)
+        .connect_timeout(timeouts.request);
+    if let Some(auth) = auth {
+        builder = builder.security(auth);
+    }
+    if let Some(tunnel) = tunnel {
+        builder = builder.proxy(tunnel);
+    }
+    match timeout(timeouts.call, builder.connect()).await {
+        Ok(Ok(kafka)) => Ok(kafka),
+        Ok(Err(error)) => Err(broker::unreachable(connection, Some(&error)).await),
+        Err(_) => Err(broker::unreachable(connection, None).await),
+    }
+}
+
 impl Cluster {
     /// Connects and reads the metadata of every topic.
     pub(crate) async fn connect(connection: &Connection) -> Result<Self, Error> {
         let timeouts = connection.timeouts;
         let principal = login::prepare(connection).await?;
         let credentials = connection.credentials();
-        let mut builder = Kafka::builder(connection.bootstrap_servers.join(","))
-            .client_id(CLIENT_ID)
-            .tls_reload_interval(credentials.has_certificate().then_some(login::CERTIFICATE_RELOAD))
-            .request_timeout(timeouts.request)
-            .connect_timeout(timeouts.request);
-        if let Some(auth) = login::config(connection) {
-            builder = builder.security(auth);
-        }
-        let kafka = match timeout(timeouts.call, builder.connect()).await {
-            Ok(Ok(kafka)) => kafka,
-            Ok(Err(error)) => return Err(broker::unreachable(connection, Some(&error)).await),
-            Err(_) => return Err(broker::unreachable(connection, None).await),
+        let opened = Box::pin(open(connection)).await;
+        #[cfg(feature = "tls")]
+        let opened = match opened {
+            Ok(kafka) => Ok(kafka),
+            Err(error) => {
+                tunnel::start_after(error, connection).await?;
+                Box::pin(open(connection)).await
+            }
         };
+        let kafka = opened?;
         let admin = Arc::new(kafka.admin().default_api_timeout(timeouts.call));
         Ok(Self {
             kafka,

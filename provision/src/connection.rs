@@ -18,6 +18,7 @@ mod authentication;
 #[cfg(test)]
 mod tests;
 
+pub use auth::Url;
 pub(crate) use authentication::ConnectionCredentials;
 
 /// Resolved endpoints of a cluster and, where there is one, of a registry.
@@ -75,7 +76,7 @@ pub struct SaslLogin {
 /// A schema registry with its credentials.
 #[derive(Clone)]
 pub struct RegistryEndpoint {
-    /// The base URL, without a trailing slash.
+    /// The base URL, without a login or a trailing slash.
     pub url: String,
     /// User name and password of HTTP basic authentication.
     pub credentials: Option<(String, String)>,
@@ -146,9 +147,14 @@ impl Connection {
 }
 
 impl RegistryEndpoint {
-    /// A registry at this base URL.
+    /// A registry at this base URL. A login in the URL counts unless there are other credentials.
     pub fn new(url: &str, credentials: Option<(String, String)>) -> Self {
-        Self { url: url.trim_end_matches('/').to_owned(), credentials, token: None }
+        Self::at(&url.into(), credentials)
+    }
+
+    fn at(url: &Url, credentials: Option<(String, String)>) -> Self {
+        let credentials = credentials.or_else(|| url.reveal_login());
+        Self { url: url.address().trim_end_matches('/').to_owned(), credentials, token: None }
     }
 
     /// Sets a bearer token.
@@ -156,7 +162,8 @@ impl RegistryEndpoint {
         Self { token: Some(token.into()), ..self }
     }
 
-    fn fill(registry: &Registry, lookup: &impl Fn(&str) -> Option<String>) -> Result<Option<Self>, Error> {
+    /// The endpoint of an external registry, with its variables substituted.
+    pub fn fill(registry: &Registry, lookup: &impl Fn(&str) -> Option<String>) -> Result<Option<Self>, Error> {
         let Registry::External { url, credentials } = registry else {
             return Ok(None);
         };
@@ -166,7 +173,7 @@ impl RegistryEndpoint {
             }
             None => None,
         };
-        Ok(Some(Self::new(&registry_url(url, lookup)?, credentials)))
+        Ok(Some(Self::at(&filled_url(url, lookup)?, credentials)))
     }
 }
 
@@ -196,14 +203,25 @@ pub fn bootstrap_servers(
     Ok(servers.into_iter().map(str::to_owned).collect())
 }
 
-/// The URL of an external registry, with its variables substituted.
+/// The URL of an external registry, with its variables substituted and without a login.
 pub fn registry_url(url: &Spanned<String>, lookup: impl Fn(&str) -> Option<String>) -> Result<String, Error> {
+    filled_url(url, lookup).map(|url| url.to_string())
+}
+
+/// Like [`registry_url`], with the login that its variables contain.
+pub fn filled_url(url: &Spanned<String>, lookup: impl Fn(&str) -> Option<String>) -> Result<Url, Error> {
     let setting = "registry.url";
     let filled = fill_address(&Template::new(url.value.clone(), url.location), setting, lookup)?;
     if !Registry::is_url(filled.trim()) || filled.trim().contains(char::is_whitespace) {
         return Err(Error::Address { setting, written: url.value.clone(), expected: "an `http://` or `https://` URL" });
     }
-    Ok(filled.trim().to_owned())
+    Ok(filled.trim().into())
+}
+
+/// Reads a stored registry URL. Released versions stored it with its login.
+pub(crate) fn stored_url<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let url: Option<String> = serde::Deserialize::deserialize(deserializer)?;
+    Ok(url.map(|url| Url::from(url.as_str()).to_string()))
 }
 
 fn fill_address(

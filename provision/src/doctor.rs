@@ -6,7 +6,7 @@ mod acls;
 
 use std::time::{Duration, SystemTime};
 
-use auth::Credentials;
+use auth::{Credentials, TrustFile};
 use serde::Serialize;
 
 use crate::cluster::{self, Cluster};
@@ -83,6 +83,7 @@ pub async fn diagnose(connection: &Connection, desired: &Desired) -> Vec<Check> 
 async fn cluster(connection: &Connection, desired: &Desired) -> Vec<Check> {
     let own = connection.credentials().clone();
     let mut checks = blocking(move || credentials(&own, ["certificate", "token"])).await;
+    checks.extend(connection.ca_file().and_then(|file| authority("CA certificate", file)));
     if has_error(&checks) {
         return checks;
     }
@@ -124,6 +125,20 @@ fn credentials(credentials: &Credentials, [of_certificate, of_token]: [&'static 
     certificate.into_iter().chain(token).collect()
 }
 
+/// Reports the CA that expires next. Bundles retain expired and renewed certificates, so those count only if there are no others.
+fn authority(name: &'static str, file: &str) -> Option<Check> {
+    let (all, now) = (TrustFile::new(file).authorities(), SystemTime::now());
+    let newest =
+        all.iter().filter(|it| !all.iter().any(|other| other.subject == it.subject && other.expires > it.expires));
+    let fix =
+        format!("renew the CA, and replace `{file}`; running services use the new file for their next connections");
+    Some(match newest.filter(|it| it.expires > now).min_by_key(|it| it.expires) {
+        Some(next) if next.expires < now + RENEWAL_NOTICE => Check::warning(name, next.to_string(), fix),
+        Some(next) => Check::ok(name, next.to_string()),
+        None => Check::error(name, all.iter().max_by_key(|it| it.expires)?.to_string(), fix),
+    })
+}
+
 async fn brokers(cluster: &Cluster, connection: &Connection, desired: &Desired) -> Check {
     let silent: Vec<String> = cluster::silent(connection).await.iter().map(ToString::to_string).collect();
     if !silent.is_empty() {
@@ -153,8 +168,11 @@ async fn version(cluster: &Cluster) -> Check {
 }
 
 fn registry(endpoint: &RegistryEndpoint, connection: &Connection) -> Vec<Check> {
-    let mut checks =
-        credentials(&connection.registry_credentials(endpoint), ["registry certificate", "registry token"]);
+    let own = connection.registry_credentials(endpoint);
+    let mut checks = credentials(&own, ["registry certificate", "registry token"]);
+    let ca_file =
+        own.ca_file().filter(|file| endpoint.url.starts_with("https:") && Some(*file) != connection.ca_file());
+    checks.extend(ca_file.and_then(|file| authority("registry CA", file)));
     if has_error(&checks) {
         return checks;
     }

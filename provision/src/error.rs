@@ -252,6 +252,14 @@ pub enum Reason {
     /// The server is starting or temporarily unavailable.
     #[error("not ready: {0}")]
     NotReady(String),
+    /// A request through a proxy got no response.
+    #[error("{explained}")]
+    Proxy {
+        /// The cause, with the proxy and its variable.
+        explained: String,
+        /// The kind of failure.
+        cause: Box<Reason>,
+    },
     /// Any other failure, with the server's message.
     #[error("{0}")]
     Other(String),
@@ -281,6 +289,7 @@ impl Error {
             Self::Login(auth::Error::Token { .. }) => {
                 "check the token source (`token`, or the AWS credentials), and that its provider is available".into()
             }
+            Self::Login(auth::Error::Proxy { .. }) => "set that variable to an HTTP proxy, or unset it".into(),
             Self::Login(_) => "check `cert_file`, `key_file` and `key_password`, or renew the certificate".into(),
             Self::Unreachable { attempts } => attempts
                 .first()
@@ -334,6 +343,14 @@ impl Reason {
             Self::Authentication(cause) if cause.contains("token") => {
                 "check `token`: the server must trust its issuer and expect its audience"
             }
+            Self::Tls(cause)
+                if ["UnsupportedCertVersion", "CaUsedAsEndEntity", "not valid for any names"]
+                    .iter()
+                    .any(|it| cause.contains(it)) =>
+            {
+                "issue the server's certificate again: as X.509 version 3, with its host in `subjectAltName`, and without `CA:TRUE`"
+            }
+            Self::Proxy { .. } => "check that proxy and its login, or add the host to NO_PROXY to connect directly",
             Self::Tls(_) if !broker => {
                 "check whether the `url` must start with `http://`, and whether the registry's certificate is trusted \
                  (`ca_file`, `--ca-file`)"

@@ -131,6 +131,7 @@ pub struct Plan {
     /// The cluster that was observed. `apply` refuses to run on another.
     pub cluster_id: String,
     /// The base URL of the registry that was observed. `apply` refuses to run on another.
+    #[serde(default, deserialize_with = "crate::connection::stored_url")]
     pub registry: Option<String>,
     /// The [`Desired::digest`] of the declarations.
     pub desired_sha256: String,

@@ -2,8 +2,8 @@
 //! implement.
 //!
 //! Requests block the thread, because there are few of them and a blocking HTTP client is small. `observe` and `apply`
-//! run as many concurrently as the caller allows. A request that fails transiently is retried if that is safe. Proxies
-//! are read from the environment (`HTTPS_PROXY`, `NO_PROXY`). This module makes no decisions.
+//! run as many concurrently as the caller allows. A request that fails transiently is retried if that is safe.
+//! [`auth::Route`] chooses the proxy. This module makes no decisions.
 //!
 //! * `wire`: request and response bodies.
 //! * `transport`: sends one request.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use provision::connection::Url;
 
 use super::{Format, LintFormat};
 
@@ -70,8 +71,8 @@ pub(crate) struct SchemaCheckArgs {
     #[arg(long, value_name = "SUBJECT")]
     pub(crate) subject: Option<String>,
     /// Schema registry to use instead of the environment's.
-    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL")]
-    pub(crate) registry_url: Option<String>,
+    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL", hide_env_values = true)]
+    pub(crate) registry_url: Option<Url>,
     /// CA certificates (PEM) to trust for `--registry-url`, in addition to the system's.
     #[arg(long, value_name = "FILE", requires = "registry_url")]
     pub(crate) ca_file: Option<PathBuf>,

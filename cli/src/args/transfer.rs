@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use provision::connection::Url;
 
 use super::Format;
 
@@ -11,8 +12,8 @@ use super::Format;
 pub(crate) struct RegistryAddress {
     /// URL of the registry: `topology registry serve`, Confluent, Karapace, Apicurio (…/apis/ccompat/v7) or Redpanda.
     /// Credentials are read from `TOPOLOGY_SCHEMA_REGISTRY_USERNAME` and `TOPOLOGY_SCHEMA_REGISTRY_PASSWORD`.
-    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL")]
-    pub(crate) registry_url: String,
+    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL", hide_env_values = true)]
+    pub(crate) registry_url: Url,
     /// CA certificates (PEM) to trust in addition to the system's.
     #[arg(long, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,

@@ -41,7 +41,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let is_named = |address: &String| !address.is_empty();
     let endpoints = Endpoints {
         bootstrap_servers: bootstrap_servers.filter(is_named),
-        registry_url: registry_url.filter(is_named),
+        registry_url: registry_url.filter(|url| !url.address().is_empty()),
     };
     let open = if args.login_from_env { Session::open_as_service } else { Session::open };
     let loaded = Loaded::new(open(scope, &endpoints)?, &scope.global)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use export::client::{ClientSettings, Role};
-use provision::connection;
+use provision::connection::{self, Url};
 use topology::Topology;
 use topology::ir::{AuthVariable, AuthVariableKind, Cluster, Environment, Registry, Service};
 
@@ -33,7 +33,7 @@ pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> 
     let (bootstrap_servers, registry_url) = (bootstrap_servers.as_str(), registry_url.as_deref());
     warn_of_override("TOPOLOGY_BOOTSTRAP_SERVERS", Some(bootstrap_servers), scope.terminal);
     warn_of_override("TOPOLOGY_SCHEMA_REGISTRY_URL", registry_url, scope.terminal);
-    let authentication = &authentication(environment, &project.root)?;
+    let authentication = &authentication(environment, &project.root, args.format)?;
     let settings =
         ClientSettings { topology, environment, service, bootstrap_servers, registry_url, authentication, role };
     scope.terminal.result(&match args.format {
@@ -81,28 +81,38 @@ fn addresses(environment: &Environment, running: Option<&Endpoints>) -> Result<(
         Cluster::Embedded(_) | Cluster::Kafka(_) => running()?.bootstrap_servers.join(","),
     };
     let registry = match &environment.registry {
-        Registry::External { url, .. } => Some(connection::registry_url(url, lookup)?),
-        Registry::Local => running()?.registry_url.clone(),
+        Registry::External { url, .. } => Some(connection::filled_url(url, lookup)?),
+        Registry::Local => running()?.registry_url.as_ref().map(Url::from),
         Registry::Absent => None,
     };
-    if registry.as_ref().is_some_and(|url| url.contains('@')) {
+    if registry.as_ref().is_some_and(|url| url.reveal_login().is_some()) {
         return Err(Failure::usage("the URL of the schema registry contains credentials, which are never printed")
             .help("move them to `registry.username` and `registry.password`"));
     }
-    Ok((servers, registry))
+    Ok((servers, registry.map(|url| url.to_string())))
 }
 
 /// The values of the authentication variables that may be printed.
-fn authentication(environment: &Environment, root: &Path) -> Result<BTreeMap<String, String>, Failure> {
+fn authentication(
+    environment: &Environment,
+    root: &Path,
+    format: EnvFormat,
+) -> Result<BTreeMap<String, String>, Failure> {
     let filled = |AuthVariable { name, value, kind }| {
         let text = value.fill(lookup).map_err(|missing| {
             Failure::usage(missing.to_string())
                 .help(format!("set it: environment `{}` uses it for {name}", environment.name))
         })?;
+        let text = if name.ends_with("_ENDPOINT") { Url::from(&text).to_string() } else { text };
         Ok((name, if kind == AuthVariableKind::File { root.join(text).display().to_string() } else { text }))
     };
-    let variables = environment.authentication.variables().into_iter();
-    variables.filter(|variable| variable.kind != AuthVariableKind::Secret).map(filled).collect()
+    let mut variables = environment.authentication.variables();
+    if let Some(headers) = environment.authentication.redacted_headers() {
+        variables.retain(|variable| variable.name != headers.name);
+        // A client would send the placeholder of a dotenv file. The other formats list such headers in notes.
+        variables.extend((format != EnvFormat::Dotenv).then_some(headers));
+    }
+    variables.into_iter().filter(|variable| variable.kind != AuthVariableKind::Secret).map(filled).collect()
 }
 
 /// Other commands follow the variables that override an environment. This one prints their values, so it must not read them.

@@ -145,7 +145,7 @@ impl Job<'_> {
     /// Plans topics and schemas without changing them, so that a blocked plan fails before the build finishes.
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.project, self.environment, endpoints)?;
-        let connection = external.unwrap_or_else(|| connect::local(endpoints));
+        let connection = external.unwrap_or_else(|| connect::local_with_login(self.environment, endpoints));
         let mut desired = planning::goal(self.project, self.topology, self.environment, None);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         if !is_external {
@@ -249,9 +249,12 @@ impl Job<'_> {
 
     /// The variables that tell a service how to reach the environment.
     fn variables(&self, endpoints: &Endpoints) -> Result<BTreeMap<String, String>, Failure> {
-        let mut variables = match connect::external(self.project, self.environment, endpoints)? {
-            Some(connection) => connect::service_variables(&connection),
-            None => BTreeMap::new(),
+        let mut variables = if let Some(connection) = connect::external(self.project, self.environment, endpoints)? {
+            connect::service_variables(&connection)
+        } else {
+            let mut all = connect::service_variables(&connect::local_with_login(self.environment, endpoints));
+            all.retain(|name, _| name.starts_with("TOPOLOGY_SCHEMA_REGISTRY_"));
+            all
         };
         variables.insert("TOPOLOGY_BOOTSTRAP_SERVERS".to_owned(), endpoints.bootstrap_servers.join(","));
         if let Some(url) = &endpoints.registry_url {

@@ -49,6 +49,10 @@ pub(super) async fn unreachable(connection: &Connection, error: Option<&KrafkaEr
         attempts.push(Attempt { server: connection.bootstrap_servers.join(", "), reason });
     }
     for attempt in &mut attempts {
+        #[cfg(feature = "tls")]
+        if let Some(reason) = super::Tunnel::of(connection).and_then(|tunnel| tunnel.failure(&attempt.server)) {
+            attempt.reason = reason;
+        }
         if let Reason::Authentication(rejection) = &mut attempt.reason {
             *rejection = connection.credentials().explain(rejection);
         }
@@ -101,8 +105,12 @@ async fn ask(server: &str, config: Result<ConnectionConfig, KrafkaError>) -> Res
 fn config(connection: &Connection, deadline: Duration) -> Result<ConnectionConfig, KrafkaError> {
     let mut builder =
         ConnectionConfig::builder().client_id(CLIENT_ID).connect_timeout(deadline).request_timeout(deadline);
-    if let Some(auth) = super::login::config(connection) {
+    let (auth, tunnel) = super::login::config(connection);
+    if let Some(auth) = auth {
         builder = builder.auth(auth);
+    }
+    if let Some(tunnel) = tunnel {
+        builder = builder.proxy(tunnel);
     }
     builder.build()
 }

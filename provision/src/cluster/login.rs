@@ -7,6 +7,7 @@ use krafka::__private::protocol::{
     ApiKey, CreatableRenewer, CreateDelegationTokenRequest, CreateDelegationTokenResponse, VersionedDecode,
     VersionedEncode, versions,
 };
+use krafka::ProxyConfig;
 use krafka::auth::{AuthConfig, OAuthBearerToken, TlsConfig, TlsIdentity};
 use krafka::error::{ErrorCode, KrafkaError};
 use topology::ir::SaslMechanism;
@@ -15,21 +16,26 @@ use super::Cluster;
 use crate::connection::Connection;
 use crate::error::Error;
 
-/// How often the library reads the client certificate again.
+/// How often the library reads the client certificate and the CA certificates again.
 pub(super) const CERTIFICATE_RELOAD: Duration = Duration::from_secs(5);
 
 /// The lifetime that the library is told. It refuses a token within 30 s of its expiry, and caches it until then. With this
 /// value it asks our cache every two seconds, and short-lived tokens work.
 const REPORTED_LIFETIME: Duration = Duration::from_secs(32);
 
-/// The library's form of the security settings; `None` is plain text.
-pub(super) fn config(connection: &Connection) -> Option<AuthConfig> {
-    match (sasl(connection), connection.security.tls.is_some().then(|| tls(connection))) {
+/// The library's form of the security settings; `None` is plain text. If there is a tunnel, that provides TLS.
+pub(super) fn config(connection: &Connection) -> (Option<AuthConfig>, Option<ProxyConfig>) {
+    #[cfg(feature = "tls")]
+    if let Some(tunnel) = super::Tunnel::of(connection) {
+        return (sasl(connection), Some(tunnel.proxy()));
+    }
+    let auth = match (sasl(connection), connection.security.tls.is_some().then(|| tls(connection))) {
         (Some(sasl), Some(tls)) => Some(sasl.with_tls(tls)),
         (Some(sasl), None) => Some(sasl),
         (None, Some(tls)) => Some(AuthConfig::ssl(tls)),
         (None, None) => None,
-    }
+    };
+    (auth, None)
 }
 
 /// Loads the credentials, whose failures the library would report as those of a broker. Returns the principal that Kafka

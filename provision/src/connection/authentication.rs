@@ -6,7 +6,7 @@ use std::path::Path;
 use auth::{Credentials, Server, VariableError};
 use topology::ir::{AuthVariable, AuthVariableKind, Authentication, SaslMechanism};
 
-use super::{Connection, RegistryEndpoint, SaslLogin, Security, Tls};
+use super::{Connection, RegistryEndpoint, SaslLogin, Security, Tls, Url};
 use crate::error::Error;
 
 const PROTOCOL: &str = "TOPOLOGY_SECURITY_PROTOCOL";
@@ -19,6 +19,9 @@ pub(crate) struct ConnectionCredentials {
     brokers: Credentials,
     /// With the URL that they are for, so that they are never sent to another registry.
     registry: Option<(String, Credentials)>,
+    /// Shared by the clones of a connection, once one of them has needed it.
+    #[cfg(feature = "tls")]
+    pub(crate) tunnel: std::sync::Arc<std::sync::OnceLock<crate::cluster::Tunnel>>,
 }
 
 impl Connection {
@@ -46,9 +49,13 @@ impl Connection {
     }
 
     /// Sets the registry, with the credentials of the variables that services read.
-    pub fn with_registry_at(mut self, url: &str, lookup: impl Fn(&str) -> Option<String>) -> Result<Self, Error> {
+    pub fn with_registry_at(
+        mut self,
+        url: impl Into<Url>,
+        lookup: impl Fn(&str) -> Option<String>,
+    ) -> Result<Self, Error> {
         let [username, password] = ["USERNAME", "PASSWORD"].map(|name| lookup(&Server::Registry.variable(name)));
-        let endpoint = RegistryEndpoint::new(url, username.zip(password));
+        let endpoint = RegistryEndpoint::at(&url.into(), username.zip(password));
         // The CA file of this connection comes before that of the variables for brokers.
         let ca_file = |name: &str| self.ca_file().filter(|_| name == "TOPOLOGY_SSL_CA_FILE").map(str::to_owned);
         let credentials = Credentials::read(Server::Registry, |name| ca_file(name).or_else(|| lookup(name)))?;

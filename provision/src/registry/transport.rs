@@ -166,7 +166,14 @@ impl Transport {
                 let pause = named_pause(&answer);
                 (read(answer, &self.http), pause)
             }
-            Err(error) => (Err(unanswered(&error)), None),
+            Err(error) => {
+                let (mut refusal, route) = (unanswered(&error), self.http.route());
+                if !route.is_direct() {
+                    let explained = route.explain(&refusal.reason);
+                    refusal.reason = Reason::Proxy { explained, cause: Box::new(refusal.reason) };
+                }
+                (Err(refusal), None)
+            }
         }
     }
 }
@@ -180,7 +187,8 @@ fn named_pause(answer: &Response<ureq::Body>) -> Option<Duration> {
 }
 
 fn may_pass(refusal: &Refusal, repeat: Repeat) -> bool {
-    match (refusal.status, &refusal.reason) {
+    let reason = if let Reason::Proxy { cause, .. } = &refusal.reason { &**cause } else { &refusal.reason };
+    match (refusal.status, reason) {
         // A full time limit has passed already.
         (0, Reason::Timeout) => false,
         // What came of it is not known.

@@ -44,6 +44,7 @@ pub(crate) enum Entry {
         errand: Invocation,
         /// In milliseconds since 1970.
         at: i64,
+        #[serde(default, deserialize_with = "crate::connection::stored_url")]
         registry: Option<String>,
         steps: usize,
     },

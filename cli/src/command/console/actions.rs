@@ -218,9 +218,7 @@ impl Backend {
         options.extend(headers.iter().map(|(name, value)| format!("--header={name}={value}")));
         options.extend(partition.map(|partition| format!("--partition={partition}")));
         options.extend(value.is_none().then(|| "--tombstone".to_owned()));
-        options.extend(
-            self.endpoints.registry_url.iter().map(|url| format!("--registry-url={}", without_credentials(url))),
-        );
+        options.extend(self.endpoints.registry_url.iter().map(|url| format!("--registry-url={url}")));
         self.words(&["topic", "produce"], options, [topic].into_iter().chain(value).map(String::as_str).collect())
     }
 
@@ -238,14 +236,6 @@ impl Backend {
 
 fn command_line(arguments: &[String]) -> String {
     format!("topology {}", arguments.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
-}
-
-/// A URL without its user and password, which must not appear on a page.
-fn without_credentials(url: &str) -> String {
-    match url.split_once("://").zip(url.rsplit_once('@')) {
-        Some(((scheme, _), (_, address))) => format!("{scheme}://{address}"),
-        None => url.to_owned(),
-    }
 }
 
 fn parse<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, Failure> {

@@ -1,0 +1,202 @@
+//! Reaches brokers whose certificates OpenSSL accepts, as services do, but rustls does not.
+//!
+//! Such a certificate has its host only in the common name, is of X.509 version 1, or is its own CA. The client library has no
+//! hook for verification, but it can use a SOCKS5 proxy. So after rustls has rejected a certificate that OpenSSL accepts, the
+//! library connects to a proxy in this process, which has a random password and listens on the loopback interface. That proxy
+//! makes each TLS connection, and verifies the chain and the host name as librdkafka does.
+//!
+//! * `socks`: the server side of SOCKS5. `relay`: copies bytes between a socket and a TLS connection.
+
+mod relay;
+mod socks;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs as _};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::Duration;
+
+use auth::{Credentials, TrustFile};
+use krafka::ProxyConfig;
+use openssl::pkey::PKey;
+use openssl::ssl::{HandshakeError, Ssl, SslContext, SslMethod, SslStream, SslVerifyMode};
+use openssl::x509::{X509, X509VerifyResult};
+
+use crate::connection::Connection;
+use crate::error::{Error, Reason};
+use relay::Wire;
+
+/// The proxy. It stops accepting connections when it is dropped.
+pub(crate) struct Tunnel {
+    address: SocketAddr,
+    dialer: Option<Arc<Dialer>>,
+}
+
+/// Opens TLS connections to brokers.
+struct Dialer {
+    trust: Option<TrustFile>,
+    credentials: Credentials,
+    timeout: Duration,
+    password: String,
+    /// Why the last connection to an address has failed. SOCKS cannot tell the library.
+    failures: Mutex<BTreeMap<String, Reason>>,
+}
+
+/// Starts the tunnel if `error` is the rejection of a certificate that OpenSSL accepts, and returns the error otherwise.
+pub(super) async fn start_after(mut error: Error, connection: &Connection) -> Result<(), Error> {
+    let Error::Unreachable { attempts } = &mut error else { return Err(error) };
+    let is_rejected =
+        |reason: &Reason| matches!(reason, Reason::Tls(cause) if cause.contains("invalid peer certificate"));
+    let Some(attempt) = attempts.iter_mut().find(|attempt| is_rejected(&attempt.reason)) else { return Err(error) };
+    let (own, server) = (connection.clone(), attempt.server.clone());
+    match tokio::task::spawn_blocking(move || Tunnel::start(&own, &server)).await {
+        Ok(Ok(tunnel)) => {
+            // A concurrent call may have been faster.
+            connection.passwords.connection.tunnel.set(tunnel).ok();
+            return Ok(());
+        }
+        // Services fail for this reason too, whereas that of rustls may be no fault at all.
+        Ok(Err(reason @ Reason::Tls(_))) => attempt.reason = reason,
+        _ => {}
+    }
+    Err(error)
+}
+
+impl Tunnel {
+    /// The tunnel of a connection, if it has needed one.
+    pub(super) fn of(connection: &Connection) -> Option<&Self> {
+        connection.passwords.connection.tunnel.get()
+    }
+
+    pub(super) fn proxy(&self) -> ProxyConfig {
+        let password = self.dialer.as_ref().map(|dialer| dialer.password.clone());
+        ProxyConfig::with_credentials(self.address.to_string(), "topology", password.unwrap_or_default())
+    }
+
+    /// Why the last connection to a broker has failed, if the tunnel knows.
+    pub(super) fn failure(&self, server: &str) -> Option<Reason> {
+        locked(&self.dialer.as_ref()?.failures).get(server).cloned()
+    }
+
+    fn start(connection: &Connection, server: &str) -> Result<Self, Reason> {
+        let mut random = [0_u8; 16];
+        getrandom::fill(&mut random).map_err(other)?;
+        let dialer = Arc::new(Dialer {
+            trust: connection.ca_file().map(TrustFile::new),
+            credentials: connection.credentials().clone(),
+            timeout: connection.timeouts.request,
+            password: format!("{:032x}", u128::from_le_bytes(random)),
+            failures: Mutex::default(),
+        });
+        dialer.dial(server)?;
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(other)?;
+        let (address, weak) = (listener.local_addr().map_err(other)?, Arc::downgrade(&dialer));
+        thread::Builder::new().name("tunnel".to_owned()).spawn(move || accept(&listener, &weak)).map_err(other)?;
+        Ok(Self { address, dialer: Some(dialer) })
+    }
+}
+
+impl Drop for Tunnel {
+    fn drop(&mut self) {
+        self.dialer = None;
+        // Wakes the thread, which finds the dialer gone.
+        TcpStream::connect_timeout(&self.address, Duration::from_secs(1)).ok();
+    }
+}
+
+fn accept(listener: &TcpListener, dialer: &Weak<Dialer>) {
+    for client in listener.incoming() {
+        if dialer.strong_count() == 0 {
+            return;
+        }
+        let dialer = dialer.clone();
+        // The library connects again after any failure.
+        client.and_then(|client| thread::Builder::new().spawn(move || serve(client, &dialer))).ok();
+    }
+}
+
+fn serve(mut client: TcpStream, weak: &Weak<Dialer>) -> Option<()> {
+    let dialer = weak.upgrade()?;
+    client.set_read_timeout(Some(dialer.timeout)).ok()?;
+    let server = socks::read_request(&mut client, &dialer.password).ok()?;
+    locked(&dialer.failures).remove(&server);
+    let dialed = dialer.dial(&server);
+    drop(dialer);
+    let relayed = dialed.and_then(|stream| {
+        socks::confirm(&mut client).and_then(|()| client.set_read_timeout(None)).map_err(other)?;
+        relay::run(&client, stream)
+    });
+    // The client sees the end of the connection only after this.
+    let (reason, dialer) = relayed.err().zip(weak.upgrade())?;
+    locked(&dialer.failures).insert(server, reason);
+    Some(())
+}
+
+impl Dialer {
+    fn dial(&self, server: &str) -> Result<SslStream<Wire>, Reason> {
+        let host =
+            server.rsplit_once(':').map_or(server, |(host, _)| host).trim_matches(['[', ']']).trim_end_matches('.');
+        let session = self.session(host).map_err(|error| Reason::Tls(error.to_string()))?;
+        session.connect(Wire::new(self.connect(server)?)).map_err(|error| match error {
+            HandshakeError::WouldBlock(_) => Reason::Timeout,
+            HandshakeError::SetupFailure(error) => Reason::Tls(error.to_string()),
+            HandshakeError::Failure(stream) => match stream.ssl().verify_result() {
+                X509VerifyResult::OK => relay::reason(stream.error()),
+                rejection => {
+                    Reason::Tls(format!("the broker's certificate was rejected: {}", rejection.error_string()))
+                }
+            },
+        })
+    }
+
+    fn connect(&self, server: &str) -> Result<TcpStream, Reason> {
+        let mut failure = Reason::UnknownHost;
+        for address in server.to_socket_addrs().map_err(|_| Reason::UnknownHost)? {
+            failure = match TcpStream::connect_timeout(&address, self.timeout) {
+                Ok(socket) => return socket.set_read_timeout(Some(self.timeout)).map(|()| socket).map_err(other),
+                Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Reason::Refused,
+                Err(error) if error.kind() == io::ErrorKind::TimedOut => Reason::Timeout,
+                Err(error) => other(error),
+            };
+        }
+        Err(failure)
+    }
+
+    /// A session with the certificates that are current now.
+    fn session(&self, host: &str) -> Result<Ssl, Box<dyn std::error::Error>> {
+        let mut context = SslContext::builder(SslMethod::tls_client())?;
+        context.set_verify(SslVerifyMode::PEER);
+        match &self.trust {
+            Some(file) => {
+                let mut trusted = X509::stack_from_pem(&file.current()?)?.into_iter();
+                trusted.try_for_each(|certificate| context.cert_store_mut().add_cert(certificate))?;
+            }
+            None => context.set_default_verify_paths()?,
+        }
+        if let Some(own) = self.credentials.certificate()? {
+            let mut chain = X509::stack_from_pem(&own.chain)?.into_iter();
+            chain.next().map(|leaf| context.set_certificate(&leaf)).transpose()?;
+            chain.try_for_each(|intermediate| context.add_extra_chain_cert(intermediate))?;
+            let key = PKey::private_key_from_pem(&own.key)?;
+            context.set_private_key(&key)?;
+        }
+        let mut session = Ssl::new(&context.build())?;
+        if let Ok(address) = host.parse() {
+            session.param_mut().set_ip(address)?;
+        } else {
+            // This fails for an empty name, for which OpenSSL would skip the check.
+            session.set_hostname(host)?;
+            session.param_mut().set_host(host)?;
+        }
+        Ok(session)
+    }
+}
+
+fn other(error: impl std::fmt::Display) -> Reason {
+    Reason::Other(error.to_string())
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
