@@ -156,3 +156,25 @@ pub(crate) fn a_shutdown_commits_no_offset_of_a_deleted_topic() {
     reader
         .ready_until("the deletion is a reason", |ready| ready["reasons"].to_string().contains("`orders` was deleted"));
 }
+
+pub(crate) fn the_log_start_offset_of_an_expired_partition_is_committed() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    admin::create(&cluster, "copies", 1, &[]);
+    write(&cluster, 0, "expired", 20);
+    admin::truncate(&cluster, "orders", 0, Offset::End);
+    let services = ["reader", "copier once"].map(|role| Service::start(role, &cluster, &[STOP]));
+    let both_commit = |offset| {
+        poll::until(&format!("offset {offset} is committed"), 60, || {
+            let committed = ["readers", "copiers"].map(|group| admin::committed(&cluster, group, "orders", 0));
+            if committed == [Some(offset); 2] { Ok(()) } else { Err(format!("{committed:?}")) }
+        });
+    };
+    both_commit(20);
+    write(&cluster, 0, "later", 1);
+    both_commit(21);
+    assert_eq!(admin::committed_records(&cluster, "copies").len(), 1);
+    for service in services {
+        assert!(!service.end_well().contains("were deleted"));
+    }
+}

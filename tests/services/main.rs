@@ -28,6 +28,8 @@ mod interchange;
 mod kills;
 mod late_requests;
 mod load;
+#[cfg(feature = "tls")]
+mod networks;
 mod once;
 mod outbox;
 mod postgres;
@@ -36,12 +38,16 @@ mod queueing;
 mod process;
 mod recovery;
 mod refusals;
+#[cfg(feature = "tls")]
+mod refusing_server;
 mod replays;
 #[cfg(feature = "tls")]
 mod rights;
 mod roles;
 #[cfg(feature = "tls")]
 mod secured;
+#[cfg(feature = "tls")]
+mod secrets;
 mod sizes;
 mod slow;
 mod stand_in;
@@ -195,6 +201,26 @@ const CLAIMS: &[Claim] = &[
         refusals::a_record_too_large_for_the_dead_letters_loses_only_its_value,
     ),
     ("gaps::a_shutdown_commits_no_offset_of_a_deleted_topic", gaps::a_shutdown_commits_no_offset_of_a_deleted_topic),
+    (
+        "gaps::the_log_start_offset_of_an_expired_partition_is_committed",
+        gaps::the_log_start_offset_of_an_expired_partition_is_committed,
+    ),
+    #[cfg(feature = "tls")]
+    ("secrets::a_marker_appears_nowhere", secrets::a_marker_appears_nowhere),
+    #[cfg(feature = "tls")]
+    (
+        "networks::commands_accept_the_broker_certificates_that_services_accept",
+        networks::commands_accept_the_broker_certificates_that_services_accept,
+    ),
+    #[cfg(feature = "tls")]
+    ("networks::a_renewed_ca_is_trusted_without_a_restart", networks::a_renewed_ca_is_trusted_without_a_restart),
+    #[cfg(feature = "tls")]
+    (
+        "networks::errors_name_the_proxy_and_loopback_needs_none",
+        networks::errors_name_the_proxy_and_loopback_needs_none,
+    ),
+    #[cfg(feature = "tls")]
+    ("networks::a_service_raises_its_limit_of_open_files", networks::a_service_raises_its_limit_of_open_files),
     ("a_service_whose_fetches_fail_is_not_ready", recovery::a_service_whose_fetches_fail_is_not_ready),
     ("checkpoints::deleted_offsets_are_recovered", || checkpoints::deleted_offsets_are_recovered(&admin::cluster())),
     (
