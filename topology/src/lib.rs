@@ -13,6 +13,7 @@
 //! * [`grammar`]: the keys of the manifest, with their types and descriptions.
 //! * `encoding`: UTF-8 decoding.
 //! * `findings`: collects the findings of a run; `damage`: the parts of a topology that its errors affect.
+//! * `secret`: finds secrets in URLs and in text that does not parse.
 //! * `syntax`: parses YAML to a tree with source locations.
 //! * `resolve`: resolves that tree to a topology, and reports errors.
 //! * [`mod@load`]: the entry point, from the bytes of a manifest to findings and a topology.
@@ -50,6 +51,7 @@ pub mod grammar;
 mod encoding;
 mod findings;
 mod damage;
+mod secret;
 mod syntax;
 mod resolve;
 pub mod load;
