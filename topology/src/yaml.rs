@@ -1,7 +1,11 @@
-//! Writes YAML that users read and edit: exported files, with comments, and the manifests of `import`.
+//! Writes YAML that users read and edit: exported files, with comments, and the manifests of `import`. Also reads exported
+//! files back.
+
+mod reader;
 
 use serde_json::Value;
 
+pub use self::reader::read;
 use crate::import::UNRESOLVED_TAG;
 
 /// The longest line on which a manifest has a mapping in flow style.
@@ -21,6 +25,11 @@ impl Document {
         Self { value, notes: Vec::new() }
     }
 
+    /// The content, without comments.
+    pub fn value(&self) -> &Value {
+        &self.value
+    }
+
     /// Adds a comment before the value at a JSON pointer; `""` is the whole document.
     pub fn note(mut self, pointer: &str, text: impl Into<String>) -> Self {
         debug_assert!(self.value.pointer(pointer).is_some(), "nothing is at {pointer}");
@@ -38,9 +47,12 @@ impl std::fmt::Display for Document {
     }
 }
 
-/// Formats one comment line.
+/// Formats one comment line. Characters that could end the comment are escaped.
 pub fn comment(line: &str) -> String {
-    if line.is_empty() { "#".to_owned() } else { format!("# {line}") }
+    let shown = |character| {
+        if is_printable(character) { String::from(character) } else { char::escape_default(character).collect() }
+    };
+    if line.is_empty() { "#".to_owned() } else { format!("# {}", line.chars().map(shown).collect::<String>()) }
 }
 
 /// A value to write.
@@ -229,7 +241,8 @@ fn quoted(text: &str) -> String {
     Value::from(text).to_string().chars().map(escaped).collect()
 }
 
-fn is_printable(character: char) -> bool {
+/// Whether YAML 1.1 accepts a character as it is, and does not treat it as a line break.
+pub fn is_printable(character: char) -> bool {
     !character.is_control() && !matches!(character, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
 }
 
@@ -256,6 +269,19 @@ mod tests {
         let expected = "# All.\na:\n  b:\n    - 1\n    # An item.\n      # A key.\n    - c: x\n      d: []\n    - - z\n\
                         # Two\n# lines.\ne/f: |\n  one\n  two\ng: {}\n";
         assert_eq!(document.to_string(), expected);
+    }
+
+    #[test]
+    fn no_text_ends_a_comment() {
+        assert_eq!(comment("a\rb: c\u{85}\u{2028}é"), r"# a\rb: c\u{85}\u{2028}é");
+    }
+
+    #[test]
+    fn reads_back_what_it_writes() {
+        let value = json!({ "a": [1, "1", true, "true", null, "5Gi", "x\ny\n", "\r\u{a0}"], "b": {} });
+        let document = Document::new(value.clone());
+        assert_eq!(read(&format!("# A\n---\n{document}---\n{document}---\n")), Some(vec![value.clone(), value]));
+        assert_eq!(read("a: [1"), None);
     }
 
     #[test]
