@@ -147,6 +147,8 @@ impl Builder<'_> {
             let servers = &cluster.bootstrap_servers;
             values.push(self.setting("bootstrap_servers", servers.value.join(","), at(servers.location)));
         }
+        let defaults = self.environment.kubernetes.entries();
+        values.extend(defaults.map(|(key, text)| self.setting(&key, scalar(&text.value), at(text.location))));
         values.push(match registry {
             Registry::Local => self.setting("registry", "local", at(*declared)),
             Registry::Absent => self.setting("registry", "none", at(*declared)),

@@ -7,6 +7,7 @@
 
 pub(crate) mod access;
 pub(crate) mod environment;
+pub(crate) mod kubernetes;
 pub(crate) mod policy;
 pub(crate) mod schema;
 pub(crate) mod service;

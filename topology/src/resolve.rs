@@ -11,7 +11,7 @@
 //! * [`mod@include`]: finds and parses included files; [`section`]: merges the sections of all files.
 //! * [`declared`]: names and references to them.
 //! * [`allowance`]: `allow` entries.
-//! * [`setting`]: settings of services; [`workload`]: their ports and resources.
+//! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates): the sections.
 //! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
@@ -33,6 +33,7 @@ mod contract;
 mod topic;
 mod setting;
 mod workload;
+mod kubernetes;
 mod service;
 mod flow;
 mod implementation;

@@ -47,7 +47,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "environment::misplaced-key",
         severity: Severity::Error,
-        summary: "`profile`, `registry` or `defaults` of an environment in another file than its `cluster`.",
+        summary: "`profile`, `registry`, `defaults` or `kubernetes` of an environment in another file than its `cluster`.",
         why: "These keys affect the declarations of every file. Other files can add only overrides and settings.",
         example: "",
         fix: "",

@@ -1,5 +1,6 @@
 //! The keys of `environments`.
 
+use super::kubernetes::KUBERNETES_KEY;
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
 use super::workload::{PORTS, RESOURCES_KEY};
@@ -38,6 +39,7 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
             Type::Map(MapKey::Reference(Symbol::Service), &TEXT_MAP),
             "Values for the settings of services, by service. They may contain `${VARIABLE}`.",
         ),
+        KUBERNETES_KEY,
         ALLOW,
     ],
     later: &["set", "include"],
@@ -57,6 +59,7 @@ pub(crate) const SERVICE_OVERRIDE: Shape = Shape {
         IMAGE,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         key("settings", TEXT_MAP, "Values for the service's settings. They may contain `${VARIABLE}`."),
     ],
     later: &[],

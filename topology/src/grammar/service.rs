@@ -1,5 +1,6 @@
 //! The keys of `producers`, `consumers`, `processors` and `aggregates`.
 
+use super::kubernetes::KUBERNETES_KEY;
 use super::stage::STAGE;
 use super::test::TEST;
 use super::topic::PAYLOAD;
@@ -58,6 +59,7 @@ pub(crate) const PRODUCER: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         COMMAND,
         IMAGE,
         READY,
@@ -87,6 +89,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         ON_ERROR_KEY,
         COMMAND,
         IMAGE,
@@ -112,6 +115,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         ON_ERROR_KEY,
         FUNCTIONS,
         STORE,
@@ -161,6 +165,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         ON_ERROR_KEY,
         TESTS,
         ALLOW,

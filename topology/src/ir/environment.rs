@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use super::{Authentication, Overrides};
+use super::{Authentication, KubernetesSettings, Overrides};
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
 use crate::source::{Location, Spanned};
@@ -24,6 +24,8 @@ pub struct Environment {
     pub registry: Registry,
     /// The client certificates and tokens for both.
     pub authentication: Authentication,
+    /// The defaults for the workloads of the Kubernetes export.
+    pub kubernetes: KubernetesSettings,
     /// The values that it gives to the settings of services.
     pub settings: Vec<EnvironmentSetting>,
     /// The values of topics and services that differ in it.

@@ -4,6 +4,7 @@ use std::fmt;
 
 use indexmap::IndexMap;
 
+use super::KubernetesSettings;
 use crate::source::Spanned;
 
 /// The ports and compute resources of a service.
@@ -15,6 +16,8 @@ pub struct Workload {
     pub cpu: Allocation<Millicores>,
     /// The memory of each instance.
     pub memory: Allocation<MemorySize>,
+    /// The settings for Kubernetes, without the defaults of an environment.
+    pub kubernetes: KubernetesSettings,
 }
 
 /// A TCP port on which a service listens.
@@ -58,6 +61,7 @@ impl Workload {
             port.value.allow_from = port.value.allow_from.or_else(|| self.ports.get(name)?.value.allow_from.clone());
             self.ports.insert(name.clone(), port);
         }
+        self.kubernetes = self.kubernetes.overridden_by(&other.kubernetes);
         Self { cpu: self.cpu.overridden_by(&other.cpu), memory: self.memory.overridden_by(&other.memory), ..self }
     }
 
@@ -68,7 +72,11 @@ impl Workload {
             let text = format!("{}{}", value.number, clients.unwrap_or_default());
             (format!("ports.{name}"), Spanned::new(text, *location))
         });
-        ports.chain(self.cpu.entries("cpu")).chain(self.memory.entries("memory")).collect()
+        ports
+            .chain(self.cpu.entries("cpu"))
+            .chain(self.memory.entries("memory"))
+            .chain(self.kubernetes.entries())
+            .collect()
     }
 }
 

@@ -20,12 +20,12 @@ use super::section::{Roots, declared_twice};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::ENVIRONMENT;
-use crate::ir::{Authentication, Cluster, EmbeddedCluster, Environment, Registry};
+use crate::ir::{Authentication, Cluster, EmbeddedCluster, Environment, KubernetesSettings, Registry};
 use crate::source::{Location, Sources, Spanned};
 use crate::template::Template;
 
 /// The keys that belong in the entry that has `cluster`.
-const DEFINING: [&str; 3] = ["profile", "registry", "defaults"];
+const DEFINING: [&str; 4] = ["profile", "registry", "defaults", "kubernetes"];
 
 /// Reads the environments of all files, with their positions by name. Without any there is `local`, caused by `place`.
 pub(super) fn resolve<'t>(
@@ -120,6 +120,7 @@ fn default(place: Location) -> Environment {
         cluster: Cluster::Embedded(EmbeddedCluster { brokers, ephemeral: false }),
         registry: Registry::Local,
         authentication: Authentication::default(),
+        kubernetes: KubernetesSettings::default(),
         settings: Vec::new(),
         overrides: Arc::default(),
     }
@@ -137,6 +138,7 @@ fn environment(
     let [mut of_cluster, mut of_registry] = [sources.get(declared.file).directory(); 2].map(CredentialsReader::new);
     let cluster = fields.get("cluster").and_then(|field| cluster::resolve(&field, &mut of_cluster, findings));
     let registry = fields.get("registry").map(|field| registry::resolve(&field, &mut of_registry, findings));
+    let kubernetes = super::kubernetes::resolve(fields, findings);
     let (name, cluster) = (name?, cluster?);
     if let (Cluster::External(cluster), Some(Registry::Local), Some(field)) =
         (&cluster, &registry, fields.get("registry"))
@@ -149,7 +151,7 @@ fn environment(
     });
     let profile = fields.get("profile").and_then(|field| field.word(findings));
     let authentication = Authentication { cluster: of_cluster.credentials, registry: of_registry.credentials };
-    Some(Environment { name, profile, cluster, registry, authentication, ..default(declared) })
+    Some(Environment { name, profile, cluster, registry, authentication, kubernetes, ..default(declared) })
 }
 
 /// Reads a string that may contain `${VARIABLE}`s.

@@ -20,7 +20,7 @@ pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Fin
         return Some(Implementation::Generated);
     };
     let of_launch: &[&str] =
-        if external.is_some() { &["command", "image", "ready", "ports", "resources"] } else { &[] };
+        if external.is_some() { &["command", "image", "ready", "ports", "resources", "kubernetes"] } else { &[] };
     for field in OF_RUNTIME.iter().chain(of_launch).filter_map(|key| fields.get(key)) {
         let (key, cause_key) = (field.key_name(), cause.key_name());
         let message = format!("`{key}` of {} cannot be used with `{cause_key}`", fields.subject);
@@ -54,7 +54,7 @@ pub(super) fn needs_command(field: &Field<'_>, service: Location) -> Diagnostic 
         .help(format!("add `command: [PROGRAM, ARGUMENT]`, or remove `{}`", field.key_name()))
 }
 
-/// The error for overriding `ports` or `resources` of an external service, which is declared at `service`.
+/// The error for overriding `ports`, `resources` or `kubernetes` of an external service, which is declared at `service`.
 pub(super) fn not_exported(field: &Field<'_>, service: Location) -> Diagnostic {
     Diagnostic::error("service::misplaced-key", format!("`{}` of {} has no effect", field.key_name(), field.subject))
         .label(field.key.location(), "this key")

@@ -52,7 +52,8 @@ pub(super) fn resolve<'t>(
             findings.push(needs_command(&image, service.declared));
         }
         values.extend(fields.get("settings").map(|field| (entry.key_name(), field)));
-        for field in ["ports", "resources"].iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external()) {
+        let exported = ["ports", "resources", "kubernetes"];
+        for field in exported.iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external()) {
             findings.push(not_exported(&field, service.declared));
         }
         let own = service::own_settings(&fields, findings);

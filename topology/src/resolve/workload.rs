@@ -23,7 +23,7 @@ pub(super) fn resolve(fields: &Fields<'_>, findings: &mut Findings) -> Workload 
     });
     let cpu = allocation(&sections, "cpu", |field| amount(field, cpu, "`2`, `0.5` or `500m`", findings));
     let memory = allocation(&sections, "memory", |field| amount(field, memory, "`512Mi` or `1.5GiB`", findings));
-    Workload { ports, cpu, memory }
+    Workload { ports, cpu, memory, kubernetes: super::kubernetes::resolve(fields, findings) }
 }
 
 /// Reports the contradictions among the effective values of a service.
@@ -99,7 +99,7 @@ fn namespace(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
 }
 
 /// Whether a name is a DNS label in lower case.
-fn is_label(name: &str) -> bool {
+pub(super) fn is_label(name: &str) -> bool {
     let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
     (1..=63).contains(&name.len()) && name.bytes().all(is_allowed) && name.trim_matches('-') == name
 }
@@ -114,7 +114,7 @@ fn allocation<T>(
     Allocation { request, limit }
 }
 
-fn amount<T>(
+pub(super) fn amount<T>(
     field: &Field<'_>,
     parse: fn(&str) -> Option<T>,
     examples: &str,
@@ -135,7 +135,7 @@ fn cpu(text: &str) -> Option<Millicores> {
 }
 
 /// A unit is required. Kubernetes would read `512` as bytes, and `512m` as half a byte.
-fn memory(text: &str) -> Option<MemorySize> {
+pub(super) fn memory(text: &str) -> Option<MemorySize> {
     let text = text.strip_suffix('B').unwrap_or(text);
     MemorySize::UNITS.iter().find_map(|(unit, bytes)| scaled(text.strip_suffix(unit)?, *bytes)).map(MemorySize)
 }
