@@ -64,19 +64,25 @@ groups:
         expr: increase(topology_process_restarts_total[10m]) > 3
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.process }} is restarting repeatedly" }
+      # `increase` does not see what a counter has counted before its first scrape, so the next rules also match a new series.
       - alert: RecordsAhead
-        expr: increase(topology_records_ahead_total[5m]) > 0
+        expr: >-
+          increase(topology_records_ahead_total[5m]) > 0
+          or (topology_records_ahead_total > 0 unless topology_records_ahead_total offset 5m)
         labels: { severity: warning }
         annotations: { summary: "Records in {{ $labels.topic }} are ahead of the clock of {{ $labels.instance }} by more than `max_clock_skew`, and do not advance its watermarks; check the clocks" }
       - alert: RecordsGivenUp
-        expr: increase(topology_records_dead_total[5m]) > 0
+        expr: >-
+          increase(topology_records_dead_total[5m]) > 0
+          or (topology_records_dead_total > 0 unless topology_records_dead_total offset 5m)
         labels: { severity: warning }
         annotations: { summary: "Records from {{ $labels.topic }} were dead-lettered; run `topology dlq list` for the errors" }
       - alert: RecordsLate
-        expr: increase(topology_records_late_total[5m]) > 0
+        expr: >-
+          increase(topology_records_late_total[5m]) > 0
+          or (topology_records_late_total > 0 unless topology_records_late_total offset 5m)
         labels: { severity: warning }
         annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped late records, so its results are incomplete: an input is out of order by more than `grace`" }
-      # A series appears with its first record, which `increase` does not see.
       - alert: RecordsDropped
         expr: >-
           increase(topology_records_dropped_total{reason!~"late|null_key|null_join_key|tombstone"}[5m]) > 0
@@ -90,11 +96,15 @@ groups:
         labels: { severity: info }
         annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped records with a null key or value: {{ $labels.reason }}" }
       - alert: RecordsLost
-        expr: increase(topology_records_lost_total[5m]) > 0
+        expr: >-
+          increase(topology_records_lost_total[5m]) > 0
+          or (topology_records_lost_total > 0 unless topology_records_lost_total offset 5m)
         labels: { severity: critical }
         annotations: { summary: "Records in {{ $labels.topic }} were deleted before {{ $labels.instance }} consumed them" }
       - alert: RecordsNotWritten
-        expr: increase(topology_records_unproduced_total[5m]) > 0
+        expr: >-
+          increase(topology_records_unproduced_total[5m]) > 0
+          or (topology_records_unproduced_total > 0 unless topology_records_unproduced_total offset 5m)
         labels: { severity: critical }
         annotations: { summary: "Records could not be produced to {{ $labels.topic }}" }
       - alert: OutboxWaits
