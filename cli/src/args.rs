@@ -39,7 +39,7 @@ pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
 pub(crate) use self::dlq::{Chosen, DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs};
 pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
-pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput};
+pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput, ExportPrevious};
 pub(crate) use self::offsets::{MoveArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,

@@ -2,9 +2,11 @@
 //!
 //! * `container`: the services and the console.
 //! * `secrets`: their variables and mounted files.
+//! * `upgrade`: the steps from the previous export.
 
 mod container;
 mod secrets;
+mod upgrade;
 
 use std::collections::BTreeSet;
 
@@ -19,7 +21,10 @@ use crate::image::ImagePattern;
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, Value};
 use crate::shell::quoted;
-use crate::{Credentials, Deployment, Error, Exported, File, login, registration};
+use crate::{Credentials, Deployment, Error, Exported, File, Upgrade, login, name, registration, text};
+
+/// The name of the exported file.
+pub const FILE: &str = "compose.yaml";
 
 const KAFKA: &str = "apache/kafka:4.3.1";
 /// The host port of the first broker; the others use consecutive ports.
@@ -30,7 +35,7 @@ const CLUSTER_ID: &str = "dG9wb2xvZ3lfY29tcG9zZQ";
 
 const HEADER: &str = "\
 Runs the system in containers. Put this file and the output of `topology export dockerfile` next to the manifest, then run:
-  docker compose up --build";
+  docker compose up --build --remove-orphans";
 const CONSOLE_NOTE: &str =
     "\nBuild the image of the console first, with the output of `topology export dockerfile --console`.";
 
@@ -66,8 +71,15 @@ struct System<'t> {
 
 /// Renders `compose.yaml`.
 pub fn export(deployment: Deployment<'_>, build: &BuildContext) -> Result<Exported, Error> {
+    export_over(deployment, build, Upgrade::default())
+}
+
+/// Like [`export`], with the steps from a previous export among the warnings.
+pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Upgrade<'_>) -> Result<Exported, Error> {
     let Deployment { topology, environment, resources, image, credentials, console } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
+    text::check(Deployment { topology, ..deployment })?;
+    secrets::check_variable_names(Deployment { topology, ..deployment })?;
     let brokers = match &environment.cluster {
         Cluster::External(_) => 0,
         cluster => service::brokers(cluster),
@@ -106,14 +118,21 @@ pub fn export(deployment: Deployment<'_>, build: &BuildContext) -> Result<Export
             document[section] = entries.into();
         }
     }
+    warnings.extend(upgrade::warnings(Deployment { topology, ..deployment }, &document, upgrade));
     let header = format!("{HEADER}{}", if console.is_some() { CONSOLE_NOTE } else { "" });
-    let file = File::new("compose.yaml", Document::new(document).note("", header).to_string());
+    let file = File::new(FILE, Document::new(document).note("", header).to_string());
     Ok(Exported { files: vec![file], skipped: Vec::new(), warnings })
 }
 
 /// Escapes Compose's variable interpolation.
 fn literal(text: &str) -> String {
     text.replace('$', "$$")
+}
+
+/// The labels of a container that runs a script. Compose recreates a container whose labels change, but not one whose
+/// `configs` do.
+fn script_labels(content: &str) -> Json {
+    json!({ "topology.content-hash": format!("{:08x}", name::hash(content)) })
 }
 
 /// A reference to a variable that Compose requires.
@@ -172,6 +191,7 @@ impl System<'_> {
             "image": KAFKA,
             "command": ["sh", "/topics.sh"],
             "configs": [{ "source": name, "target": "/topics.sh" }],
+            "labels": script_labels(&script),
             "depends_on": brokers,
         });
         self.services.insert(name, topics);
@@ -222,8 +242,8 @@ impl System<'_> {
         }
         let (registry, schemas) = (self.other("registry"), self.other("schemas"));
         let brokers = match Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
-            Value::Template(template, _) => service::substituted(&template, required),
-            _ => format!("PLAINTEXT://{}", self.bootstrap_servers().replace(',', ",PLAINTEXT://")),
+            Value::Template(template, _) => secrets::interpolated(&template),
+            _ => format!("PLAINTEXT://{}", literal(&self.bootstrap_servers()).replace(',', ",PLAINTEXT://")),
         };
         let server = json!({
             "image": service::REGISTRY_IMAGE,
@@ -237,6 +257,7 @@ impl System<'_> {
             "restart": "on-failure",
         });
         let parts = registration::parts(self.topology, self.resources);
+        let labels = script_labels(&parts.iter().map(|part| part.text.as_str()).collect::<String>());
         let mut configs = Vec::new();
         for part in parts {
             let source = format!("{schemas}-{}", part.name.replace('.', "-"));
@@ -248,6 +269,7 @@ impl System<'_> {
             "command": ["sh", "/schemas/register.sh"],
             "environment": { "REGISTRY": format!("http://{registry}:{REGISTRY}") },
             "configs": configs,
+            "labels": labels,
             "depends_on": [registry],
             "restart": "on-failure",
         });

@@ -5,12 +5,12 @@ use std::path::{Component, Path, PathBuf};
 
 use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
-use topology::ir::{RuntimeSource, Service};
+use topology::ir::{PasswordSource, RuntimeSource, Service};
 
 use crate::image::{ImagePattern, image, named};
 use crate::login::{self, FileKind, LoginFile};
 use crate::shell::quoted;
-use crate::{File, console};
+use crate::{Error, File, console, text};
 
 const TEXT: &str = include_str!("Dockerfile");
 /// Build output, local state and secrets, which are excluded from the build context.
@@ -27,12 +27,27 @@ pub struct BuildContext {
     pub(crate) project: PathBuf,
 }
 
+impl BuildContext {
+    /// The directory of the context, relative to the manifest.
+    pub fn directory(&self) -> &str {
+        &self.context
+    }
+}
+
 /// The build context of the project in `root`.
 pub fn context(topology: &Topology, root: &Path) -> BuildContext {
     match &topology.runtime {
         RuntimeSource::Vendored => containing(root, &[]),
         RuntimeSource::Path(path) => containing(root, &[path]),
     }
+}
+
+/// The build context of the console's image, which has these files of the project in `root`.
+///
+/// Fails for a path that does not fit on a line of a Dockerfile.
+pub fn console_context(root: &Path, sources: &[&str]) -> Result<BuildContext, Error> {
+    sources.iter().try_for_each(|path| text::check_line(path, || format!("the path `{}`", path.escape_default())))?;
+    Ok(containing(root, sources))
 }
 
 /// The smallest context with `root` and these paths, which are relative to it.
@@ -58,14 +73,59 @@ pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) ->
     File::new("Dockerfile", text.replace("{{folder}}", folder.trim_end_matches('/')))
 }
 
-/// Renders the `.dockerignore` file that accompanies the Dockerfile. It also excludes the manifest's keys and tokens.
+/// Renders the ignore file that accompanies the Dockerfile of a project without a `.dockerignore`.
 pub fn ignore_file(topology: &Topology) -> File {
+    ignore_file_for("Dockerfile", topology, None)
+}
+
+/// Renders the ignore file of a Dockerfile. Docker reads it instead of the `.dockerignore` of the build context, so it repeats
+/// the patterns of that file. The secrets are last, because a later `!` pattern would include them again.
+pub fn ignore_file_for(dockerfile: &str, topology: &Topology, existing: Option<&str>) -> File {
+    let existing = existing.map(|text| {
+        format!(
+            "# From .dockerignore, which Docker does not read beside this file. Export again after you change it.\n{}\n\n\
+             # Build output, local state and secrets.\n",
+            text.trim_start_matches('\u{feff}').trim_end()
+        )
+    });
+    let patterns: BTreeSet<String> = secret_files(topology).iter().filter_map(|path| pattern(path)).collect();
+    File::new(
+        &format!("{dockerfile}.dockerignore"),
+        existing.unwrap_or_default() + IGNORED + &String::from_iter(patterns),
+    )
+}
+
+/// The relative paths of the keys, tokens and passwords that the manifest names.
+pub fn secret_files(topology: &Topology) -> BTreeSet<String> {
     let logins = topology.environments.iter().flat_map(|own| [login::cluster(own, ""), login::registry(own, "")]);
     let variables: Vec<_> = logins.flatten().collect();
     let secret = login::files(&variables).filter(|file| matches!(file.kind, FileKind::Key | FileKind::Token));
-    let relative = secret.filter_map(LoginFile::literal_source).filter(|path| !path.starts_with('/'));
-    let patterns: BTreeSet<_> = relative.map(|path| format!("**/{}\n", path.trim_start_matches("../"))).collect();
-    File::new("Dockerfile.dockerignore", IGNORED.to_owned() + &String::from_iter(patterns))
+    let passwords = topology.access.iter().flat_map(|access| &access.users).filter_map(|user| match &user.password {
+        PasswordSource::File(path) => Some(path.clone()),
+        PasswordSource::Variable(_) => None,
+    });
+    secret.filter_map(LoginFile::literal_source).chain(passwords).filter(|path| !path.starts_with('/')).collect()
+}
+
+/// The line that excludes a file wherever the build context begins.
+fn pattern(path: &str) -> Option<String> {
+    let mut parts = Vec::new();
+    for part in path.split('/').filter(|part| !matches!(*part, "" | ".")) {
+        if part == ".." {
+            parts.pop();
+        } else {
+            parts.push(part);
+        }
+    }
+    // Docker trims each line, and has no escape for a line break. `?` matches any character.
+    let path = parts.join("/");
+    let end = path.trim_end().len();
+    let escaped = |(index, character): (usize, char)| match character {
+        _ if index >= end || !text::is_visible(character) => "?".to_owned(),
+        '*' | '?' | '[' | ']' | '\\' | '^' => format!("\\{character}"),
+        _ => character.to_string(),
+    };
+    (!path.is_empty()).then(|| format!("**/{}\n", path.char_indices().map(escaped).collect::<String>()))
 }
 
 /// Renders the Dockerfile of the console. `sources` are the manifest and the files that it reads, relative to `root`.

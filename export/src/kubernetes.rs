@@ -6,8 +6,10 @@
 //! * `registry`: a schema registry, unless the environment has an external one.
 //! * `network`: namespaces and network policies.
 //! * `console`: the web console.
-//! * `pod`: what all pods have in common.
+//! * `pod`, `scheduling`: what all pods have in common, and where they run.
 //! * `secrets`: the variables of a container, and the Secrets that they refer to.
+//! * `kustomization`: the list of the files.
+//! * `upgrade`: the steps from the previous export.
 
 mod strimzi;
 mod workload;
@@ -16,18 +18,23 @@ mod registry;
 mod network;
 mod console;
 mod pod;
+mod scheduling;
 mod secrets;
+mod kustomization;
+mod upgrade;
 
 use serde_json::{Value as Json, json};
 use topology::Topology;
 use topology::ir::{Cluster, Environment};
 use topology::yaml::{Document, comment};
 
+pub use self::kustomization::{KUSTOMIZATION, is_generated};
 pub use self::network::{Namespace, Placement};
 use self::strimzi::Kafka;
+use self::upgrade::Previous;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
-use crate::{Console, Credentials, Deployment, Error, Exported, File, login, name};
+use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, login, name, text};
 
 /// The inputs shared by all resources.
 struct System<'t> {
@@ -68,19 +75,32 @@ fn files<'t>() -> [(&'static str, Render<'t>); 9] {
     ]
 }
 
-/// The name of every file that an export can have.
+/// The name of every file with resources that an export can have.
 pub fn file_names() -> impl Iterator<Item = &'static str> {
     files().into_iter().map(|(name, _)| name)
 }
 
 /// Renders the resources of a deployment. A file without resources is omitted.
 pub fn export(deployment: Deployment<'_>, placement: Placement<'_>) -> Result<Exported, Error> {
+    export_over(deployment, placement, Upgrade::default())
+}
+
+/// Like [`export`], with the steps from a previous export among the warnings. A directory also gets a kustomization.
+pub fn export_over(
+    deployment: Deployment<'_>,
+    placement: Placement<'_>,
+    upgrade: Upgrade<'_>,
+) -> Result<Exported, Error> {
     let Deployment { topology, environment, resources, image, credentials, console } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
+    text::check(Deployment { topology, ..deployment })?;
+    let previous = Previous::read(upgrade, deployment, placement.namespace);
+    let resources = &previous.keep_partitions(topology, resources);
     let kafka = Kafka::of(topology, environment, placement.namespace)?;
     let system = System { topology, environment, resources, image, credentials, console, placement, kafka };
-    let files = system.render()?;
+    let rendered = system.render(upgrade)?;
     let mut skipped: Vec<String> = system.skipped_scaling().into_iter().chain(system.skipped_schemas()).collect();
+    skipped.extend(system.skipped_settings());
     let mut warnings = login::notes(Deployment { topology, ..deployment });
     warnings.extend(login::local_registry_note(topology, environment));
     match (&system.kafka, &environment.cluster) {
@@ -90,6 +110,12 @@ pub fn export(deployment: Deployment<'_>, placement: Placement<'_>) -> Result<Ex
         }
         (Some(_), _) => {}
         (None, _) => warnings.extend(console.and_then(|_| crate::console::acl_note(topology))),
+    }
+    warnings.extend(previous.warnings.iter().cloned());
+    warnings.extend(system.upgrade_warnings(&previous, &rendered, upgrade)?);
+    let mut files: Vec<File> = rendered.into_iter().map(|(name, content)| content.into_file(name)).collect();
+    if upgrade.output.is_some() && !files.is_empty() {
+        files.push(kustomization::file(environment, &files));
     }
     Ok(Exported { files, skipped, warnings })
 }
@@ -108,14 +134,35 @@ impl Content {
 
 impl System<'_> {
     /// The files that have resources. The setup commands are at the top of the services, or else of the first file.
-    fn render(&self) -> Result<Vec<File>, Error> {
+    fn render(&self, upgrade: Upgrade<'_>) -> Result<Vec<(&'static str, Content)>, Error> {
         let rendered = files().into_iter().map(|(name, render)| Ok((name, render(self)?)));
         let mut rendered = rendered.collect::<Result<Vec<_>, Error>>()?;
         rendered.retain(|(_, content)| !content.documents.is_empty());
-        if let Some((_, content)) = rendered.iter_mut().min_by_key(|(name, _)| *name != SERVICES) {
+        if let Some((name, content)) = rendered.iter_mut().min_by_key(|(name, _)| *name != SERVICES) {
             content.header += &self.setup()?;
+            if *name == SERVICES {
+                content.header += &self.pruning(upgrade);
+            }
         }
-        Ok(rendered.into_iter().map(|(name, content)| content.into_file(name)).collect())
+        Ok(rendered)
+    }
+
+    /// The comment for an upgrade whose previous export is not at hand. Its selector matches no topic, user or volume.
+    fn pruning(&self, upgrade: Upgrade<'_>) -> String {
+        format!(
+            "\n\nAn upgrade can need further steps, which `topology export` prints if it has the previous export. Otherwise, apply \
+             this one,\nand then delete the workloads that it no longer has:\n  \
+             {} apply {} --prune --prune-allowlist apps/v1/Deployment --prune-allowlist apps/v1/StatefulSet \
+             -l 'app.kubernetes.io/part-of={},app.kubernetes.io/component in (producer,consumer,processor,aggregate)'",
+            self.kubectl(),
+            if upgrade.output.is_some() { "-k <DIRECTORY>" } else { "-f <FILE>" },
+            name::label(self.topology.name.value.as_str()),
+        )
+    }
+
+    /// The start of a command in the namespace of the services.
+    fn kubectl(&self) -> String {
+        self.placement.namespace.map_or("kubectl".to_owned(), |own| format!("kubectl -n {}", own.as_str()))
     }
 
     fn kafka_file(&self) -> Content {
@@ -124,9 +171,9 @@ impl System<'_> {
     }
 
     fn topics_file(&self) -> Content {
-        let header = "The topics, for the Strimzi Topic Operator. An alternative to `topology apply`, which also asks for \
-             confirmation.";
-        Content::new(header, self.kafka.iter().flat_map(|kafka| kafka.topics(&self.resources.topics)))
+        let header = "The topics, for the Strimzi Topic Operator. An alternative to `topology apply`, except that it copies no \
+             renamed topic\nand checks no change; `topology plan` shows the risks.";
+        Content::new(header, self.kafka.iter().flat_map(|kafka| kafka.topics(self.topology, &self.resources.topics)))
     }
 
     fn users_file(&self) -> Result<Content, Error> {

@@ -10,7 +10,8 @@
 //! * `registration`: the script that registers schemas where `topology apply` is not run.
 //! * [`kubernetes`], [`compose`], [`systemd`], [`asyncapi`], [`grafana`]: one module for each format.
 //! * [`client`]: the Kafka client settings of a service in any language.
-//! * `name`, [`shell`]: Kubernetes names and shell quoting.
+//! * [`Upgrade`]: the steps from the previous export to the new one.
+//! * `name`, [`shell`], `text`: Kubernetes names, shell quoting, and the text that cannot be exported.
 
 pub mod resources;
 mod service;
@@ -25,8 +26,10 @@ pub mod systemd;
 pub mod asyncapi;
 pub mod grafana;
 pub mod client;
+mod upgrade;
 mod name;
 pub mod shell;
+mod text;
 
 use topology::Topology;
 use topology::ir::Environment;
@@ -35,6 +38,7 @@ use topology::name::{PrincipalName, ServiceName};
 pub use self::console::Console;
 pub use self::image::ImagePattern;
 use self::resources::Resources;
+pub use self::upgrade::Upgrade;
 
 /// A topology as it is to be deployed in one environment.
 #[derive(Clone, Copy, Debug)]
@@ -114,6 +118,20 @@ pub enum Error {
     /// Pods do not share a volume.
     #[error("`{0}` has an SQLite outbox and several instances, but each pod would have its own database")]
     ReplicatedSqlite(ServiceName),
+    /// The format has no escape for a character, so the text would change or become syntax.
+    #[error("{place} has the character {character:?}, which this export cannot represent")]
+    UnsupportedCharacter {
+        /// Where the text is used.
+        place: String,
+        /// The first such character.
+        character: char,
+    },
+    /// Compose would read part of the name of a `${VARIABLE}` as an operator.
+    #[error("`{0}` is read from a variable whose name Compose does not support")]
+    UnsupportedVariable(String),
+    /// systemd would read the start of a program's name as an option, such as `+` for running as root.
+    #[error("the program of `{0}` starts with `{1}`, which systemd would not read as part of its name")]
+    UnsupportedProgram(ServiceName, char),
 }
 
 impl Error {
@@ -124,6 +142,15 @@ impl Error {
             Self::NameCollision(_) => "rename one of the services, principals or settings",
             Self::QuotaTooLarge(_) => "lower the quota to less than 2GiB, or remove it",
             Self::ReplicatedSqlite(_) => "set `instances: 1` in this environment, or use `outbox: postgres`",
+            Self::UnsupportedCharacter { .. } => {
+                "remove that character from the manifest, or from the name of the file"
+            }
+            Self::UnsupportedVariable(_) => {
+                "name the variable with letters, digits and `_`, and do not start with a digit"
+            }
+            Self::UnsupportedProgram(..) => {
+                "remove that character from `command`, or write a path that starts with `./`"
+            }
             Self::UnsupportedPrincipal(_) => {
                 "use only lower-case letters, digits, `-` and `.` in `principal`, and start and end with a letter or digit"
             }

@@ -1,5 +1,7 @@
 //! Builds a script that registers the manifest's schemas, for deployments that do not run `topology apply`.
 
+use std::collections::BTreeSet;
+
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::json;
 use topology::Topology;
@@ -8,6 +10,9 @@ use crate::resources::Resources;
 
 /// The image that runs the script.
 pub(crate) const IMAGE: &str = "curlimages/curl:8.15.0";
+
+/// The largest [`encoded_size`] of a file, so that each fits into a `ConfigMap`.
+const PART_BYTES: usize = 200_000;
 
 /// The start of the script, which logs in.
 const HEAD: &str = include_str!("register.sh");
@@ -37,7 +42,7 @@ pub(crate) struct Part {
 
 /// The request bodies, followed by the script that sends them to `$REGISTRY`. The script is idempotent.
 pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
-    let mut script = HEAD.to_owned();
+    let (mut script, mut commands) = (HEAD.to_owned(), String::new());
     let mut parts = Vec::new();
     if !resources.pins.is_empty() {
         script += PIN;
@@ -45,11 +50,14 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
         parts.push(Part { name: "pin.json".to_owned(), text: format!("{body}\n") });
     }
     for (pin, subject) in &resources.pins {
-        script += &format!("pin {} {}\n", encoded(pin), encoded(subject));
+        commands += &format!("pin {} {}\n", encoded(pin), encoded(subject));
     }
-    // The topology lists referenced subjects first.
-    for subject in topology.subjects() {
-        let Some(spec) = resources.subjects.get(&subject.name) else { continue };
+    // The topology lists referenced subjects first. External ones are among the resources only as stand-ins.
+    let mut seen = BTreeSet::new();
+    for subject in topology.external_subjects().into_iter().chain(topology.subjects()) {
+        let Some(spec) = resources.subjects.get(&subject.name).filter(|_| seen.insert(subject.name.clone())) else {
+            continue;
+        };
         let path = encoded(&subject.name);
         let requests = [
             ("PUT", format!("/config/{path}"), spec.config.as_ref()),
@@ -57,13 +65,49 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
         ];
         for (method, path, body) in requests {
             let Some(body) = body else { continue };
-            let name = format!("{}.json", parts.len() + 1);
-            script += &format!("ask {method} {path} {name}\n");
-            parts.push(Part { name, text: format!("{body}\n") });
+            let (name, text) = (format!("{}.json", parts.len() + 1), format!("{body}\n"));
+            if encoded_size(&text) <= PART_BYTES {
+                commands += &format!("ask {method} {path} {name}\n");
+                parts.push(Part { name, text });
+            } else {
+                commands += &format!("{} | ask {method} {path} -\n", split(&name, &text, &mut parts));
+            }
         }
     }
-    parts.push(Part { name: "register.sh".to_owned(), text: script });
+    if encoded_size(&script) + encoded_size(&commands) > PART_BYTES {
+        commands = format!("commands=$({})\neval \"$commands\"\n", split("commands", &commands, &mut parts));
+    }
+    parts.push(Part { name: "register.sh".to_owned(), text: script + &commands });
     parts
+}
+
+/// Adds a string as several files, and returns the command that prints it.
+fn split(name: &str, text: &str, parts: &mut Vec<Part>) -> String {
+    let (mut command, first, mut free) = ("cat".to_owned(), parts.len(), 0);
+    for character in text.chars() {
+        if encoded_width(character) > free {
+            let name = format!("{name}.{}", parts.len() - first + 1);
+            command += &format!(" {name}");
+            parts.push(Part { name, text: String::new() });
+            free = PART_BYTES;
+        }
+        free -= encoded_width(character);
+        parts.last_mut().expect("the first character has added one").text.push(character);
+    }
+    command
+}
+
+/// An upper bound for the length of a string in JSON, whichever characters the encoder escapes.
+pub(crate) fn encoded_size(text: &str) -> usize {
+    text.chars().map(encoded_width).sum()
+}
+
+fn encoded_width(character: char) -> usize {
+    match character {
+        '"' | '\\' | '\n' => 2,
+        ' '..='~' if !"<>&".contains(character) => 1,
+        _ => 6 * character.len_utf16(),
+    }
 }
 
 /// Encodes a subject as a URL path segment.

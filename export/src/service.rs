@@ -85,9 +85,9 @@ impl Variable {
         Self { name: format!("TOPOLOGY_{name}"), value: Value::Literal(value.into()) }
     }
 
-    /// The state directory, under the name that services of every release read.
-    pub(crate) fn state_dir(path: impl Into<String>) -> Self {
-        Self::text("STATE_FOLDER", path)
+    /// The state directory, also under the only name that the first release reads.
+    pub(crate) fn state_dir(path: &str) -> [Self; 2] {
+        ["STATE_DIR", "STATE_FOLDER"].map(|name| Self::text(name, path))
     }
 
     pub(crate) fn external(name: &str, owner: SecretScope, key: &str) -> Self {
@@ -221,7 +221,8 @@ pub(crate) fn http_port(service: &Service) -> Option<u16> {
 pub(crate) fn container_variables(service: &Service) -> Vec<Variable> {
     let listen = http_port(service).map(|port| Variable::text("HTTP_LISTEN", format!("0.0.0.0:{port}")));
     let state = has_state(service).then(|| Variable::text("HTTP_STATE", "on"));
-    listen.into_iter().chain(state).chain(has_state_dir(service).then(|| Variable::state_dir(STATE))).collect()
+    let directory = has_state_dir(service).then(|| Variable::state_dir(STATE));
+    listen.into_iter().chain(state).chain(directory.into_iter().flatten()).collect()
 }
 
 /// Whether the export includes a schema registry.

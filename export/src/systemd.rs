@@ -1,6 +1,10 @@
 //! Renders systemd units, for deployments without containers.
+//!
+//! * `environment`: the variables and files of a unit.
+//! * `upgrade`: the steps from the previous export.
 
 mod environment;
+mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +14,17 @@ use topology::ir::{Command, Environment, Port, Service};
 
 use crate::login::{self, Client};
 use crate::service::{self, Variable};
-use crate::{Console, Credentials, Deployment, Error, Exported, File, console};
+use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, console, text};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
 const FIRST_PORT: u16 = 18_080;
+/// The directory in which units are installed.
+const UNITS: &str = "/etc/systemd/system";
+/// Where the units expect the brokers and the registry of a local environment.
+const BROKERS: &str = "localhost:9092";
+const REGISTRY: &str = "http://localhost:8081";
+/// The prefixes that change how systemd runs a program, and the characters that begin a variable or separate commands.
+const PREFIXES: [char; 8] = ['+', '!', '-', '@', ':', '|', '$', ';'];
 
 /// The inputs and directories shared by all units.
 struct System<'t> {
@@ -28,8 +39,14 @@ struct System<'t> {
 
 /// Renders a unit for each service instance, and a target that groups them.
 pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
+    export_over(deployment, Upgrade::default())
+}
+
+/// Like [`export`], with the steps from a previous export among the warnings.
+pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<Exported, Error> {
     let Deployment { topology, environment, credentials, console, .. } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
+    text::check(Deployment { topology, ..deployment })?;
     let name = &topology.name.value;
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
     let system = System { topology, environment, credentials, programs, given };
@@ -41,7 +58,7 @@ pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
     for service in topology.deployed_services() {
         let binary = crates.iter().find(|crates| crates.service == service.name).map(|crates| &crates.binary);
         let start = match (service.command(), binary) {
-            (Some(command), _) => system.command(command),
+            (Some(command), _) => check_command(service, command).map(|()| system.command(command))?,
             (None, Some(binary)) => format!("ExecStart={}/{binary}", system.programs),
             (None, None) => continue,
         };
@@ -62,7 +79,28 @@ pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
     warnings.extend(listeners.iter().filter(|(_, units)| units.len() > 1).map(|(port, units)| {
         format!("several units listen on port {port}: {}\n    help: run them on different hosts", units.join(", "))
     }));
+    warnings.extend(system.upgrade_warnings(&files, deployment.resources, upgrade));
     Ok(Exported { files, skipped: Vec::new(), warnings })
+}
+
+/// Fails for a command that a unit cannot run as it is written.
+fn check_command(service: &Service, Command { words, directory, .. }: &Command) -> Result<(), Error> {
+    let place = || format!("the `command` of `{}`", service.name);
+    words.value.iter().try_for_each(|word| text::check_value(word, place))?;
+    let Some(program) = words.value.first() else { return Ok(()) };
+    // A relative path gets the directory in front of it.
+    if let Some(prefix) = program.chars().next().filter(|first| PREFIXES.contains(first) && !program.contains('/')) {
+        return Err(Error::UnsupportedProgram(service.name.clone(), prefix));
+    }
+    // systemd rejects these in the path of a program, and `WorkingDirectory=` has no escapes.
+    let is_special = |character: &char| matches!(character, '"' | '\'' | '\\');
+    text::check_line(program, place)?;
+    text::refuse(program.chars().find(is_special), place)?;
+    let place = || format!("the directory of the file that declares `{}`", service.name);
+    text::check_line(directory, place)?;
+    let is_in_program = program.contains('/') && !program.starts_with('/');
+    let last = directory.chars().last().filter(|last| matches!(last, ' ' | '\\'));
+    text::refuse(last.or(directory.chars().find(is_special).filter(|_| is_in_program)), place)
 }
 
 /// The declared ports of an instance. Only `http` can differ between instances, because the unit sets it.
@@ -90,7 +128,7 @@ impl System<'_> {
     fn target(&self) -> File {
         let (name, programs) = (&self.topology.name.value, &self.programs);
         let text = format!(
-            "# /etc/systemd/system/{name}.target\n\
+            "# {UNITS}/{name}.target\n\
              # All services of `{name}`. Build them with `cargo build --release`, and install them in {programs}.\n\
              [Unit]\nDescription=The services of {name}\n\n[Install]\nWantedBy=multi-user.target\n"
         );
@@ -126,7 +164,7 @@ impl System<'_> {
         let mut own = Vec::from_iter(listen);
         own.push(Variable::text("INSTANCE", (number - 1).to_string()));
         let state = service::has_state_dir(service).then(|| format!("{system}/{name}{suffix}"));
-        own.extend(state.as_ref().map(|state| Variable::state_dir(format!("/var/lib/{state}"))));
+        own.extend(state.iter().flat_map(|state| Variable::state_dir(&format!("/var/lib/{state}"))));
         let client = Client::of(self.topology, service);
         let mut lines = vec![start.to_owned()];
         lines.extend(self.environment_lines(&client, own));
@@ -162,14 +200,14 @@ impl System<'_> {
         let title =
             client.service.map_or("Console".to_owned(), |own| format!("{} {name}{suffix}", capital(own.noun())));
         let doc = client.service.and_then(|service| service.doc.as_ref());
-        let doc = doc.map(|doc| format!(": {}", doc.split_whitespace().collect::<Vec<_>>().join(" ")));
+        let doc = doc.map(|doc| format!(": {}", description(doc)));
         // A producer may finish and exit successfully.
         let restart = if client.service.is_some_and(|own| own.reading().is_none()) { "on-failure" } else { "always" };
         let text = format!(
-            "# /etc/systemd/system/{unit}\n[Unit]\nDescription={title} of {system}{}\n\
+            "# {UNITS}/{unit}\n[Unit]\nDescription={title} of {system}{}\n\
              Wants=network-online.target\nAfter=network-online.target\nPartOf={system}.target\n\n\
              [Service]\nType=exec\n{}\nRestart={restart}\n{SANDBOX}\n[Install]\nWantedBy={system}.target\n",
-            doc.unwrap_or_default().replace('%', "%%").replace('\\', r"\\"),
+            doc.unwrap_or_default(),
             lines.join("\n"),
         );
         File { name: unit, text }
@@ -214,11 +252,25 @@ fn capital(word: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
+/// Prose for `Description=`, which is one line and has no escapes.
+fn description(text: &str) -> String {
+    let words = text.split(|character: char| character.is_whitespace() || !text::is_visible(character));
+    let line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").replace('%', "%%");
+    // A final backslash would continue the line. systemd removes the space again.
+    if line.ends_with('\\') { line + " " } else { line }
+}
+
 /// Quotes a value for systemd if necessary.
 fn quoted(word: &str) -> String {
     let is_plain = |character: char| character.is_ascii_graphic() && !matches!(character, '"' | '\'' | '\\');
     if word.chars().all(is_plain) {
         return word.to_owned();
     }
-    format!("\"{}\"", word.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"))
+    let escaped = |character: char| match character {
+        '"' | '\\' => format!("\\{character}"),
+        '\n' => r"\n".to_owned(),
+        _ if text::is_visible(character) => character.to_string(),
+        _ => format!("\\U{:08x}", u32::from(character)),
+    };
+    format!("\"{}\"", word.chars().map(escaped).collect::<String>())
 }

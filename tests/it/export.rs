@@ -3,7 +3,11 @@
 mod api_server;
 mod console;
 mod deployments;
+mod hostile;
+mod images;
 mod logins;
+mod settings;
+mod upgrades;
 mod workloads;
 
 use std::fs;

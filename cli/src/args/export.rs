@@ -33,6 +33,8 @@ pub(crate) enum ExportCommand {
         image: ExportImage,
         #[command(flatten)]
         output: ExportOutput,
+        #[command(flatten)]
+        previous: ExportPrevious,
     },
     /// Write a Dockerfile that builds the image of each service
     Dockerfile {
@@ -55,6 +57,8 @@ pub(crate) enum ExportCommand {
         image: ExportImage,
         #[command(flatten)]
         output: ExportOutput,
+        #[command(flatten)]
+        previous: ExportPrevious,
     },
     /// Write a systemd unit for each service instance
     Systemd {
@@ -63,6 +67,8 @@ pub(crate) enum ExportCommand {
         console: bool,
         #[command(flatten)]
         output: ExportOutput,
+        #[command(flatten)]
+        previous: ExportPrevious,
     },
     /// Write an AsyncAPI 3 document with the topics, their schemas, producers and consumers
     Asyncapi {
@@ -97,6 +103,13 @@ pub(crate) struct ExportOutput {
     /// Directory to write the files to; existing files are overwritten. Default: print to stdout.
     #[arg(short = 'o', long = "output", value_name = "DIR")]
     pub(crate) folder: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ExportPrevious {
+    /// Directory or file with the export that is deployed, for the upgrade steps. Default: the files that `--output` overwrites.
+    #[arg(long = "previous", value_name = "PATH")]
+    pub(crate) path: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

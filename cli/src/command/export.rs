@@ -1,12 +1,13 @@
 //! `export`: renders the system for other tools, and writes the files or prints them.
 
+mod existing;
 mod resources;
 
 use std::path::Path;
 
 use export::{
-    Console, Credentials, Deployment, Exported, File, ImagePattern, asyncapi, compose, dockerfile, grafana, kubernetes,
-    systemd,
+    Console, Credentials, Deployment, Exported, File, ImagePattern, Upgrade, asyncapi, compose, dockerfile, grafana,
+    kubernetes, systemd,
 };
 use topology::Topology;
 use topology::ir::{Cluster, Environment};
@@ -22,51 +23,76 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     let project = Project::load(&scope.global)?;
     let topology = project.compliant(scope.terminal)?;
     let environment = || project::environment(topology, &scope.global);
-    let unsupported = |error: export::Error| Failure::findings(error.to_string()).help(error.help());
     let manifest = &project.manifest.to_string_lossy();
     match command {
         ExportCommand::Grafana { folder } => write(folder, &grafana::files(topology), scope)?,
-        ExportCommand::Kubernetes { namespace, allow_from, console, credentials, image, output } => {
+        ExportCommand::Kubernetes { namespace, allow_from, console, credentials, image, output, previous } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
             let (image, credentials) = (image.name.as_ref(), credentials.get());
             let console = console.then_some(Console { manifest });
             let deployment = Deployment { topology, environment, resources, image, credentials, console };
             let placement = kubernetes::Placement { namespace: namespace.as_ref(), allow_from };
-            let exported = kubernetes::export(deployment, placement).map_err(unsupported)?;
+            let is_exported =
+                |name: &str| name == kubernetes::KUSTOMIZATION || kubernetes::file_names().any(|own| own == name);
+            let previous = existing::previous(previous, output, is_exported)?;
+            let mut exported =
+                kubernetes::export_over(deployment, placement, upgrade(&previous, output)).map_err(unsupported)?;
+            keep_own_kustomization(&mut exported, output)?;
             deliver(&exported, output, scope)?;
-            warn_of_omissions(topology, environment, scope);
+            warn_of_modes(topology, scope);
+            warn_of_external_topics(topology, environment, scope);
             warn_of_stale_files(&exported.files, output, scope);
         }
         ExportCommand::Dockerfile { console: true, image, output } => {
-            put(&[console_dockerfile(&project, topology, image.name.as_ref())?], output, scope)?;
+            let (file, context) = console_dockerfile(&project, topology, image.name.as_ref())?;
+            put_dockerfile(file, (topology, &project.root.join(context.directory())), output, scope)?;
         }
         ExportCommand::Dockerfile { console: false, image, output } => {
             if !codegen::is_rust_project(topology) {
                 return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")
                     .help("build the image of a service with `command` yourself, and name it with `image`"));
             }
-            let mut files = vec![dockerfile::file(topology, &project.root, image.name.as_ref())];
-            // On stdout, a second file would corrupt the Dockerfile.
-            files.extend(output.folder.as_ref().map(|_| dockerfile::ignore_file(topology)));
-            put(&files, output, scope)?;
+            let context = project.root.join(dockerfile::context(topology, &project.root).directory());
+            put_dockerfile(
+                dockerfile::file(topology, &project.root, image.name.as_ref()),
+                (topology, &context),
+                output,
+                scope,
+            )?;
+            if !project.root.join("Cargo.lock").exists() {
+                scope.terminal.report(
+                    "warning: the Dockerfile builds with `--locked`, and the project has no Cargo.lock\n    \
+                     help: run `topology build`, and commit that file",
+                );
+            }
         }
-        ExportCommand::Compose { console, credentials, image, output } => {
+        ExportCommand::Compose { console, credentials, image, output, previous } => {
             let environment = environment()?;
-            let resources = &resources::of(topology, environment);
+            let resources = &resources::with_stand_ins(topology, environment);
             let (image, credentials) = (image.name.as_ref(), credentials.get());
             let console = console.then_some(Console { manifest });
             let deployment = Deployment { topology, environment, resources, image, credentials, console };
-            let exported = compose::export(deployment, &dockerfile::context(topology, &project.root));
+            let previous = existing::previous(previous, output, |name| name == compose::FILE)?;
+            let exported = compose::export_over(
+                deployment,
+                &dockerfile::context(topology, &project.root),
+                upgrade(&previous, output),
+            );
             deliver(&exported.map_err(unsupported)?, output, scope)?;
-            warn_of_omissions(topology, environment, scope);
+            warn_of_modes(topology, scope);
         }
-        ExportCommand::Systemd { console, output } => {
+        ExportCommand::Systemd { console, output, previous } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
             let (credentials, console) = (Credentials::default(), console.then_some(Console { manifest }));
             let deployment = Deployment { topology, environment, resources, image: None, credentials, console };
-            deliver(&systemd::export(deployment).map_err(unsupported)?, output, scope)?;
+            let previous = existing::previous(previous, output, |name| name.ends_with(".service"))?;
+            deliver(
+                &systemd::export_over(deployment, upgrade(&previous, output)).map_err(unsupported)?,
+                output,
+                scope,
+            )?;
         }
         ExportCommand::Asyncapi { api_version, format, output } => {
             let format = match format {
@@ -79,7 +105,61 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     Ok(ExitStatus::Clean)
 }
 
-fn console_dockerfile(project: &Project, topology: &Topology, image: Option<&ImagePattern>) -> Result<File, Failure> {
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
+fn unsupported(error: export::Error) -> Failure {
+    Failure::findings(error.to_string()).help(error.help())
+}
+
+fn upgrade<'a>(previous: &'a [File], output: &'a ExportOutput) -> Upgrade<'a> {
+    Upgrade { previous, output: output.folder.as_ref().map(|folder| folder.to_str().unwrap_or("DIRECTORY")) }
+}
+
+/// Leaves out the kustomization if the output directory has one that the user wrote.
+fn keep_own_kustomization(exported: &mut Exported, output: &ExportOutput) -> Result<(), Failure> {
+    let Some(own) = output.folder.as_deref().map(existing::own_kustomization).transpose()?.flatten() else {
+        return Ok(());
+    };
+    exported.files.retain(|file| file.name != kubernetes::KUSTOMIZATION);
+    let unlisted = exported.files.iter().map(|file| file.name.as_str()).filter(|name| !own.text.contains(name));
+    let unlisted: Vec<&str> = unlisted.collect();
+    if !unlisted.is_empty() {
+        exported.warnings.push(format!(
+            "your own `{}` is left unchanged, and does not list {}\n    \
+             help: add them under `resources`, or move it to another directory as an overlay",
+            own.name,
+            unlisted.join(", ")
+        ));
+    }
+    Ok(())
+}
+
+/// Outputs a Dockerfile, and the ignore file for its build context. On stdout, a second file would corrupt the Dockerfile.
+fn put_dockerfile(
+    file: File,
+    (topology, context): (&Topology, &Path),
+    output: &ExportOutput,
+    scope: &Scope,
+) -> Result<(), Failure> {
+    if output.folder.is_some() {
+        let existing = existing::text(&context.join(".dockerignore"))?;
+        let ignored = dockerfile::ignore_file_for(&file.name, topology, existing.as_deref());
+        return put(&[file, ignored], output, scope);
+    }
+    put(&[file], output, scope)?;
+    if !dockerfile::secret_files(topology).is_empty() {
+        scope.terminal.report(
+            "warning: the manifest names key, token or password files, which must stay out of the build context\n    \
+             help: pass `-o .`, which also writes an ignore file for them",
+        );
+    }
+    Ok(())
+}
+
+fn console_dockerfile(
+    project: &Project,
+    topology: &Topology,
+    image: Option<&ImagePattern>,
+) -> Result<(File, dockerfile::BuildContext), Failure> {
     let sources: Vec<&str> = project.sources.iter().map(|(_, source)| source.path()).collect();
     if let Some(path) = sources.iter().find(|path| Path::new(path).is_absolute()) {
         return Err(Failure::findings(format!(
@@ -87,7 +167,8 @@ fn console_dockerfile(project: &Project, topology: &Topology, image: Option<&Ima
         ))
         .help("write the path relative to the manifest"));
     }
-    Ok(dockerfile::console(topology, &project.root, &sources, image))
+    let context = dockerfile::console_context(&project.root, &sources).map_err(unsupported)?;
+    Ok((dockerfile::console(topology, &project.root, &sources, image), context))
 }
 
 /// Outputs the files of a deployment, and reports what they leave to the user.
@@ -102,13 +183,17 @@ fn deliver(exported: &Exported, output: &ExportOutput, scope: &Scope) -> Result<
     Ok(())
 }
 
-/// Names the external topics that a newly created cluster lacks, and the subject modes that no export sets.
-fn warn_of_omissions(topology: &Topology, environment: &Environment, scope: &Scope) {
+/// Names the subject modes that no export sets.
+fn warn_of_modes(topology: &Topology, scope: &Scope) {
     for schema in topology.schemas.iter().filter(|schema| schema.settings.mode.is_some()) {
         scope
             .terminal
             .report(&format!("skipped: the `mode` of schema `{}`; set it with `topology apply`", schema.name));
     }
+}
+
+/// Names the external topics that a newly created cluster lacks.
+fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope: &Scope) {
     let is_new_cluster = !matches!(environment.cluster, Cluster::External(_));
     for topic in topology.topics.iter().filter(|topic| is_new_cluster && topic.external.is_some()) {
         scope.terminal.report(&format!(
@@ -118,7 +203,7 @@ fn warn_of_omissions(topology: &Topology, environment: &Environment, scope: &Sco
     }
 }
 
-/// Names the files of an earlier export that this one has not replaced, which `kubectl apply` would still apply.
+/// Names the files of an earlier export that this one has not replaced, which `kubectl apply -f` would still apply.
 fn warn_of_stale_files(written: &[File], output: &ExportOutput, scope: &Scope) {
     let others = kubernetes::file_names().filter(|name| written.iter().all(|file| file.name != *name));
     for path in others.filter_map(|name| Some(output.folder.as_ref()?.join(name))).filter(|path| path.exists()) {

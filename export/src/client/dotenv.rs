@@ -65,7 +65,8 @@ impl ClientSettings<'_> {
 fn only_variable(template: &Template) -> Option<&str> {
     let mut variables = template.variables();
     let first = variables.next()?;
-    (variables.next().is_none() && service::substituted(template, |_| String::new()).is_empty()).then_some(first)
+    let is_alone = variables.next().is_none() && service::substituted(template, |_| String::new()).is_empty();
+    (is_alone && crate::text::is_variable_name(first)).then_some(first)
 }
 
 /// Quotes a value. Dotenv parsers do not join adjacent quoted strings as a shell does.

@@ -16,7 +16,7 @@ impl System<'_> {
         if let Some(crates) = crates {
             container["build"] = json!({
                 "context": self.build.context,
-                "dockerfile": self.build.project.join("Dockerfile"),
+                "dockerfile": literal(&self.build.project.join("Dockerfile").to_string_lossy()),
                 "args": { "SERVICE": crates.binary },
             });
         }

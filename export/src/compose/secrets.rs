@@ -8,7 +8,7 @@ use topology::template::Template;
 use super::{REGISTRY, System, literal, required};
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
-use crate::{Console, Error, console};
+use crate::{Console, Deployment, Error, console, text};
 
 /// Only temporary AWS credentials have it.
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
@@ -61,7 +61,7 @@ impl System<'_> {
                         file.directory(),
                     )
                 }
-                None => (interpolated(file.source.as_ref()?), file.path()),
+                None => (host_path(file.source.as_ref()?), file.path()),
             };
             Some(json!({ "type": "bind", "source": source, "target": target, "read_only": true }))
         };
@@ -103,6 +103,19 @@ impl System<'_> {
     }
 }
 
+/// Fails for a `${VARIABLE}` that Compose would read as something else.
+pub(super) fn check_variable_names(deployment: Deployment<'_>) -> Result<(), Error> {
+    let is_unsupported = |Variable { value, .. }: &Variable| {
+        let is_interpolated = !matches!(value, Value::File(file) if directory(file).is_some());
+        is_interpolated
+            && text::template(value).is_some_and(|template| !template.variables().all(text::is_variable_name))
+    };
+    text::variables(deployment)
+        .into_iter()
+        .find(is_unsupported)
+        .map_or(Ok(()), |found| Err(Error::UnsupportedVariable(found.name)))
+}
+
 /// The key of the variable that names a secret file's directory, and what the directory contains.
 fn directory(file: &LoginFile) -> Option<(&'static str, &'static str)> {
     match file.kind {
@@ -117,8 +130,14 @@ fn secret(prefix: [Option<&str>; 2], key: &str) -> String {
     prefix.into_iter().flatten().chain([key]).collect::<Vec<_>>().join("_").replace('-', "_").to_uppercase()
 }
 
+/// The source of a bind mount. Compose would replace a leading `~` with the home directory.
+fn host_path(template: &Template) -> String {
+    let path = interpolated(template);
+    if path.starts_with('~') { format!("./{path}") } else { path }
+}
+
 /// A template in which Compose replaces the variables and nothing else.
-fn interpolated(template: &Template) -> String {
+pub(super) fn interpolated(template: &Template) -> String {
     // NUL stands in for the `$` of each reference while the rest of the string is escaped.
     literal(&service::substituted(template, |name| required(name).replace('$', "\0"))).replace('\0', "$")
 }

@@ -37,6 +37,7 @@ impl System<'_> {
             "securityContext": security_context(USER),
             "containers": [container],
         });
+        self.schedule(&mut pod, client.and_then(|client| client.service));
         for (directory, volume) in self.volumes(client, variables)? {
             // Kubernetes updates the files of a whole volume, but not one that is mounted with `subPath`.
             mount(&mut pod, json!({ "name": volume["name"], "mountPath": directory, "readOnly": true }), Some(volume));

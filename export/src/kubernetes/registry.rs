@@ -6,6 +6,7 @@ use topology::yaml::Document;
 
 use super::pod::{append, mount, mount_tmp, security_context};
 use super::{Content, System};
+use crate::registration::Part;
 use crate::service::{self, REGISTRY_IMAGE, Value, Variable};
 use crate::{Error, login, name, registration};
 
@@ -16,6 +17,8 @@ const SCHEMAS_HEADER: &str =
 /// The user of the registry image.
 const USER: u32 = 1000;
 const PORT: u16 = 8081;
+/// The most data in one `ConfigMap`. `kubectl apply` copies an object into an annotation, whose limit is 256 KiB.
+const CONFIG_MAP_BYTES: usize = 240_000;
 
 impl System<'_> {
     /// The name of the registry.
@@ -91,12 +94,11 @@ impl System<'_> {
         })
     }
 
-    /// A `ConfigMap` with the schemas and the script, and the Job that runs it. A Job runs only once and cannot be
+    /// The `ConfigMaps` with the schemas and the script, and the Job that runs it. A Job runs only once and cannot be
     /// changed, so their name includes a hash of the content.
     fn registration(&self) -> Result<Vec<Document>, Error> {
         let parts = registration::parts(self.topology, self.resources);
         let texts: String = parts.iter().map(|part| part.text.as_str()).collect();
-        let data: Map<String, Json> = parts.into_iter().map(|part| (part.name, part.text.into())).collect();
         let container = json!({
             "name": "register",
             "image": registration::IMAGE,
@@ -111,13 +113,18 @@ impl System<'_> {
         mount_tmp(&mut pod);
         let account = self.service_account(&mut pod, &metadata);
         metadata["name"] = self.name(&format!("{part}-{:08x}", name::hash(&format!("{texts}{pod}")))).into();
-        let volume = json!({ "name": "schemas", "configMap": { "name": metadata["name"] } });
+        let maps = config_maps(parts, &metadata);
+        let sources: Vec<Json> =
+            maps.iter().map(|map| json!({ "configMap": { "name": map["metadata"]["name"] } })).collect();
+        let volume = match &sources[..] {
+            [only] => json!({ "name": "schemas", "configMap": only["configMap"] }),
+            _ => json!({ "name": "schemas", "projected": { "sources": sources } }),
+        };
         mount(&mut pod, json!({ "name": "schemas", "mountPath": "/schemas", "readOnly": true }), Some(volume));
         let template = json!({ "metadata": { "labels": metadata["labels"] }, "spec": pod });
         let job =
             json!({ "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": { "template": template } });
-        let schemas = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data });
-        Ok(account.into_iter().chain([schemas, job].map(Document::new)).collect())
+        Ok(account.into_iter().chain(maps.into_iter().chain([job]).map(Document::new)).collect())
     }
 
     /// A service's registry variables under the names that the script reads.
@@ -134,4 +141,27 @@ impl System<'_> {
             });
         renamed.collect()
     }
+}
+
+/// Distributes the files over as many `ConfigMaps` as they need. The first has the name in `metadata`.
+fn config_maps(parts: Vec<Part>, metadata: &Json) -> Vec<Json> {
+    let (mut all, mut free): (Vec<Map<String, Json>>, usize) = (Vec::new(), 0);
+    for Part { name, text } in parts {
+        // The key and its punctuation count too.
+        let size = registration::encoded_size(&text) + name.len() + 6;
+        if size > free {
+            all.push(Map::new());
+            free = CONFIG_MAP_BYTES;
+        }
+        free = free.saturating_sub(size);
+        all.last_mut().expect("the first part has added one").insert(name, text.into());
+    }
+    let map = |(data, number): (Map<String, Json>, usize)| {
+        let mut metadata = metadata.clone();
+        if number > 1 {
+            metadata["name"] = format!("{}-{number}", metadata["name"].as_str().unwrap_or_default()).into();
+        }
+        json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data })
+    };
+    all.into_iter().zip(1..).map(map).collect()
 }

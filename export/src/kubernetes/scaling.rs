@@ -12,11 +12,13 @@ use crate::service::{self, Value};
 
 const HEADER: &str = "\
 Scales each consuming service on its consumer lag, with KEDA (https://keda.sh).
-Without KEDA, omit this file and set `replicas` on each of these services.";
+Without KEDA, set `kubernetes: { autoscaling: false }` in the environment.";
 
 const API: &str = "keda.sh/v1alpha1";
-/// The target lag per replica.
-const LAG_THRESHOLD: &str = "1000";
+/// The default target lag per replica.
+const LAG_THRESHOLD: u32 = 1000;
+const BOUNDS_NOTE: &str = "Set the bounds and the threshold with `kubernetes.autoscaling` in the manifest. Replicas beyond the partition count would be idle.";
+const BEHAVIOR_NOTE: &str = "Each change moves state, and the lag during a restore must not cause the next one.";
 
 impl System<'_> {
     /// The minimum and maximum replica counts of a service; `None` if it is not autoscaled.
@@ -56,10 +58,26 @@ impl System<'_> {
         })
     }
 
+    /// The replica count of a service that is not autoscaled, and the minimum of one that is.
+    pub(super) fn min_replicas(&self, service: &Service) -> u32 {
+        let (settings, instances) = (self.settings(Some(service)), service.instances.get());
+        if service.reading().is_none() || settings.autoscaling.is_some_and(|is_on| !is_on.value) {
+            return instances;
+        }
+        settings
+            .min_replicas
+            .map_or(settings.max_replicas.map_or(instances, |max| instances.min(max.value)), |min| min.value)
+    }
+
     fn scalable_range(&self, service: &Service) -> Option<(u32, u32)> {
-        let max = service::max_instances(self.topology, service)?.get();
-        let min = service.instances.get();
-        (min < max).then_some((min, max))
+        let (settings, partitions) =
+            (self.settings(Some(service)), service::max_instances(self.topology, service)?.get());
+        let is_known = service.reads_as_group().all(|topic| self.topology[topic.value].known_partitions().is_some());
+        let max = settings
+            .max_replicas
+            .map_or(partitions, |max| if is_known { partitions.min(max.value) } else { max.value });
+        let min = self.min_replicas(service);
+        (min < max && settings.autoscaling.is_none_or(|is_on| is_on.value)).then_some((min, max))
     }
 
     pub(super) fn scaling_file(&self) -> Result<Content, Error> {
@@ -85,28 +103,38 @@ impl System<'_> {
     fn scaled(&self, service: &Service, (min, max): (u32, u32), triggers: &[Json]) -> Document {
         let name = service.name.as_str();
         let kind = if service::has_state_dir(service) { "StatefulSet" } else { "Deployment" };
-        let spec = json!({
+        let mut spec = json!({
             "scaleTargetRef": { "apiVersion": "apps/v1", "kind": kind, "name": self.name(name) },
             "minReplicaCount": min,
             "maxReplicaCount": max,
             "triggers": triggers,
         });
+        if service::has_state_dir(service) {
+            let one_pod = json!([{ "type": "Pods", "value": 1, "periodSeconds": 300 }]);
+            let behavior = json!({
+                "scaleUp": { "stabilizationWindowSeconds": 300 },
+                "scaleDown": { "stabilizationWindowSeconds": 1800, "policies": one_pod },
+            });
+            spec["advanced"] = json!({ "horizontalPodAutoscalerConfig": { "behavior": behavior } });
+        }
         let metadata = self.metadata(name, service.noun());
         let object = json!({ "apiVersion": API, "kind": "ScaledObject", "metadata": metadata, "spec": spec });
-        Document::new(object)
-            .note("/spec/maxReplicaCount", "The partition count; additional replicas would be idle.")
-            .note("/spec/triggers/0/metadata/lagThreshold", "The target lag per replica, in records.")
+        let document = Document::new(object)
+            .note("/spec/minReplicaCount", BOUNDS_NOTE)
+            .note("/spec/triggers/0/metadata/lagThreshold", "The target lag per replica, in records.");
+        if service::has_state_dir(service) { document.note("/spec/advanced", BEHAVIOR_NOTE) } else { document }
     }
 
     fn trigger(&self, service: &Service, topic: &str) -> Json {
         let reading = service.reading();
         let is_latest = reading.is_some_and(|reading| reading.start == Start::Latest);
         let (parameter, brokers) = self.brokers_for_keda().expect("nothing is autoscaled without them");
+        let threshold = self.settings(Some(service)).lag_threshold.map_or(LAG_THRESHOLD, |threshold| threshold.value);
         let mut metadata = json!({
             parameter: brokers,
             "consumerGroup": reading.map(|reading| reading.group.to_string()),
             "topic": topic,
-            "lagThreshold": LAG_THRESHOLD,
+            "lagThreshold": threshold.to_string(),
             "offsetResetPolicy": if is_latest { "latest" } else { "earliest" },
         });
         self.add_security(&mut metadata);

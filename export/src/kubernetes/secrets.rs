@@ -23,6 +23,11 @@ pub(super) struct Source {
     pub(super) key: String,
 }
 
+/// The Secrets and `ConfigMaps` that pods read, each with its keys and their arguments for `kubectl create`.
+type Objects = BTreeMap<(Provider, String), BTreeMap<String, String>>;
+/// The keys that exist already, each after the name of its object.
+type Existing<'a> = BTreeSet<(&'a str, &'a str)>;
+
 /// The kind of object that a [`Source`] names.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Provider {
@@ -129,33 +134,66 @@ impl System<'_> {
         })
     }
 
-    /// The comment with the commands that create what all pods need.
-    pub(super) fn setup(&self) -> Result<String, Error> {
+    /// The services and the console.
+    fn clients(&self) -> Vec<Client<'_>> {
         let services = self.topology.deployed_services().map(|service| Client::of(self.topology, service));
-        let clients: Vec<_> = services.chain(self.console.map(|_| console::client(self.topology))).collect();
+        services.chain(self.console.map(|_| console::client(self.topology))).collect()
+    }
+
+    fn objects(&self) -> Result<Objects, Error> {
+        let (clients, mut objects) = (self.clients(), Objects::new());
         let pods = clients.iter().map(|client| self.variables(client).map(|variables| (Some(client), variables)));
-        let mut objects: BTreeMap<(Provider, String), BTreeSet<String>> = BTreeMap::new();
-        for pod in pods.chain(self.needs_schema_job().then(|| Ok((None, self.script_variables())))) {
+        let has_job = self.needs_schema_job() && self.skipped_schemas().is_none();
+        for pod in pods.chain(has_job.then(|| Ok((None, self.script_variables())))) {
             let (client, variables) = pod?;
             for variable in &variables {
                 let Some(Source { provider, name, key }) = self.source(client, &variable.value)? else { continue };
-                objects.entry((provider, name)).or_default().insert(format!(" {}", argument(variable, &key)));
+                let argument = format!(" {}", argument(variable, &key));
+                objects.entry((provider, name)).or_default().insert(key, argument);
             }
         }
-        let kubectl =
-            self.placement.namespace.map_or("kubectl".to_owned(), |own| format!("kubectl -n {}", own.as_str()));
-        let commands = objects.into_iter().filter_map(|((provider, name), arguments)| {
-            let kind = if provider == Provider::ConfigMap { "configmap" } else { "secret generic" };
-            (provider != Provider::Strimzi)
-                .then(|| format!("{kubectl} create {kind} {name}{}", String::from_iter(arguments)))
-        });
-        let mut text = paragraph("Create these first, and replace each `...` and <VARIABLE> with its value:", commands);
-        if let Some(namespace) = self.kafka.as_ref().and_then(|kafka| kafka.remote_secrets(self.placement.namespace)) {
-            text += &format!(
-                "\n\nStrimzi creates the Secrets of users and of its CA in namespace `{namespace}`. Copy those that the pods \
-                 below refer to."
-            );
-        }
+        Ok(objects)
+    }
+
+    /// The commands that create the keys which the operator provides, and which do not exist yet.
+    pub(super) fn provide(&self, existing: &Existing<'_>) -> Result<Vec<String>, Error> {
+        let kubectl = self.kubectl();
+        let command = |((provider, name), keys): ((Provider, String), BTreeMap<String, String>)| {
+            let missing = keys.iter().filter(|(key, _)| !existing.contains(&(name.as_str(), key.as_str())));
+            let arguments = String::from_iter(missing.map(|(_, argument)| argument.as_str()).collect::<BTreeSet<_>>());
+            let (kind, subtype) =
+                if provider == Provider::ConfigMap { ("configmap", "") } else { ("secret", " generic") };
+            let mut command = format!("{kubectl} create {kind}{subtype} {name}{arguments}");
+            if existing.iter().any(|(known, _)| *known == name) {
+                command +=
+                    &format!(" --dry-run=client -o json | {kubectl} patch {kind} {name} --patch-file /dev/stdin");
+            }
+            (provider != Provider::Strimzi && !arguments.is_empty()).then_some(command)
+        };
+        Ok(self.objects()?.into_iter().filter_map(command).collect())
+    }
+
+    /// The commands that copy the Secrets which Strimzi creates in another namespace, and which have no copy yet.
+    pub(super) fn copy_issued(&self, existing: &Existing<'_>) -> Result<Vec<String>, Error> {
+        let Some(namespace) = self.kafka.as_ref().and_then(|kafka| kafka.remote_secrets(self.placement.namespace))
+        else {
+            return Ok(Vec::new());
+        };
+        let issued = self.objects()?.into_keys().filter(|(provider, _)| *provider == Provider::Strimzi);
+        let command = |(_, name): (Provider, String)| {
+            let (rename, kubectl) = (with_metadata(&json!({ "name": name })), self.kubectl());
+            format!("kubectl -n {namespace} get secret {name} -o json | {rename} | {kubectl} apply --server-side -f -")
+        };
+        Ok(issued.filter(|(_, name)| existing.iter().all(|(known, _)| known != name)).map(command).collect())
+    }
+
+    /// The comment with the commands that create what all pods need.
+    pub(super) fn setup(&self) -> Result<String, Error> {
+        let (kubectl, clients) = (self.kubectl(), self.clients());
+        let first = "Create these first, and replace each `...` and <VARIABLE> with its value:";
+        let copy = "Strimzi creates these Secrets in its own namespace. Copy them after the first apply, and whenever it renews them:";
+        let text = paragraph(first, self.provide(&Existing::new())?.into_iter())
+            + &paragraph(copy, self.copy_issued(&Existing::new())?.into_iter());
         let clients = clients.iter().filter(|_| login::uses_iam(self.environment));
         let roles = clients.map(|client| {
             format!("{kubectl} annotate serviceaccount {} eks.amazonaws.com/role-arn=...", self.name(&client.name))
@@ -163,6 +201,12 @@ impl System<'_> {
         Ok(text
             + &paragraph("After the first apply, give each ServiceAccount its IAM role, and restart the pods:", roles))
     }
+}
+
+/// A filter for a pipeline, which replaces the metadata of the object that passes through it.
+pub(super) fn with_metadata(metadata: &Json) -> String {
+    let patch = json!([{ "op": "replace", "path": "/metadata", "value": metadata }]);
+    format!("kubectl patch --local -f - --type json -p {} -o json", quoted(&patch.to_string()))
 }
 
 /// A heading with its commands; empty without commands.

@@ -22,6 +22,12 @@ use crate::resources::TopicSpec;
 use crate::{Error, name, service};
 
 const API: &str = "kafka.strimzi.io/v1";
+/// The annotations with which Argo CD, Flux and Helm never delete a resource.
+const KEEP: [(&str, &str); 3] = [
+    ("argocd.argoproj.io/sync-options", "Prune=false,Delete=false"),
+    ("kustomize.toolkit.fluxcd.io/prune", "disabled"),
+    ("helm.sh/resource-policy", "keep"),
+];
 
 /// The Strimzi cluster of an environment.
 #[derive(Clone, Debug)]
@@ -73,9 +79,9 @@ impl Kafka {
         let address = cluster.bootstrap_servers.value.first().and_then(|address| address.split_once(':'));
         let Some((host, port)) = address else { return Ok(None) };
         let mut labels = host.split('.');
-        let Some(name) = labels.next().and_then(|label| label.strip_suffix("-kafka-bootstrap")) else {
-            return Ok(None);
-        };
+        // Strimzi's addresses consist of valid names.
+        let name = labels.next().filter(|_| name::resource(host.trim_end_matches('.')) == host.trim_end_matches('.'));
+        let Some(name) = name.and_then(|label| label.strip_suffix("-kafka-bootstrap")) else { return Ok(None) };
         let security = &cluster.security;
         let login = Login::of(environment)?;
         let custom_listener = match (login, &environment.authentication.cluster.certificate) {
@@ -140,15 +146,24 @@ impl Kafka {
         if !self.is_defined() {
             return Vec::new();
         }
+        // Deleting the cluster would take its protected topics with it.
+        let has_protected = topology.managed_topics().any(|topic| topic.protected);
+        let document = |resource| {
+            if has_protected {
+                protected(resource, "The cluster has protected topics")
+            } else {
+                Document::new(resource)
+            }
+        };
         let pool = |role: &str, replicas: u32, size: &str| {
             let volume = json!({ "id": 0, "type": "persistent-claim", "size": size, "kraftMetadata": "shared" });
             let storage = json!({ "type": "jbod", "volumes": [volume] });
             let spec = json!({ "replicas": replicas, "roles": [role], "storage": storage });
-            Document::new(self.resource("KafkaNodePool", &name::node_pool(&self.name, role), &spec))
+            document(self.resource("KafkaNodePool", &name::node_pool(&self.name, role), &spec))
         };
         let size = "/spec/storage/volumes/0/size";
         vec![
-            Document::new(self.resource("Kafka", &self.name, &self.settings(topology))),
+            document(self.resource("Kafka", &self.name, &self.settings(topology))),
             pool("controller", service::controllers(self.brokers), "10Gi"),
             pool("broker", self.brokers, "100Gi").note(size, "The volume can be enlarged later, but not shrunk."),
         ]
@@ -185,11 +200,21 @@ impl Kafka {
     }
 
     /// A `KafkaTopic` for each topic, including internal topics.
-    pub(super) fn topics(&self, topics: &[TopicSpec]) -> Vec<Document> {
-        topics.iter().map(|topic| self.topic(topic)).collect()
+    pub(super) fn topics(&self, topology: &Topology, topics: &[TopicSpec]) -> Vec<Document> {
+        let kept: BTreeSet<&str> =
+            topology.managed_topics().filter(|topic| topic.protected).map(|topic| topic.name.as_str()).collect();
+        let document = |topic: &TopicSpec| {
+            let resource = self.topic(topic);
+            if kept.contains(topic.name.as_str()) {
+                protected(resource, "The topic is protected")
+            } else {
+                Document::new(resource)
+            }
+        };
+        topics.iter().map(document).collect()
     }
 
-    fn topic(&self, topic: &TopicSpec) -> Document {
+    fn topic(&self, topic: &TopicSpec) -> Value {
         let name = topic.name.as_str();
         let mut spec = json!({ "partitions": topic.partitions, "replicas": topic.replication_factor });
         let resource = name::resource(name);
@@ -198,11 +223,13 @@ impl Kafka {
         }
         if !topic.config.is_empty() {
             // Tools that parse JSON numbers as doubles would round large values.
-            let is_exact = |number: &i64| number.unsigned_abs() < 1 << 53;
-            let number = |text: &str| text.parse().ok().filter(is_exact).map_or_else(|| text.into(), Value::from);
+            let number = |text: &str| {
+                let is_exact = |number: &i64| number.unsigned_abs() < 1 << 53 && number.to_string() == text;
+                text.parse().ok().filter(is_exact).map_or_else(|| text.into(), Value::from)
+            };
             spec["config"] = topic.config.iter().map(|(key, value)| (key.clone(), number(value))).collect();
         }
-        Document::new(self.resource("KafkaTopic", &resource, &spec))
+        self.resource("KafkaTopic", &resource, &spec)
     }
 
     /// A `KafkaUser` with its ACLs for each principal in the manifest and in `others`.
@@ -290,6 +317,13 @@ impl Kafka {
         }
         Ok(document)
     }
+}
+
+/// A resource that is not pruned when it is no longer exported.
+fn protected(mut resource: Value, why: &str) -> Document {
+    resource["metadata"]["annotations"] = KEEP.into_iter().collect();
+    Document::new(resource)
+        .note("/metadata/annotations", format!("{why}, so Argo CD, Flux and Helm must not delete this resource."))
 }
 
 /// The name of the super user, distinct from all principals in the manifest.

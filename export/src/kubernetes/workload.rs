@@ -20,6 +20,8 @@ const STATE_API_NOTE: &str =
     "Without TOPOLOGY_HTTP_TOKEN, any client that reaches the port can read state and send commands.";
 const SQLITE_NOTE: &str =
     "Give the SQLite database of the outbox a relative path, so that it is stored on this volume.";
+const CLAIM_NOTE: &str = "Set the size and the class with `kubernetes.volume` in the manifest. Kubernetes refuses to update them, \
+    and\nthe default size depends on `store`: after a change, delete this StatefulSet first.";
 const SCALING_NOTE: &str = "`replicas` is omitted because a ScaledObject scales this workload on consumer lag.";
 const PRODUCER_NOTE: &str =
     "A Deployment restarts a producer that exits. Use a Job if this producer is meant to finish.";
@@ -35,7 +37,7 @@ impl System<'_> {
     fn service(&self, service: &Service) -> Result<Vec<Document>, Error> {
         let name = service.name.as_str();
         let (has_volume, has_sqlite) = (service::has_volume(service), service::has_sqlite(service));
-        if has_sqlite && service.instances.get() > 1 {
+        if has_sqlite && self.min_replicas(service) > 1 {
             return Err(Error::ReplicatedSqlite(service.name.clone()));
         }
         let mut metadata = self.metadata(name, service.noun());
@@ -45,7 +47,7 @@ impl System<'_> {
         let mut spec = json!({});
         // Setting `replicas` on an autoscaled workload would reset it on every `kubectl apply`.
         if self.replica_range(service).is_none() {
-            spec["replicas"] = service.instances.get().into();
+            spec["replicas"] = self.min_replicas(service).into();
         }
         spec["selector"] = json!({ "matchLabels": self.selector(name) });
         if has_volume {
@@ -57,11 +59,11 @@ impl System<'_> {
         let environment = spec["template"]["spec"]["containers"][0]["env"].as_array();
         let open = environment.and_then(|known| known.iter().position(|known| known["name"] == "TOPOLOGY_HTTP_STATE"));
         if service::has_state_dir(service) {
-            // The volume is only a cache, and is useless once its partitions are assigned to other pods.
-            spec["persistentVolumeClaimRetentionPolicy"] = json!({ "whenDeleted": "Delete", "whenScaled": "Delete" });
+            // The volume is only a cache. It outlives a scale-down, so that a pod that returns has less to restore.
+            spec["persistentVolumeClaimRetentionPolicy"] = json!({ "whenDeleted": "Delete", "whenScaled": "Retain" });
         }
         if has_volume {
-            spec["volumeClaimTemplates"] = json!([claim(service)]);
+            spec["volumeClaimTemplates"] = json!([self.claim(service)]);
         }
         let kind = if has_volume { "StatefulSet" } else { "Deployment" };
         let workload = json!({ "apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "spec": spec });
@@ -75,6 +77,9 @@ impl System<'_> {
         if let Some(open) = open {
             document = document.note(&format!("/spec/template/spec/containers/0/env/{open}"), STATE_API_NOTE);
         }
+        if has_volume {
+            document = document.note("/spec/volumeClaimTemplates", CLAIM_NOTE);
+        }
         if has_sqlite {
             document = document.note("/spec/volumeClaimTemplates", SQLITE_NOTE);
         }
@@ -83,10 +88,39 @@ impl System<'_> {
         if has_volume || !service.workload.ports.is_empty() {
             documents.push(self.address(service));
         }
-        if service.instances.get() > 1 || self.replica_range(service).is_some() {
+        if self.min_replicas(service) > 1 || self.replica_range(service).is_some() {
             documents.push(self.disruption_budget(service));
         }
         Ok(documents)
+    }
+
+    /// The defaults stay as they were released, because a `StatefulSet` with another template must be replaced.
+    fn claim(&self, service: &Service) -> Json {
+        let store = service.processor().and_then(|processor| processor.state.as_ref());
+        let gibibytes = if store.is_some_and(|store| store.value == Medium::Disk) { 20 } else { 5 };
+        let settings = self.settings(Some(service));
+        let size = settings.volume_size.map_or(MemorySize(gibibytes << 30), |size| size.value);
+        let mut spec =
+            json!({ "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": size.to_string() } } });
+        if let Some(class) = settings.volume_class {
+            spec["storageClassName"] = class.value.into();
+        }
+        json!({ "metadata": { "name": "state" }, "spec": spec })
+    }
+
+    /// The keys under `kubernetes` of a service that do not apply to it.
+    pub(super) fn skipped_settings(&self) -> Vec<String> {
+        let mut skipped = Vec::new();
+        for service in self.topology.deployed_services() {
+            let (name, own) = (&service.name, &service.workload.kubernetes);
+            if (own.volume_size.is_some() || own.volume_class.is_some()) && !service::has_volume(service) {
+                skipped.push(format!("the `volume` of `{name}`, because it has neither state nor an SQLite outbox\n    help: remove the key"));
+            }
+            if own.autoscaling.as_ref().is_some_and(|is_on| is_on.value) && service.reading().is_none() {
+                skipped.push(format!("the `autoscaling` of `{name}`, because a producer has no consumer lag\n    help: set `instances` instead"));
+            }
+        }
+        skipped
     }
 
     /// Lets a node drain evict one pod at a time. A pod that is not ready does not block the drain.
@@ -177,13 +211,4 @@ fn resources(service: &Service) -> Json {
         limits["cpu"] = limit.to_string().into();
     }
     json!({ "requests": { "cpu": cpu.to_string(), "memory": memory.to_string() }, "limits": limits })
-}
-
-fn claim(service: &Service) -> Json {
-    let is_on_disk = service.processor().and_then(|processor| processor.state.as_ref());
-    let size = if is_on_disk.is_some_and(|state| state.value == Medium::Disk) { "20Gi" } else { "5Gi" };
-    json!({
-        "metadata": { "name": "state" },
-        "spec": { "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": size } } },
-    })
 }

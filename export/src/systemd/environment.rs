@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use topology::ir::Cluster;
 
-use super::{System, quoted};
+use super::{BROKERS, REGISTRY, System, quoted};
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::name;
 use crate::service::{SecretScope, Value, Variable, substituted};
@@ -19,9 +19,9 @@ impl System<'_> {
     pub(super) fn environment_lines(&self, client: &Client<'_>, own: Vec<Variable>) -> Vec<String> {
         let brokers = match &self.environment.cluster {
             Cluster::External(cluster) => cluster.bootstrap_servers.value.join(","),
-            Cluster::Embedded(_) | Cluster::Kafka(_) => "localhost:9092".to_owned(),
+            Cluster::Embedded(_) | Cluster::Kafka(_) => BROKERS.to_owned(),
         };
-        let variables = client.variables(self.topology, self.environment, (&brokers, "http://localhost:8081"));
+        let variables = client.variables(self.topology, self.environment, (&brokers, REGISTRY));
         let (mut lines, mut given, mut groups) = (Vec::new(), Vec::new(), BTreeSet::new());
         let assignment = |name, value| format!("Environment={}", quoted(&format!("{name}={value}").replace('%', "%%")));
         for Variable { name, value } in variables.into_iter().chain(own) {

@@ -1,7 +1,9 @@
 //! Submits exports to a real Kubernetes API server with the CRDs of Strimzi and KEDA, and loads them with Docker Compose.
 //!
-//! No controller runs, so nothing is scheduled. `cargo xtask test soak` installs the programs, and names their directory in
+//! No scheduler runs, so no pod starts. `cargo xtask test soak` installs the programs, and names their directory in
 //! `TOPOLOGY_TEST_KUBERNETES`.
+
+mod upgrades;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,6 +16,7 @@ use topology_tests::deployed::{Process, Specification, items, text};
 use topology_tests::project::manifest;
 use topology_tests::{jars, poll, ports};
 
+use super::settings::{CONFIGURED, large_schemas};
 use super::{LOGINS, QUOTAS, SECURED, exported, fixture, kubernetes, printed};
 
 /// A pod template that violates the namespace's security standard is only a warning.
@@ -37,6 +40,8 @@ fn an_api_server_and_compose_accept_every_export() {
     let examples = [("shop", "kafka"), ("bank", "local"), ("parcels", "local"), ("fraud", "prod")];
     systems.extend(examples.map(|(name, environment)| (repository().join("examples").join(name), environment)));
     systems.extend(["elsewhere", "prod"].map(|environment| (secured.path().to_owned(), environment)));
+    let (configured, large) = (manifest(CONFIGURED), large_schemas());
+    systems.extend([(configured.path().to_owned(), "prod"), (large.path().to_owned(), "local")]);
     for (index, (project, environment)) in systems.iter().enumerate() {
         server.deploy(project, environment, &format!("system-{index}"));
         server.load_compose(&exported(project, &["compose", "--console", "--env", environment]));

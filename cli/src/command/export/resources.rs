@@ -5,7 +5,7 @@ use provision::desired::{Desired, DesiredSubject, Partitioning};
 use provision::registry::{NewSchema, SchemaReference};
 use serde_json::{Value, json};
 use topology::Topology;
-use topology::ir::Environment;
+use topology::ir::{Cluster, Environment, Topic};
 
 /// The topics and subjects that `apply` would create.
 pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {
@@ -28,6 +28,29 @@ pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {
         pins: pins.collect(),
         pin_schema: Partitioning::pin_schema("ID"),
     }
+}
+
+/// The same with stand-ins for the external topics and their subjects, as under `up`, if the export creates the cluster.
+pub(super) fn with_stand_ins(topology: &Topology, environment: &Environment) -> Resources {
+    let mut resources = of(topology, environment);
+    let brokers = match &environment.cluster {
+        Cluster::Embedded(cluster) => cluster.brokers.value.get(),
+        Cluster::Kafka(cluster) => cluster.brokers.value.get(),
+        Cluster::External(_) => return resources,
+    };
+    let mut owned = topology.with_environment(Some(environment.name.as_str())).into_owned();
+    let external = Desired::of(&owned).external;
+    owned.topics.iter_mut().for_each(|topic| topic.external = None);
+    let Resources { topics, subjects, .. } = of(&owned, environment);
+    for mut topic in topics.into_iter().filter(|topic| external.has_topic(&topic.name)) {
+        topic.replication_factor = topic.replication_factor.min(brokers);
+        topic.config.retain(|key, _| Topic::CLIENT_CONFIG.contains(&key.as_str()));
+        // An aggregate requires this of the topic of its events.
+        topic.config.insert("retention.ms".to_owned(), "-1".to_owned());
+        resources.topics.push(topic);
+    }
+    resources.subjects.extend(subjects.into_iter().filter(|(name, _)| external.subjects.contains_key(name.as_str())));
+    resources
 }
 
 fn version(subject: &DesiredSubject) -> NewSchema {

@@ -1,0 +1,304 @@
+//! Compares the resources of two exports, and lists the steps that `kubectl apply` does not take.
+//!
+//! `apply` deletes nothing, so a workload whose kind or name has changed would run beside its successor. It also cannot
+//! change immutable fields.
+//!
+//! * `object`: a resource, and the commands that address it.
+//! * `volumes`: claim templates and their volumes.
+
+mod object;
+mod volumes;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value as Json;
+use topology::ir::Service;
+use topology::{Topology, yaml};
+
+use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
+use super::kustomization::{self, KUSTOMIZATION};
+use super::{Content, Namespace, System};
+use crate::resources::Resources;
+use crate::upgrade::{Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
+use crate::{Deployment, Error, Upgrade, login, name};
+
+/// The resources of the previous export.
+#[derive(Default)]
+pub(super) struct Previous {
+    documents: Vec<Json>,
+    has_kustomization: bool,
+    /// Why files were not read.
+    pub(super) warnings: Vec<String>,
+}
+
+/// The resources of both exports.
+struct Comparison<'a> {
+    system: &'a System<'a>,
+    old: Vec<Object<'a>>,
+    new: Vec<Object<'a>>,
+    /// The old resources that the new export does not have.
+    removed: Vec<Object<'a>>,
+    /// The resources of both exports, the old one first.
+    pairs: Vec<[Object<'a>; 2]>,
+}
+
+impl Previous {
+    pub(super) fn read(upgrade: Upgrade<'_>, deployment: Deployment<'_>, namespace: Option<&Namespace>) -> Self {
+        let kustomization = upgrade.previous.iter().find(|file| file.name == KUSTOMIZATION);
+        let environment = kustomization.and_then(|file| kustomization::environment(&file.text));
+        let mut previous = Self { has_kustomization: kustomization.is_some(), ..Self::default() };
+        // A file that an exported kustomization does not list is left over from a still earlier export.
+        let listing = kustomization.filter(|_| environment.is_some());
+        let is_listed = |name: &str| listing.is_none_or(|file| file.text.contains(&format!("- {name}")));
+        for file in upgrade.previous.iter().filter(|file| file.name != KUSTOMIZATION && is_listed(&file.name)) {
+            match yaml::read(&file.text) {
+                Some(documents) => previous.documents.extend(documents),
+                None => previous.warnings.push(unreadable(file)),
+            }
+        }
+        let namespace = namespace.map(Namespace::as_str);
+        let is_elsewhere = previous.objects().any(|object| object.has_pods() && !object.may_be_in(namespace));
+        if let Some(other) = environment.filter(|other| is_elsewhere && *other != deployment.environment.name.as_str())
+        {
+            let warning = format!(
+                "the previous export is that of environment `{}` in another namespace, so it is not compared\n    \
+                 help: give each environment its own directory",
+                other.escape_default()
+            );
+            return Self { warnings: vec![warning], ..Self::default() };
+        }
+        previous
+    }
+
+    fn objects(&self) -> impl Iterator<Item = Object<'_>> {
+        self.documents.iter().filter_map(Object::of)
+    }
+
+    fn partitions(&self) -> BTreeMap<String, u32> {
+        self.objects().filter_map(|object| object.topic()).collect()
+    }
+
+    /// The resources with the previous partition counts of the internal topics that `topology apply` never grows either.
+    /// More partitions would separate their keys from their state.
+    pub(super) fn keep_partitions(&self, topology: &Topology, resources: &Resources) -> Resources {
+        let internal = topology.services.iter().flat_map(|service| topology.flow_topics(service));
+        let kept: BTreeSet<String> =
+            internal.filter(|topic| topic.keeps_partitions).map(|topic| topic.name.to_string()).collect();
+        let (previous, mut resources) = (self.partitions(), resources.clone());
+        for topic in resources.topics.iter_mut().filter(|topic| kept.contains(&topic.name)) {
+            topic.partitions = previous.get(&topic.name).copied().unwrap_or(topic.partitions);
+        }
+        resources
+    }
+}
+
+impl System<'_> {
+    /// The warnings about replacing the previous export, or an unknown one, with these files.
+    pub(super) fn upgrade_warnings(
+        &self,
+        previous: &Previous,
+        files: &[(&str, Content)],
+        upgrade: Upgrade<'_>,
+    ) -> Result<Vec<String>, Error> {
+        let documents = files.iter().flat_map(|(_, content)| &content.documents);
+        let comparison =
+            Comparison::new(self, previous, documents.filter_map(|document| Object::of(document.value())).collect());
+        let addresses = (&*self.bootstrap_servers(), &*self.registry_url());
+        let topics = TopicChanges::new(self.topology, self.environment, addresses, previous.partitions());
+        let mut warnings = topics.warnings(self.resources, &|services| stop(&comparison.new, services));
+        if comparison.old.is_empty() {
+            let delete = |old: &str| {
+                format!("{} delete deployment,statefulset {} --ignore-not-found", self.kubectl(), self.name(old))
+            };
+            warnings.extend(unrecognised(upgrade).filter(|_| previous.warnings.is_empty()));
+            warnings.extend(
+                self.topology.deployed_services().filter_map(|service| rename_warning(self.topology, service, delete)),
+            );
+            return Ok(warnings);
+        }
+        warnings.extend(comparison.controller_warning());
+        let (before, after) = (comparison.before(&topics)?, comparison.after()?);
+        let needs_option = upgrade.output.is_some() && !previous.has_kustomization && !files.is_empty();
+        let mut steps = comparison.preparation(&topics, !before.is_empty());
+        if steps.is_empty() && before.is_empty() && after.is_empty() && !needs_option {
+            return Ok(warnings);
+        }
+        steps.append(before);
+        let why = if needs_option { " Use `-k` from now on, because `-f` rejects kustomization.yaml." } else { "" };
+        match upgrade.path("").filter(|_| !files.is_empty()) {
+            Some(path) => steps
+                .run(format!("Apply this export, or your overlay of it.{why}"), [format!("kubectl apply -k {path}")]),
+            None => steps.manual("Apply this export."),
+        }
+        steps.append(after);
+        warnings.push(steps.upgrade_warning());
+        Ok(warnings)
+    }
+}
+
+impl<'a> Comparison<'a> {
+    fn new(system: &'a System<'a>, previous: &'a Previous, new: Vec<Object<'a>>) -> Self {
+        let by_name: BTreeMap<_, _> = new.iter().map(|object| ((object.kind, object.name), *object)).collect();
+        let namespace = system.placement.namespace.map(Namespace::as_str);
+        let (mut old, mut removed, mut pairs) = (Vec::new(), Vec::new(), Vec::new());
+        for mut object in previous.objects() {
+            let successor = by_name.get(&(object.kind, object.name)).filter(|new| object.is(new));
+            object.namespace = object.namespace.or(successor.and_then(|new| new.namespace)).or(namespace);
+            old.push(object);
+            match successor {
+                Some(successor) => pairs.push([object, *successor]),
+                None => removed.push(object),
+            }
+        }
+        Self { system, old, new, removed, pairs }
+    }
+
+    /// The steps that change nothing which is running.
+    fn preparation(&self, topics: &TopicChanges<'_>, has_steps: bool) -> Steps {
+        let mut steps = Steps::default();
+        let is_unplaced = |object: &Object<'_>| object.has_pods() && object.json["metadata"]["namespace"].is_null();
+        if let Some(namespace) = self.system.placement.namespace.filter(|_| self.old.iter().any(is_unplaced)) {
+            steps.manual(format!(
+                "The previous export names no namespace. Unless you applied it in `{}`, delete its workloads where they are.",
+                namespace.as_str()
+            ));
+        }
+        let is_changed = |[old, new]: &[Object<'_>; 2]| old.kind == "KafkaTopic" && old.spec() != new.spec();
+        let needs_review =
+            self.pairs.iter().any(is_changed) || !of_kinds(&self.removed, &["KafkaTopic", "Job"]).is_empty();
+        // The plan of a migration is refused until its services have stopped, and `apply` shows it then.
+        if needs_review && topics.steps(&|_| Vec::new()).is_empty() {
+            let review = "Review the risks, and stop if the plan is refused: Strimzi and the schema Job check nothing.";
+            steps.run(review, [topics.command("plan")]);
+        }
+        if has_steps && self.system.kafka.is_none() {
+            steps.run("Create the topics, schemas and ACLs that the services need.", [topics.command("apply")]);
+        }
+        steps
+    }
+
+    /// The steps before `kubectl apply`.
+    fn before(&self, topics: &TopicChanges<'_>) -> Result<Steps, Error> {
+        let mut steps = Steps::default();
+        steps.run(
+            "Provide the new secrets and files. Replace each `...` and <VARIABLE> with its value.",
+            self.system.provide(&self.references())?,
+        );
+        self.release_topics(&mut steps);
+        let running = self.replace_workloads(&mut steps);
+        steps.append(topics.steps(&|services| stop(&running, services)));
+        // Without Cruise Control, the Topic Operator rejects this change.
+        let has_other_replicas =
+            |[old, new]: &[Object<'_>; 2]| old.kind == "KafkaTopic" && old.spec()["replicas"] != new.spec()["replicas"];
+        if self.pairs.iter().any(has_other_replicas) {
+            steps.run("Change the replication factors, unless Strimzi runs Cruise Control.", [topics.command("apply")]);
+        }
+        Ok(steps)
+    }
+
+    /// The steps after `kubectl apply`.
+    fn after(&self) -> Result<Steps, Error> {
+        let mut steps = Steps::default();
+        steps.run(
+            "Copy the new Secrets of Strimzi, once it has created them.",
+            self.system.copy_issued(&self.references())?,
+        );
+        let added =
+            self.new.iter().filter(|new| new.kind == "ServiceAccount" && !self.old.iter().any(|old| old.is(new)));
+        let roles = added.filter(|_| login::uses_iam(self.system.environment));
+        steps.run(
+            "Give each new ServiceAccount its IAM role, and restart its pods.",
+            roles.map(|account| account.command("annotate", "eks.amazonaws.com/role-arn=...")),
+        );
+        let unused = of_kinds(&self.removed, &[&PASSIVE[..], &["KafkaTopic"]].concat());
+        steps.run("Delete the resources that are no longer exported.", unused.iter().flat_map(Object::delete));
+        let cluster = of_kinds(&self.removed, &["Kafka", "KafkaNodePool"]);
+        if !cluster.is_empty() {
+            steps.manual(format!(
+                "The Kafka resources {} are no longer exported. They keep running, and nothing copies their records; delete \
+                 them yourself when you no longer need those.",
+                listed(cluster.iter().map(|object| object.name))
+            ));
+        }
+        Ok(steps)
+    }
+
+    /// The keys of Secrets and `ConfigMaps` that exist already, because the old pods read them.
+    fn references(&self) -> BTreeSet<(&'a str, &'a str)> {
+        let namespace = self.system.placement.namespace.map(Namespace::as_str);
+        self.old.iter().filter(|object| object.may_be_in(namespace)).flat_map(Object::references).collect()
+    }
+
+    /// Strimzi deletes a topic with its `KafkaTopic`, unless that is unmanaged.
+    fn release_topics(&self, steps: &mut Steps) {
+        let topics = of_kinds(&self.removed, &["KafkaTopic"]);
+        steps.run(
+            format!(
+                "Keep the records of the topics that are no longer exported: {}.\nWithout this annotation, Strimzi deletes a topic \
+                 when its resource is deleted or pruned.",
+                listed(topics.iter().filter_map(|topic| Some(topic.topic()?.0)))
+            ),
+            topics.iter().map(|topic| topic.command("annotate", "strimzi.io/managed=false --overwrite")),
+        );
+    }
+
+    /// Deletes what is removed or cannot be updated. Returns the old objects that remain.
+    fn replace_workloads(&self, steps: &mut Steps) -> Vec<Object<'a>> {
+        let databases = self.removed.iter().filter(|old| volumes::has_database(old));
+        let databases: Vec<_> = databases.map(|old| (old, self.successor(old))).collect();
+        for (old, _) in databases.iter().filter(|(_, successor)| successor.is_none()) {
+            volumes::abandon(old, steps);
+        }
+        steps.run(
+            "Delete the workloads that this export does not update. They would keep running.",
+            of_kinds(&self.removed, &ACTIVE).iter().flat_map(Object::delete),
+        );
+        for (old, new) in databases.iter().filter_map(|(old, new)| Some((*old, (*new)?))) {
+            volumes::hand_over(old, new, steps);
+        }
+        let mut remaining = Vec::new();
+        for [old, new] in &self.pairs {
+            let has_other_volumes = volumes::differ(old, new);
+            if has_other_volumes && volumes::grow(old, new) && !old.conflicts_with(new) {
+                volumes::expand(old, new, steps);
+            } else if has_other_volumes {
+                volumes::replace(old, steps);
+            } else if old.conflicts_with(new) {
+                steps.run(
+                    format!("Delete the {} `{}`, because an immutable field changes.", old.kind, old.name),
+                    old.delete(),
+                );
+            } else {
+                remaining.push(*old);
+            }
+        }
+        remaining
+    }
+
+    /// The new workload that continues with the database of a removed one.
+    fn successor(&self, old: &Object<'a>) -> Option<&Object<'a>> {
+        let service = self.system.topology.deployed_services().find(|service| old.belongs_to(service))?;
+        let is_new = |new: &Object<'a>| !self.old.iter().any(|other| other.is(new));
+        let label = name::label(service.name.as_str());
+        self.new.iter().find(|new| new.labels[1] == label && volumes::has_database(new) && is_new(new))
+    }
+
+    fn controller_warning(&self) -> Option<String> {
+        let [old, _] = self.pairs.iter().find(|[old, new]| {
+            old.spec()["roles"][0] == "controller" && old.spec()["replicas"] != new.spec()["replicas"]
+        })?;
+        Some(format!(
+            "the node pool `{}` changes its size, and Strimzi cannot resize a controller quorum\n    \
+             help: keep `replicas: {}` with a patch in an overlay",
+            old.name,
+            old.spec()["replicas"]
+        ))
+    }
+}
+
+/// The commands that stop the workloads of services.
+fn stop(objects: &[Object<'_>], services: &[&Service]) -> Vec<String> {
+    let mut workloads = of_kinds(objects, &["ScaledObject", "Deployment", "StatefulSet"]);
+    workloads.retain(|object| services.iter().any(|service| object.belongs_to(service)));
+    workloads.iter().flat_map(Object::stop).collect()
+}

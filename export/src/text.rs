@@ -1,0 +1,77 @@
+//! Refuses the text of a manifest that no deployment format can represent. Each format escapes all other text.
+
+use topology::ir::Cluster;
+use topology::template::Template;
+use topology::yaml::is_printable;
+
+use crate::login::{self, LoginFile};
+use crate::service::{self, Value, Variable};
+use crate::{Deployment, Error};
+
+/// Fails for a variable, an argument or a topic config that would not arrive as it is written.
+pub(crate) fn check(deployment: Deployment<'_>) -> Result<(), Error> {
+    for Variable { name, value } in variables(deployment) {
+        let place = || format!("the value of `{name}`");
+        if let Value::Literal(text) = &value {
+            check_value(text, place)?;
+        }
+        // These are also shown in instructions, one on each line.
+        if let Some(template) = template(&value) {
+            check_line(&service::substituted(template, str::to_owned), place)?;
+        }
+    }
+    for topic in &deployment.resources.topics {
+        for text in topic.config.iter().flat_map(|(key, value)| [key, value]) {
+            check_value(text, || format!("the `config` of topic `{}`", topic.name))?;
+        }
+    }
+    Ok(())
+}
+
+/// The variables of all clients that come from the manifest.
+pub(crate) fn variables(Deployment { topology, environment, .. }: Deployment<'_>) -> Vec<Variable> {
+    let brokers = match &environment.cluster {
+        Cluster::External(cluster) => cluster.bootstrap_servers.value.join(","),
+        Cluster::Embedded(_) | Cluster::Kafka(_) => String::new(),
+    };
+    let services = topology.deployed_services();
+    let own = services.flat_map(|service| service::variables(topology, environment, service, (&brokers, "")));
+    own.chain(login::cluster(environment, &brokers)).chain(login::registry(environment, "")).collect()
+}
+
+/// The text with `${VARIABLE}`s, or the path, that a value is written as.
+pub(crate) fn template(value: &Value) -> Option<&Template> {
+    match value {
+        Value::Template(template, _) | Value::File(LoginFile { source: Some(template), .. }) => Some(template),
+        _ => None,
+    }
+}
+
+/// Fails for NUL, which ends a string in C, and for the Unicode noncharacters, which systemd rejects.
+pub(crate) fn check_value(text: &str, place: impl FnOnce() -> String) -> Result<(), Error> {
+    refuse(text.chars().find(|character| *character == '\0' || is_noncharacter(*character)), place)
+}
+
+/// Fails for text that does not fit on one line without escapes.
+pub(crate) fn check_line(text: &str, place: impl FnOnce() -> String) -> Result<(), Error> {
+    refuse(text.chars().find(|character| !is_visible(*character)), place)
+}
+
+/// Whether every format takes a character as it is, within a line.
+pub(crate) fn is_visible(character: char) -> bool {
+    is_printable(character) && !is_noncharacter(character)
+}
+
+fn is_noncharacter(character: char) -> bool {
+    ('\u{fdd0}'..='\u{fdef}').contains(&character) || u32::from(character) & 0xfffe == 0xfffe
+}
+
+pub(crate) fn refuse(character: Option<char>, place: impl FnOnce() -> String) -> Result<(), Error> {
+    character.map_or(Ok(()), |character| Err(Error::UnsupportedCharacter { place: place(), character }))
+}
+
+/// Whether a shell and Compose read all of this as the name of one variable.
+pub(crate) fn is_variable_name(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|character| character.is_ascii_alphanumeric() || character == '_')
+}

@@ -1,0 +1,154 @@
+//! Applies a series of exports, beginning with one of release 81ac2068, by running the steps that each prints.
+//!
+//! The controllers for workloads, volumes and garbage collection run, so pods and claims come and go as in a cluster.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+use topology_tests::binary::run;
+use topology_tests::deployed::{Process, items, text};
+use topology_tests::{poll, project};
+
+use super::super::upgrades::{CHANGES, KUBERNETES, documents, edit, released, steps};
+use super::{ApiServer, printed, references_resolve};
+
+const KINDS: &str = "deployments,statefulsets,services,pdb,scaledobjects,triggerauthentications,kafkatopics,kafkausers";
+/// The steps also call `topology`, and no Kafka cluster exists here.
+const NO_KAFKA: &str = "topology() { :; }";
+
+#[test]
+fn every_export_replaces_the_previous_one_through_its_steps() {
+    let tools =
+        std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
+    let mut server = ApiServer::start(tools.into());
+    server.install_crds();
+    server.start_controllers();
+    let project = server.directory.path().to_owned();
+    project::copy(released().path(), &project);
+    let header = fs::read_to_string(project.join("kubernetes/services.yaml")).expect("it exists");
+    let setup: Vec<&str> = header.lines().filter_map(|line| line.strip_prefix("#   ")).collect();
+    server.run(&format!("{}\nkubectl apply -f kubernetes", setup.join("\n")));
+    let database = server.bound_claim("state-shop-web-0")["spec"]["volumeName"].clone();
+    server.bound_claim("state-shop-count-0");
+
+    for (change, replacements) in CHANGES {
+        edit(&project, replacements);
+        let steps = steps(&run(&project, &KUBERNETES).expect_code(0).stderr);
+        if ["stateful", "on disk", "another class"].contains(&change) {
+            let (_, errors) = printed(&mut server.shell("! kubectl apply -k kubernetes --dry-run=server"));
+            assert!(errors.contains("is invalid"), "{change} needs its steps: {errors}");
+        }
+        server.run(&format!("{NO_KAFKA}\n{}", if steps.is_empty() { "kubectl apply -k kubernetes" } else { &steps }));
+        server.assert_matches(&project.join("kubernetes"), change);
+        let claim = |name| server.bound_claim(name)["spec"].clone();
+        match change {
+            "on disk" => assert_eq!(claim("state-shop-count-0")["resources"]["requests"]["storage"], "20Gi"),
+            "another class" => assert_eq!(claim("state-shop-count-0")["storageClassName"], "fast"),
+            "a larger database" => assert_eq!(claim("state-shop-web-0")["resources"]["requests"]["storage"], "8Gi"),
+            "renamed services" => assert_eq!(claim("state-shop-site-0")["volumeName"], database),
+            _ => {}
+        }
+    }
+
+    // Without the previous export, the command in the header removes the old workload.
+    edit(&project, &[("  pick:\n", "  choose:\n    was: pick\n")]);
+    let export = run(&project, &KUBERNETES[..4]).expect_code(0).stdout;
+    server.write("export.yaml", &export);
+    let prune = export.lines().find(|line| line.contains("--prune")).expect("the header has it");
+    server.run(&format!("kubectl apply -f export.yaml\n{}", prune[1..].replace("<FILE>", "export.yaml")));
+    let workloads = server.get("deployments,statefulsets -n shop");
+    let names: Vec<&str> =
+        items(&workloads["items"]).iter().map(|workload| text(&workload["metadata"]["name"])).collect();
+    assert_eq!(names, ["shop-choose", "shop-count", "shop-site"]);
+}
+
+impl ApiServer {
+    /// Starts the controllers, and provides namespaces, volumes and the Secrets that Strimzi would create.
+    fn start_controllers(&mut self) {
+        let script = "exec kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false \
+            --pvclaimbinder-sync-period 1s --flex-volume-plugin-dir plugins --controllers \
+            garbagecollector,deployment,replicaset,statefulset,serviceaccount,persistentvolume-binder,pvc-protection";
+        self.processes.insert(0, Process::spawn(&mut self.shell(script), 0));
+        let object = |kind: &str, metadata: Value| json!({ "apiVersion": "v1", "kind": kind, "metadata": metadata });
+        let mut objects = Vec::from(["shop", "kafka"].map(|name| object("Namespace", json!({ "name": name }))));
+        for user in ["web", "site", "pick", "count", "log", "audit"] {
+            let mut secret = object("Secret", json!({ "name": format!("shop-{user}"), "namespace": "kafka" }));
+            secret["stringData"] = json!({ "password": user });
+            objects.push(secret);
+        }
+        for class in ["standard", "fast"] {
+            let is_default =
+                json!({ "storageclass.kubernetes.io/is-default-class": (class == "standard").to_string() });
+            objects.push(json!({
+                "apiVersion": "storage.k8s.io/v1",
+                "kind": "StorageClass",
+                "metadata": { "name": class, "annotations": is_default },
+                "provisioner": "kubernetes.io/no-provisioner",
+                "allowVolumeExpansion": true,
+            }));
+            objects.extend((0..5).map(|number| {
+                let mut volume = object("PersistentVolume", json!({ "name": format!("{class}-{number}") }));
+                volume["spec"] = json!({
+                    "storageClassName": class,
+                    "capacity": { "storage": "100Gi" },
+                    "accessModes": ["ReadWriteOnce"],
+                    "csi": { "driver": "example.com", "volumeHandle": format!("{class}-{number}") },
+                });
+                volume
+            }));
+        }
+        self.write("cluster.json", &json!({ "apiVersion": "v1", "kind": "List", "items": objects }).to_string());
+        self.run("kubectl create -f cluster.json");
+    }
+
+    fn run(&self, script: &str) {
+        printed(&mut self.shell(script));
+    }
+
+    fn get(&self, arguments: &str) -> Value {
+        let (json, _) = printed(&mut self.shell(&format!("kubectl get {arguments} --ignore-not-found -o json")));
+        serde_json::from_str(&json).unwrap_or_default()
+    }
+
+    fn bound_claim(&self, name: &str) -> Value {
+        poll::until("the claim is bound", 60, || {
+            let claim = self.get(&format!("pvc {name} -n shop"));
+            if claim["status"]["phase"] == "Bound" {
+                Ok(claim)
+            } else {
+                Err(format!("{claim}\n{}", self.processes[0].log()))
+            }
+        })
+    }
+
+    /// The cluster has the exported resources and no others, with their immutable fields and their Secrets.
+    fn assert_matches(&self, directory: &Path, change: &str) {
+        let kustomization = fs::read_to_string(directory.join("kustomization.yaml")).expect("it is exported");
+        let files = kustomization.lines().filter_map(|line| line.strip_prefix("  - "));
+        let exported: Vec<Value> = files.flat_map(|name| documents(&directory.join(name))).collect();
+        let live = self.get(&format!("{KINDS},secrets --all-namespaces"));
+        let (secrets, live): (Vec<Value>, Vec<Value>) =
+            items(&live["items"]).iter().cloned().partition(|object| object["kind"] == "Secret");
+        let summary = |objects: &[Value]| -> BTreeSet<String> {
+            let own = objects.iter().filter(|object| object["metadata"]["namespace"] != "default");
+            own.map(|object| {
+                let (spec, claim) = (&object["spec"], &object["spec"]["volumeClaimTemplates"][0]["spec"]);
+                let state = json!([claim["resources"], claim["storageClassName"], spec["clusterIP"] == "None"]);
+                format!("{} {} {state}", object["kind"], object["metadata"]["name"])
+            })
+            .collect()
+        };
+        assert_eq!(summary(&live), summary(&exported), "{change}");
+        let secrets: Vec<Value> =
+            secrets.into_iter().filter(|secret| secret["metadata"]["namespace"] == "shop").collect();
+        references_resolve(&exported, &secrets);
+        if change == "renamed services" {
+            assert!(
+                secrets.iter().any(|secret| secret["metadata"]["name"] == "shop-audit"),
+                "Strimzi's Secret is copied"
+            );
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Reads an export as the tools that deploy it do.
+//!
+//! YAML is read by libyaml, or by kubectl and Compose; units by systemd; scripts and the commands in comments by a shell. What
+//! those tools expand only when a process starts is modelled here.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+use topology_tests::deployed::text;
+
+use super::super::printed;
+
+/// Shell functions that print their arguments instead of running the programs.
+const STUBS: &str = r#"show() { printf '%s\0' "$@"; }
+kubectl() { show "$@"; }; cp() { show "$@"; }; openssl() { :; }
+kafka() { [ "$3" = --list ] || show "$@"; }"#;
+
+pub(super) struct Readers {
+    /// The directory with kubectl and Compose, if they are to be used.
+    pub(super) tools: Option<PathBuf>,
+}
+
+impl Readers {
+    /// The content of an export that was printed, or written below `folder`.
+    pub(super) fn read(&self, format: &str, stdout: &str, folder: &Path) -> Value {
+        match format {
+            "kubernetes" => self.kubernetes(stdout, folder),
+            "compose" => self.compose(stdout, folder),
+            "systemd" => systemd(&folder.join("units")),
+            "dockerfile" => dockerfile(folder),
+            _ => {
+                let mut document: Value = serde_yaml::from_str(stdout).expect("it is YAML");
+                // OAuth scopes are separated by whitespace.
+                let scheme = &mut document["components"]["securitySchemes"]["oidc-oauth2"];
+                (scheme["scopes"], scheme["flows"]["clientCredentials"]["availableScopes"]) =
+                    (Value::Null, Value::Null);
+                document
+            }
+        }
+    }
+
+    /// The JSON documents that one of the tools prints. It has no cluster and no daemon.
+    fn tool(&self, words: &[&str], file: &str, folder: &Path) -> Option<Vec<Value>> {
+        let mut command = Command::new(self.tools.as_ref()?.join("bin").join(words[0]));
+        fs::write(folder.join("input.yaml"), file).expect("it is writable");
+        let required = file.split("${").filter_map(|rest| rest.split_once(":?")).map(|(name, _)| (name, "/value"));
+        command.args(&words[1..]).current_dir(folder).env_clear().env("HOME", folder).envs(required);
+        let (json, _) = printed(command.env("DOCKER_HOST", format!("unix://{}/none", folder.display())));
+        Some(
+            serde_json::Deserializer::from_str(&json)
+                .into_iter()
+                .map(|document| document.expect("it is JSON"))
+                .collect(),
+        )
+    }
+
+    fn kubernetes(&self, export: &str, folder: &Path) -> Value {
+        let hash = export.split_once("name: shop-schemas-").map(|(_, rest)| &rest[..8]);
+        let export = hash.map_or(export.to_owned(), |hash| export.replace(hash, "hash"));
+        let words = ["kubectl", "patch", "--local", "-f", "input.yaml", "--type", "merge", "-p", "{}", "-o", "json"];
+        let mut documents = self.tool(&words, &export, folder).unwrap_or_else(|| {
+            export.split("\n---\n").map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+        });
+        for variables in documents.iter_mut().filter_map(|one| one.pointer_mut("/spec/template/spec/containers/0/env"))
+        {
+            expand(variables, &|next| next == '(');
+        }
+        let commands =
+            export.lines().filter_map(|line| line.strip_prefix("#   ")).filter(|line| line.contains(" create "));
+        json!({ "documents": documents, "setup": shell(&commands.collect::<Vec<_>>().join("\n"), folder) })
+    }
+
+    fn compose(&self, export: &str, folder: &Path) -> Value {
+        let export: String =
+            export.split_inclusive('\n').filter(|line| !line.contains("topology.content-hash")).collect();
+        let export = export.replace("    labels:\n", "").replace("source: \"./~", "source: \"~");
+        let words = ["docker-compose", "-f", "input.yaml", "config", "--no-path-resolution", "--format", "json"];
+        let loaded = self.tool(&words, &export, folder).map(|mut documents| documents.remove(0));
+        let mut document = loaded.unwrap_or_else(|| serde_yaml::from_str(&export).expect("it is YAML"));
+        expand(&mut document, &|_| true);
+        if let Some(script) = document.pointer_mut("/configs/topics/content") {
+            *script = shell(&text(script).replace("/opt/kafka/bin/kafka-topics.sh", "kafka"), folder);
+        }
+        document
+    }
+}
+
+/// Replaces `$$` with `$` in all strings, and marks each other `$` that precedes a character for which `is_reference` holds.
+fn expand(value: &mut Value, is_reference: &dyn Fn(char) -> bool) {
+    match value {
+        Value::String(text) => {
+            let mark = |(index, piece): (usize, &str)| match index {
+                0 => piece.to_owned(),
+                _ if piece.starts_with(is_reference) => format!("<expanded>{piece}"),
+                _ => format!("${piece}"),
+            };
+            let marked = text.split("$$").map(|part| part.split('$').enumerate().map(mark).collect::<String>());
+            *text = marked.collect::<Vec<_>>().join("$");
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| expand(item, is_reference)),
+        Value::Object(entries) => entries.values_mut().for_each(|item| expand(item, is_reference)),
+        _ => {}
+    }
+}
+
+/// The set of the arguments that the commands of a script get.
+fn shell(script: &str, folder: &Path) -> Value {
+    let (output, errors) = printed(Command::new("sh").args(["-ec", &format!("{STUBS}\n{script}")]).current_dir(folder));
+    assert_eq!(errors, "", "{script}");
+    output.split('\0').map(|word| (word, true)).collect()
+}
+
+/// The settings of each unit, from the dump that systemd prints at its debug level.
+fn systemd(directory: &Path) -> Value {
+    let units = ["shop-web.service", "shop-ledger.service"].map(|name| directory.join(name));
+    let mut command = Command::new("systemd-analyze");
+    let output = command.args(["verify", "--man=no"]).args(units).env("SYSTEMD_LOG_LEVEL", "debug").output();
+    let dump = String::from_utf8(output.expect("it is installed").stdout).expect("it is UTF-8");
+    let setting = |line: &str| {
+        let (key, value) = line.trim_start_matches('\t').split_once(':')?;
+        let value = value.strip_prefix(' ').unwrap_or(value);
+        Some(match key {
+            "Command Line" => json!({ key: arguments(value) }),
+            "Environment" => value.split_once('=').into_iter().collect(),
+            "Description" | "EnvironmentFile" | "WorkingDirectory" | "Wants" if !value.contains("origin-") => {
+                json!({ key: value })
+            }
+            _ if key.starts_with("-> Exec") => json!(key),
+            _ => return None,
+        })
+    };
+    let settings: Vec<Value> = dump.split("\n\t").filter_map(setting).collect();
+    assert_eq!(settings.iter().filter(|setting| setting.get("Command Line").is_some()).count(), 2, "{dump}");
+    settings.into()
+}
+
+/// The words of a command line in a dump, which has C escapes within double quotes.
+fn arguments(line: &str) -> Value {
+    let (mut words, mut bytes, mut is_quoted) = (vec![Vec::new()], line.bytes(), false);
+    while let Some(byte) = bytes.next() {
+        let byte = match byte {
+            b'"' => {
+                is_quoted = !is_quoted;
+                continue;
+            }
+            b' ' if !is_quoted => {
+                words.push(Vec::new());
+                continue;
+            }
+            b'\\' => match bytes.next().expect("an escape is complete") {
+                b'n' => b'\n',
+                b'r' => b'\r',
+                b't' => b'\t',
+                first @ b'0'..=b'3' => {
+                    bytes.by_ref().take(2).fold(first - b'0', |code, digit| code * 8 + (digit - b'0'))
+                }
+                other => other,
+            },
+            other => other,
+        };
+        words.last_mut().expect("there is one").push(byte);
+    }
+    let mut words: Vec<Value> =
+        words.into_iter().map(|word| String::from_utf8(word).expect("it is UTF-8").into()).collect();
+    // systemd expands no variable in the program.
+    words.iter_mut().skip(1).for_each(|word| expand(word, &|_| true));
+    words.into()
+}
+
+/// The instructions of the console's Dockerfile, the files that it copies, and the length of its ignore file.
+fn dockerfile(folder: &Path) -> Value {
+    let read = |name: &str| fs::read_to_string(folder.join(name)).expect("it is exported");
+    let file = read("console.Dockerfile").replace("\\\n", "");
+    let instructions: Vec<&str> = file.lines().filter_map(|line| line.split(' ').next()).collect();
+    let copy = file.lines().find_map(|line| line.split_once("cd /context && ")).expect("it copies the project").1;
+    json!([instructions, shell(copy, folder), read("console.Dockerfile.dockerignore").split(['\n', '\r']).count()])
+}

@@ -1,0 +1,185 @@
+//! The steps that `export` prints for the way from one export to the next.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use tempfile::TempDir;
+use topology_tests::binary::{repository, run};
+use topology_tests::project;
+
+use super::deployments::find;
+
+const HEADING: &str = "warning: to upgrade from the previous export";
+
+pub(super) const KUBERNETES: [&str; 6] = ["export", "kubernetes", "--namespace", "shop", "-o", "kubernetes"];
+const COMPOSE: [&str; 6] = ["export", "compose", "--env", "local", "-o", "compose"];
+const SYSTEMD: [&str; 4] = ["export", "systemd", "-o", "systemd"];
+
+/// Successive changes of the manifest in [`released`], each with its replacements.
+pub(super) const CHANGES: [(&str, &[(&str, &str)]); 12] = [
+    ("only the release", &[]),
+    ("a harmless change", &[("ports: { api: 3000 }", "ports: { api: 3001 }")]),
+    ("stateful", &[("filter: \"true\"", "dedupe: 10m")]),
+    ("stateless", &[("dedupe: 10m", "filter: \"true\"")]),
+    ("on disk", &[("store: memory", "store: disk")]),
+    ("another class", &[("store: disk", "store: disk\n    kubernetes: { volume: { class: fast } }")]),
+    ("a larger database", &[("outbox: sqlite", "outbox: sqlite, kubernetes: { volume: { size: 8Gi } }")]),
+    ("renamed services", &[("  web: {", "  site: { was: web,"), ("  log: {", "  audit: { was: log,")]),
+    ("a new secret", &[("api_key: { type: secret }", "api_key: { type: secret }, salt: { type: secret }")]),
+    ("more partitions", &[("picked: { key", "picked: { partitions: 8, key")]),
+    (
+        "a renamed topic",
+        &[
+            ("  clicks: { key", "  views: { was: clicks, key"),
+            ("[clicks]", "[views]"),
+            ("source: clicks", "source: views"),
+        ],
+    ),
+    (
+        "removed services and topics",
+        &[
+            ("was: clicks, ", ""),
+            ("consumers:\n  audit", "# audit"),
+            ("  totals: {", "  # totals: {"),
+            ("count: { from: rows, aggregate: count(), into: long }", "count: { from: rows, filter: \"true\" }"),
+            ("sink: totals", "sink: views"),
+            ("source: picked", "source: other"),
+            ("  picked: {", "  other: { key: string, value: string }\n  picked: {"),
+            ("    store: disk\n", ""),
+        ],
+    ),
+];
+
+/// A project with the exports that release 81ac2068 wrote for it.
+pub(super) fn released() -> TempDir {
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
+    project::copy(&repository().join("tests/fixtures/released/81ac2068/export"), folder.path());
+    folder
+}
+
+pub(super) fn edit(folder: &Path, replacements: &[(&str, &str)]) {
+    for (old, new) in replacements {
+        project::edit(&folder.join("topology.yaml"), old, new);
+    }
+}
+
+/// The shell script in what an export has reported; empty if the upgrade needs no steps.
+pub(super) fn steps(stderr: &str) -> String {
+    let lines = stderr.lines().skip_while(|line| !line.starts_with(HEADING)).skip(1);
+    lines.map_while(|line| line.strip_prefix("    ")).map(|line| format!("{line}\n")).collect()
+}
+
+pub(super) fn documents(file: &Path) -> Vec<Value> {
+    let text = fs::read_to_string(file).expect("it is exported");
+    text.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+}
+
+fn reported(folder: &Path, words: &[&str]) -> String {
+    run(folder, &[words, &["--quiet"]].concat()).expect_code(0).stderr
+}
+
+/// What an export reports after each change. A second export of the same manifest needs no steps.
+fn history(words: &[&str]) -> String {
+    let folder = released();
+    let report = |(name, replacements): (&str, &[(&str, &str)])| {
+        edit(folder.path(), replacements);
+        let report = reported(folder.path(), words);
+        let removals = report.lines().filter_map(|line| line.strip_prefix("    sudo rm -f "));
+        for path in removals.flat_map(|paths| paths.split(' ')).filter(|path| !path.starts_with('/')) {
+            fs::remove_file(folder.path().join(path)).expect("the steps name files that exist");
+        }
+        assert_eq!(steps(&reported(folder.path(), words)), "", "{name}");
+        format!("== {name}\n{report}")
+    };
+    CHANGES.map(report).join("\n")
+}
+
+#[test]
+fn kubernetes_upgrades_have_exact_steps() {
+    insta::assert_snapshot!(history(&KUBERNETES));
+}
+
+#[test]
+fn compose_upgrades_have_exact_steps() {
+    insta::assert_snapshot!(history(&COMPOSE));
+}
+
+#[test]
+fn systemd_upgrades_have_exact_steps() {
+    insta::assert_snapshot!(history(&SYSTEMD));
+}
+
+#[test]
+fn a_printed_export_is_compared_with_previous_and_reports_renames_without_it() {
+    for (words, stop) in [
+        (&KUBERNETES[..4], "delete deployment,statefulset shop-log"),
+        (&COMPOSE[..4], "compose -p shop stop log"),
+        (&SYSTEMD[..2], "disable --now shop-log.service"),
+    ] {
+        let folder = released();
+        let printed = run(folder.path(), words).expect_code(0).stdout;
+        fs::write(folder.path().join("deployed"), printed).expect("it is writable");
+        edit(folder.path(), &[CHANGES[7].1, CHANGES[10].1].concat());
+        let alone = reported(folder.path(), words);
+        assert!(alone.contains(stop) && alone.contains("move its SQLite database"), "{alone}");
+        assert!(alone.contains("topic `views` was `clicks`") && alone.contains("topology apply --env"), "{alone}");
+        for previous in ["deployed", words[1]] {
+            let steps = steps(&reported(folder.path(), &[words, &["--previous", previous]].concat()));
+            assert!(steps.contains("SQLite database") && steps.contains("log"), "{previous}: {steps}");
+        }
+        assert!(run(folder.path(), &[words, &["--previous", "missing"]].concat()).expect_code(2).stdout.is_empty());
+        let foreign = reported(folder.path(), &[words, &["--previous", "topology.yaml"]].concat());
+        assert!(foreign.contains("no export of this topology"), "{foreign}");
+    }
+}
+
+#[test]
+fn internal_topics_keep_their_partitions_and_declared_ones_cannot_lose_any() {
+    let folder = released();
+    let keyed = "keyed: { from: rows, key_by: event }\n      count: { from: keyed,";
+    edit(folder.path(), &[("count: { from: rows,", keyed)]);
+    reported(folder.path(), &KUBERNETES);
+    edit(
+        folder.path(),
+        &[("picked: { key", "picked: { partitions: 8, key"), ("clicks: { key", "clicks: { partitions: 2, key")],
+    );
+    let report = reported(folder.path(), &KUBERNETES);
+    assert!(report.contains("topic `clicks` has 4 partitions") && !report.contains("repartition count"), "{report}");
+    let topics = documents(&folder.path().join("kubernetes/topics.yaml"));
+    let partitions = |name| &find(&topics, "KafkaTopic", name)["spec"]["partitions"];
+    assert_eq!([partitions("picked"), partitions("shop-count-count-changelog")], [8, 4]);
+}
+
+#[test]
+fn another_namespace_is_a_move_unless_it_is_another_environment() {
+    let folder = released();
+    let export =
+        |words: &[&str]| reported(folder.path(), &[&["export", "kubernetes", "-o", "kubernetes"], words].concat());
+    let moved = steps(&export(&["--namespace", "sales"]));
+    for command in
+        ["delete deployment shop-log --ignore-not-found -n shop", "-n sales create secret", "create -f - -n sales"]
+    {
+        assert!(moved.contains(command), "{command}: {moved}");
+    }
+    let other = export(&["--namespace", "test", "--env", "local"]);
+    assert!(other.contains("environment `prod` in another namespace") && !other.contains("kubectl delete"), "{other}");
+}
+
+#[test]
+fn damaged_and_foreign_files_cause_no_deletion() {
+    let folder = released();
+    let write =
+        |name: &str, text: &str| fs::write(folder.path().join("kubernetes").join(name), text).expect("it is writable");
+    write("network.yaml", "apiVersion: apps/v1\nkind: Deployment\nmetadata: { name: postgres }\n");
+    write("scaling.yaml", "<<<<<<< HEAD\na: [\n");
+    write("kustomization.yaml", "resources: [services.yaml, network.yaml]\n");
+    let report = reported(folder.path(), &KUBERNETES);
+    assert!(report.contains("`scaling.yaml` of the previous export is not valid YAML"), "{report}");
+    assert!(
+        report.contains("does not list topics.yaml, users.yaml, scaling.yaml") && !report.contains("postgres"),
+        "{report}"
+    );
+    let own = fs::read_to_string(folder.path().join("kubernetes/kustomization.yaml")).expect("it exists");
+    assert_eq!(own, "resources: [services.yaml, network.yaml]\n");
+}
