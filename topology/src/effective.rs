@@ -149,6 +149,8 @@ impl Builder<'_> {
         }
         let prefix = self.environment.overrides.namespace.prefix.as_ref();
         values.extend(prefix.map(|prefix| self.setting("prefix", prefix.value.as_str(), at(prefix.location))));
+        let defaults = self.environment.kubernetes.entries();
+        values.extend(defaults.map(|(key, text)| self.setting(&key, scalar(&text.value), at(text.location))));
         values.push(match registry {
             Registry::Local => self.setting("registry", "local", at(*declared)),
             Registry::Absent => self.setting("registry", "none", at(*declared)),

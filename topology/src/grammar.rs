@@ -9,6 +9,7 @@ pub(crate) mod access;
 pub(crate) mod delegation;
 pub(crate) mod environment;
 pub(crate) mod internal;
+pub(crate) mod kubernetes;
 pub(crate) mod policy;
 pub(crate) mod schema;
 pub(crate) mod service;

@@ -1,6 +1,7 @@
 //! The keys of `environments`.
 
 use super::internal::INTERNAL_TOPICS_KEY;
+use super::kubernetes::KUBERNETES_KEY;
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
 use super::workload::{PORTS, RESOURCES_KEY};
@@ -44,6 +45,7 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
             Type::Map(MapKey::Reference(Symbol::Service), &TEXT_MAP),
             "Values for the settings of services, by service. They may contain `${VARIABLE}`.",
         ),
+        KUBERNETES_KEY,
         ALLOW,
     ],
     later: &["set", "include"],
@@ -77,6 +79,7 @@ pub(crate) const SERVICE_OVERRIDE: Shape = Shape {
         IMAGE,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         key("settings", TEXT_MAP, "Values for the service's settings. They may contain `${VARIABLE}`."),
     ],
     later: &[],

@@ -2,6 +2,7 @@
 
 use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
+use super::kubernetes::KUBERNETES_KEY;
 use super::stage::STAGE;
 use super::test::TEST;
 use super::topic::PAYLOAD;
@@ -61,6 +62,7 @@ pub(crate) const PRODUCER: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         COMMAND,
         IMAGE,
         READY,
@@ -91,6 +93,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         ON_ERROR_KEY,
         INTERNAL_TOPICS_KEY,
         COMMAND,
@@ -118,6 +121,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         ON_ERROR_KEY,
         INTERNAL_TOPICS_KEY,
         FUNCTIONS,
@@ -169,6 +173,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
         SETTINGS,
         PORTS,
         RESOURCES_KEY,
+        KUBERNETES_KEY,
         ON_ERROR_KEY,
         INTERNAL_TOPICS_KEY,
         TESTS,
