@@ -338,7 +338,15 @@ fn dates_and_times_read_what_they_print() {
 #[test]
 fn a_timestamp_reads_what_others_print() {
     let expected = Ok(TimestampMillis(1_700_000_000_500));
-    for text in ["2023-11-14T22:13:20.5Z", "2023-11-14t23:13:20.500000+01:00", "2023-11-14 16:43:20.50-05:30"] {
+    for text in [
+        "2023-11-14T22:13:20.5Z",
+        "2023-11-14t23:13:20.500000+01:00",
+        "2023-11-14 16:43:20.50-05:30",
+        "2023-11-14T22:13:20.5+0000",
+        "2023-11-14 16:43:20.5 -0530",
+        "2023-11-14T23:13:20.5+01",
+        "2023-11-14 22:13:20.5 UTC",
+    ] {
         assert_eq!(text.parse(), expected, "{text}");
     }
     for text in [
@@ -351,6 +359,10 @@ fn a_timestamp_reads_what_others_print() {
         "2023-1-14T00:00:00Z",
         "10000-01-01T00:00:00Z",
         "2023-11-14T22:13:20é1:00",
+        "2023-11-14T22:13:20+100",
+        "2023-11-14T22:13:20+0060",
+        "2023-11-14T22:13:20+é1",
+        "2023-11-14T22:13:20+01:00 UTC",
         "+999999999-01-01T00:00:00Z",
         "Z",
         "",
@@ -374,17 +386,29 @@ fn a_duration_reads_iso_8601() {
 fn durations_add_up_their_parts() {
     use duration::ParseDurationError::{Fraction, NoNumber, NoUnit, TooLarge, UnknownUnit};
 
-    for (text, millis) in
-        [("0s", 0), ("200ms", 200), ("1h30m", 5_400_000), (" 1 h 30m ", 5_400_000), ("1w", 604_800_000)]
-    {
+    for (text, millis) in [
+        ("0s", 0),
+        ("200ms", 200),
+        ("1h30m", 5_400_000),
+        (" 1 h 30m ", 5_400_000),
+        ("1w", 604_800_000),
+        ("90 days", 7_776_000_000),
+        ("1 Hour 30 min", 5_400_000),
+        ("1.5d", 129_600_000),
+        ("0.0010s", 1),
+    ] {
         assert_eq!(duration::parse(text), Ok(StdDuration::from_millis(millis)), "{text}");
     }
     for (text, error) in [
         ("", NoNumber),
         ("-1d", NoNumber),
         ("1h30", NoUnit),
-        ("1.5h", Fraction),
-        ("7 days", UnknownUnit("days".to_owned())),
+        ("1.5ms", Fraction),
+        ("0.0001s", Fraction),
+        ("1.5", NoUnit),
+        ("1,5d", UnknownUnit(",".to_owned())),
+        ("1M", UnknownUnit("M".to_owned())),
+        ("7 months", UnknownUnit("months".to_owned())),
         ("9999999999999999d", TooLarge),
     ] {
         assert_eq!(duration::parse(text), Err(error), "{text}");

@@ -39,8 +39,13 @@ pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, Validat
     })
 }
 
-/// Parses RFC 3339, and truncates digits beyond the precision of the type.
+/// Parses RFC 3339 that is no more precise than the type.
 fn parse_time(time: Time, text: &str) -> Option<i64> {
+    units(time, text).filter(|(_, is_exact)| *is_exact).map(|(units, _)| units)
+}
+
+/// A time in the units of its type, and whether they hold all of its digits.
+fn units(time: Time, text: &str) -> Option<(i64, bool)> {
     let (timestamp, nanos_per_unit) = match time {
         Time::Date => (format!("{text}T00:00:00Z"), 86_400_000_000_000),
         Time::TimeMillis => (format!("1970-01-01T{text}Z"), 1_000_000),
@@ -52,7 +57,8 @@ fn parse_time(time: Time, text: &str) -> Option<i64> {
         Time::LocalTimestampMicros => (format!("{text}Z"), 1_000),
         Time::LocalTimestampNanos => (format!("{text}Z"), 1),
     };
-    i64::try_from(moment::nanos(&timestamp)?.div_euclid(nanos_per_unit)).ok()
+    let nanos = moment::nanos(&timestamp)?;
+    Some((i64::try_from(nanos.div_euclid(nanos_per_unit)).ok()?, nanos % nanos_per_unit == 0))
 }
 
 fn describe(problem: &Problem<'_>) -> ValidationError {
@@ -63,6 +69,11 @@ fn describe(problem: &Problem<'_>) -> ValidationError {
         Problem::Value { expected, found, cause } => match (cause, expected) {
             (Cause::Int(number), Node::Primitive { logical: Some(_), .. }) => {
                 wrong("a 32-bit integer", &(*number).into())
+            }
+            (Cause::Type, Node::Primitive { logical: Some(logical @ Logical::Time(time)), .. })
+                if found.as_str().and_then(|text| units(*time, text)).is_some_and(|(_, is_exact)| !is_exact) =>
+            {
+                wrong(&format!("a time that a `{logical}` holds without losing digits"), found)
             }
             (Cause::Type | Cause::Int(_), _) => wrong(&expectation(expected), found),
             (Cause::Bytes, _) => wrong("bytes in base64", found),

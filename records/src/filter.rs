@@ -184,11 +184,14 @@ fn is_equal(left: &Value, right: &Value) -> bool {
     left == right || order(left, right) == Some(Ordering::Equal)
 }
 
-/// Compares numbers numerically, also with a numeric string, because decimals are strings. Compares strings
-/// lexicographically, which is correct for timestamps. Other values are unordered.
+/// Compares numbers numerically, also with a numeric string, because decimals are strings. Compares two timestamps
+/// as instants, and other strings lexicographically. Other values are unordered.
 fn order(left: &Value, right: &Value) -> Option<Ordering> {
     if let Some((left, right)) = texts(left, right) {
-        return Some(left.cmp(right));
+        let instant =
+            |text: &str| if text.as_bytes().get(4) == Some(&b'-') { crate::moment::nanos(text) } else { None };
+        let instants = instant(right).and_then(|right| Some(instant(left)?.cmp(&right)));
+        return Some(instants.unwrap_or_else(|| left.cmp(right)));
     }
     if let (Some(left), Some(right)) = (left.as_i64(), right.as_i64()) {
         return Some(left.cmp(&right));
@@ -229,6 +232,7 @@ mod tests {
             r#"value.items[0].sku == "x""#,
             r#"value.tags contains "new""#,
             r#"timestamp >= "2026-03-01""#,
+            r#"timestamp > "2026-03-01T10:00:00+0100" && timestamp == "2026-03-01T09:30:00Z""#,
             r#"key starts_with "a" && offset != 8"#,
             "value.price < 10",
             "value.note == null",

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use codec::TimestampMillis;
+use codec::logical::time::with_rfc_3339_offset;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -14,9 +15,12 @@ pub fn parse(text: &str) -> Option<i64> {
 
 /// The same in nanoseconds, of a time alone.
 pub(crate) fn nanos(text: &str) -> Option<i128> {
-    // RFC 3339 allows a blank in place of the `T`.
-    let text = text.replacen(' ', "T", 1);
-    OffsetDateTime::parse(&text, &Rfc3339).ok().map(OffsetDateTime::unix_timestamp_nanos)
+    OffsetDateTime::parse(&rfc_3339(text), &Rfc3339).ok().map(OffsetDateTime::unix_timestamp_nanos)
+}
+
+/// A timestamp in the strict notation: with a `T`, and with a colon in its offset.
+pub(crate) fn rfc_3339(text: &str) -> String {
+    with_rfc_3339_offset(text).replacen(' ', "T", 1)
 }
 
 /// The current time minus `distance`.
@@ -38,6 +42,7 @@ mod tests {
     fn a_moment_is_read_as_it_is_written() {
         assert_eq!(parse("1970-01-01T00:00:01.500Z"), Some(1500));
         assert_eq!(parse("1970-01-01 02:00:00+02:00"), Some(0));
+        assert_eq!(parse("1970-01-01 01:00:00 +0100"), Some(0));
         assert_eq!(parse("1970-01-02"), Some(86_400_000));
         assert_eq!(parse("yesterday"), None);
         assert_eq!(text(1500), "1970-01-01T00:00:01.500Z");

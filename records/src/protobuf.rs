@@ -39,14 +39,39 @@ pub(crate) fn message_name(document: &Document, payload: &[u8]) -> Option<String
 /// The payload of a JSON value: the indexes of the message and its encoding.
 pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
     let (descriptor, indexes) = named(document, message)?;
+    let mut strict = value.clone();
+    normalize_timestamps(&descriptor, &mut strict);
     let mut track = serde_path_to_error::Track::new();
-    let tracked = serde_path_to_error::Deserializer::new(value, &mut track);
+    let tracked = serde_path_to_error::Deserializer::new(&strict, &mut track);
     let parsed = DynamicMessage::deserialize(descriptor, tracked);
     let encoded = parsed.map_err(|error| mismatch(&track.path(), value, &error))?;
     let mut payload = Vec::new();
     write_indexes(&indexes, &mut payload);
     payload.extend(prost_reflect::prost::Message::encode_to_vec(&encoded));
     Ok(payload)
+}
+
+/// Rewrites the timestamps in a message, or in a list of them, in the only notation that the JSON mapping accepts.
+fn normalize_timestamps(message: &MessageDescriptor, value: &mut Value) {
+    match value {
+        Value::String(text) if message.full_name() == "google.protobuf.Timestamp" => {
+            *text = crate::moment::rfc_3339(text);
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| normalize_timestamps(message, item)),
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                let field = if message.is_map_entry() {
+                    Some(message.map_entry_value_field())
+                } else {
+                    message.get_field_by_name(name).or_else(|| message.get_field_by_json_name(name))
+                };
+                if let Some(Kind::Message(inner)) = field.map(|field| field.kind()) {
+                    normalize_timestamps(&inner, value);
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// What is wrong, with its place and the value that is there.

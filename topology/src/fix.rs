@@ -3,6 +3,7 @@
 //! A [`Fix`] is a likely correction, which an editor offers for review. Without review, only these are applied:
 //! * a key or an enumerated value that differs from exactly one known word by one typing error, or only in case and separators;
 //! * a declared name or a lint code that differs only in case and separators;
+//! * `true` or `false` for another spelling of it, such as `yes`;
 //! * quotes around an integer, and a character that only looks like a space.
 //!
 //! A fix is skipped if its mapping already has the key, if an alias repeats the value, or if it touches a secret. Fixes in
@@ -72,6 +73,15 @@ pub fn fix(manifest: &str, files: &dyn ProjectFiles) -> io::Result<BTreeMap<Stri
     Ok(fixed)
 }
 
+/// The boolean that a word means in YAML 1.1 and other configuration formats.
+pub(crate) fn boolean(word: &str) -> Option<&'static str> {
+    match word.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "y" | "on" | "1" => Some("true"),
+        "false" | "no" | "n" | "off" | "0" => Some("false"),
+        _ => None,
+    }
+}
+
 /// The safe fixes, in source order and without overlaps.
 fn safe_fixes(project: &Project) -> Vec<Fix> {
     let findings: Vec<_> = project.loaded.diagnostics.iter().filter(|finding| finding.fix.is_some()).collect();
@@ -126,7 +136,7 @@ impl<'t> Judge<'t> {
         let is_certain = match finding.code {
             "manifest::unknown-key" => spelling::is_certain(old, new, &self.vocabulary.keys),
             "manifest::unknown-word" => spelling::is_certain(old, new, &self.vocabulary.words),
-            "manifest::wrong-type" => old == new,
+            "manifest::wrong-type" => old == new || boolean(old) == Some(new.as_str()),
             "allow::unknown-code" => is_same(old, new),
             "reference::unresolved" => is_same(old, new) && !self.has_namesake(new),
             _ => false,

@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::{Cursor, Decode, DecodeError, Encode, encode};
 
-pub use parse::ParseTimeError;
+pub use parse::{ParseTimeError, with_rfc_3339_offset};
 
 macro_rules! newtype {
     ($(#[$doc:meta])* $name:ident($number:ty), $codec:ident) => {

@@ -75,6 +75,11 @@ fn what_does_not_fit_is_told_with_its_place() {
         "`paid_at`: expected a time such as `2026-03-01T09:30:00Z`, found the string \"noon\""
     );
     assert_eq!(
+        wrong(json!({ "paid_at": "2026-03-01T09:30:00.000123+0000" })),
+        "`paid_at`: expected a time that a `timestamp-millis` holds without losing digits, found the string \
+         \"2026-03-01T09:30:00.000123+0000\""
+    );
+    assert_eq!(
         wrong(json!({ "source": true })),
         "`source`: expected a value of one of int, string, shop.Status, found true"
     );

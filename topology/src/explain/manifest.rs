@@ -110,7 +110,7 @@ console: {}
         severity: Severity::Error,
         summary: "A duration or size with a missing or unknown unit.",
         why: "`7` could mean milliseconds or days, so the unit is required.",
-        example: "topics: { clicks: { value: string, retention: 7 days } }\n",
+        example: "topics: { clicks: { value: string, retention: 7 } }\n",
         fix: "topics: { clicks: { value: string, retention: 7d } }\n",
     },
     Rule {

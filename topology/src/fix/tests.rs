@@ -22,6 +22,22 @@ fn certain_fixes_are_applied_until_none_is_left() {
 }
 
 #[test]
+fn other_spellings_of_booleans_are_replaced() {
+    let topic = |value: &str| format!("topics: {{ a: {{ value: int, protected: {value} }} }}");
+    for (written, meant) in [("yes", "true"), ("On", "true"), ("\"true\"", "true"), ("NO", "false"), ("maybe", "maybe")]
+    {
+        assert_eq!(fixed(&topic(written)), topic(meant));
+    }
+    let setting = |value: &str| {
+        format!(
+            "{}\nconsumers: {{ c: {{ topics: [a], settings: {{ s: {{ type: bool, default: {value} }} }} }} }}",
+            topic("true")
+        )
+    };
+    assert_eq!(fixed(&setting("off")), setting("false"));
+}
+
+#[test]
 fn guesses_are_not_applied() {
     for sections in [
         "topics: { a: { value: int } }\nconsumers: { c: { topics: [a], guarantee: at_most_once } }",

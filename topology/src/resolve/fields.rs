@@ -351,6 +351,13 @@ impl<'t> Field<'t> {
             Kind::Scalar(scalar) if scalar.is_plain && matches!(&*scalar.text, "false" | "False" | "FALSE") => {
                 Some(false)
             }
+            Kind::Scalar(scalar) if let Some(meant) = crate::fix::boolean(&scalar.text) => {
+                let what = format!("`{}` of {}", Shortened(self.key_name()), self.subject);
+                let found = if scalar.is_plain { format!("`{}`", scalar.text) } else { "a quoted string".to_owned() };
+                let finding = self.mismatch_finding(&what, "`true` or `false`", &found);
+                findings.push(finding.help(format!("write `{meant}`")).fix(self.location(), meant));
+                None
+            }
             _ => self.mismatch("`true` or `false`", findings),
         }
     }

@@ -49,7 +49,11 @@ fn check_default(kind: SettingKind, text: &str, field: &Field<'_>, findings: &mu
     } else if !kind.takes(text) {
         let finding =
             Diagnostic::error("manifest::wrong-type", format!("`default` of {} is not a {word}", field.subject));
-        findings
-            .push(field.point(finding, format!("not a {word}")).help(format!("write a {word}, or change the `type`")));
+        let finding =
+            field.point(finding, format!("not a {word}")).help(format!("write a {word}, or change the `type`"));
+        findings.push(match crate::fix::boolean(text).filter(|_| kind == SettingKind::Bool) {
+            Some(meant) => finding.fix(field.location(), meant),
+            None => finding,
+        });
     }
 }

@@ -273,10 +273,13 @@ fn durations_and_sizes_have_units() {
     assert_eq!(unit::duration(""), Err(UnitError::NoNumber));
     assert_eq!(unit::duration("-1d"), Err(UnitError::NoNumber));
     assert_eq!(unit::duration("7"), Err(UnitError::NoUnit));
-    assert_eq!(unit::duration("1.5h"), Err(UnitError::Fraction("1h30m")));
-    assert_eq!(unit::bytes("1.5MB"), Err(UnitError::Fraction("1500kB")));
-    assert_eq!(unit::rate("1.5/s"), Err(UnitError::Fraction("90/m")));
-    assert_eq!(unit::duration("7 days"), Err(UnitError::UnknownUnit("days".to_owned())));
+    assert_eq!(unit::duration("1.5 hours"), Ok(Duration::from_mins(90)));
+    assert_eq!(unit::duration("1.5ms"), Err(UnitError::Fraction("milliseconds")));
+    assert_eq!(unit::bytes("1.5MB"), Ok(1_500_000));
+    assert_eq!(unit::bytes("1.1KiB"), Err(UnitError::Fraction("bytes")));
+    assert_eq!(unit::rate("1.5/s"), Ok(1.5));
+    assert_eq!(unit::moment("1970-01-01T01:00:01+0100"), Some(1000));
+    assert_eq!(unit::duration("7 months"), Err(UnitError::UnknownUnit("months".to_owned())));
     assert_eq!(unit::duration("99999999999999999999d"), Err(UnitError::TooLarge));
     assert_eq!(unit::duration("9999999999999999d"), Err(UnitError::TooLarge));
     assert_eq!(unit::bytes("9999999TiB"), Err(UnitError::TooLarge));
@@ -420,7 +423,7 @@ fn snapshots_of_topics() {
         ),
         (
             "retention",
-            "topics: { a: { value: string, retention: 7 }, b: { value: string, retention: 7 days }, c: { value: string, retention: long } }\n",
+            "topics: { a: { value: string, retention: 7 }, b: { value: string, retention: 1 year }, c: { value: string, retention: long } }\n",
         ),
         ("cleanup", "topics: { a: { value: string, cleanup: compacted }, b: { value: string, cleanup: [] } }\n"),
         ("setting twice", "topics: { a: { value: string, retention: 7d, config: { retention.ms: 1000 } } }\n"),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use codec::duration::ParseDurationError;
+use codec::logical::time::with_rfc_3339_offset;
 use thiserror::Error;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -16,8 +17,8 @@ pub(super) enum UnitError {
     /// A number stands alone.
     #[error("has no unit")]
     NoUnit,
-    /// A number has a decimal point. The field is an example that uses whole numbers.
-    #[error("has a fraction; only whole numbers are allowed, as in `{0}`")]
+    /// A fraction does not give a whole number of the smallest unit, which the field names.
+    #[error("is not a whole number of {0}")]
     Fraction(&'static str),
     /// The unit is not one of those that exist.
     #[error("has the unknown unit `{0}`")]
@@ -32,7 +33,7 @@ impl From<ParseDurationError> for UnitError {
         match error {
             ParseDurationError::NoNumber => Self::NoNumber,
             ParseDurationError::NoUnit => Self::NoUnit,
-            ParseDurationError::Fraction => Self::Fraction("1h30m"),
+            ParseDurationError::Fraction => Self::Fraction("milliseconds"),
             ParseDurationError::UnknownUnit(unit) => Self::UnknownUnit(unit),
             ParseDurationError::TooLarge => Self::TooLarge,
         }
@@ -58,29 +59,12 @@ pub(super) fn duration(text: &str) -> Result<Duration, UnitError> {
 
 /// A number of bytes such as `10MiB`; several parts add up. The result fits Kafka's `long`.
 pub(super) fn bytes(text: &str) -> Result<u64, UnitError> {
-    let mut rest = text.trim();
-    let mut total = 0_u64;
-    loop {
-        let (number, after) = leading(rest, |c| c.is_ascii_digit());
-        if number.is_empty() {
-            return Err(UnitError::NoNumber);
-        }
-        let (unit, after) = leading(after.trim_start_matches(' '), |c| !c.is_ascii_digit());
-        let factor = match BYTES.iter().find(|(name, _)| *name == unit.trim_end()) {
-            Some((_, factor)) => *factor,
-            None if unit.is_empty() => return Err(UnitError::NoUnit),
-            None if unit == "." && !after.is_empty() => return Err(UnitError::Fraction("1500kB")),
-            None => return Err(UnitError::UnknownUnit(unit.trim_end().to_owned())),
-        };
-        let number: u64 = number.parse().map_err(|_| UnitError::TooLarge)?;
-        total = number.checked_mul(factor).and_then(|part| total.checked_add(part)).ok_or(UnitError::TooLarge)?;
-        if i64::try_from(total).is_err() {
-            return Err(UnitError::TooLarge);
-        }
-        if after.is_empty() {
-            return Ok(total);
-        }
-        rest = after;
+    let factor = |unit: &str| BYTES.iter().find(|(name, _)| *name == unit).map(|(_, factor)| *factor);
+    match codec::duration::sum_of_parts(text, factor) {
+        Ok(total) if i64::try_from(total).is_ok() => Ok(total),
+        Ok(_) => Err(UnitError::TooLarge),
+        Err(ParseDurationError::Fraction) => Err(UnitError::Fraction("bytes")),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -94,26 +78,22 @@ pub(super) fn whole(text: &str) -> Option<String> {
 
 /// How often something happens, such as `500/s` or `20/m`, in times a second.
 pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
-    let (number, unit) = leading(text.trim(), |c| c.is_ascii_digit());
-    if number.is_empty() {
-        return Err(UnitError::NoNumber);
-    }
+    let (number, unit) = leading(text.trim(), |c| c.is_ascii_digit() || c == '.');
+    let number: f64 = number.parse().map_err(|_| UnitError::NoNumber)?;
     let seconds = match unit.trim_start() {
         "" => return Err(UnitError::NoUnit),
         "/s" => 1.0,
         "/m" => 60.0,
         "/h" => 3600.0,
         "/d" => 86400.0,
-        other if other.starts_with('.') => return Err(UnitError::Fraction("90/m")),
         other => return Err(UnitError::UnknownUnit(other.to_owned())),
     };
-    let number: u32 = number.parse().map_err(|_| UnitError::TooLarge)?;
-    Ok(f64::from(number) / seconds)
+    if number > f64::from(u32::MAX) { Err(UnitError::TooLarge) } else { Ok(number / seconds) }
 }
 
 /// A moment such as `2026-01-01T00:01:30Z`, in milliseconds since 1970.
 pub(super) fn moment(text: &str) -> Option<i64> {
-    let nanos = OffsetDateTime::parse(text, &Rfc3339).ok()?.unix_timestamp_nanos();
+    let nanos = OffsetDateTime::parse(&with_rfc_3339_offset(text), &Rfc3339).ok()?.unix_timestamp_nanos();
     i64::try_from(nanos.div_euclid(1_000_000)).ok()
 }
 

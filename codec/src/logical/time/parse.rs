@@ -3,6 +3,7 @@
 //! A time zone is converted to UTC where the type is an instant, and refused where it has none. Digits beyond the
 //! type's unit are refused too, unless they are zeros: a number that was written is not changed silently.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
@@ -64,7 +65,7 @@ macro_rules! timestamps {
 }
 
 timestamps! {
-    instant, "Reads `2026-12-24T17:30:00Z`, or with an offset such as `+01:00` instead of the `Z`.",
+    instant, "Reads `2026-12-24T17:30:00Z`, or with an offset such as `+01:00` or `+0100` instead of the `Z`.",
     TimestampMillis 1_000
     TimestampMicros 1_000_000
     TimestampNanos 1_000_000_000
@@ -76,7 +77,28 @@ timestamps! {
     LocalTimestampNanos 1_000_000_000
 }
 
+/// Rewrites the other common notations of a timestamp's offset, `+0100`, `+01`, ` +01:00` and ` UTC`, as RFC 3339 has them.
+///
+/// Every parser of timestamps calls this first, so that all accept the same offsets.
+#[doc(hidden)]
+pub fn with_rfc_3339_offset(text: &str) -> Cow<'_, str> {
+    if let Some(time) = text.strip_suffix("UTC") {
+        return format!("{}Z", time.trim_end()).into();
+    }
+    // The signs before the first colon belong to the date.
+    let sign = text.find(':').and_then(|colon| Some(colon + text[colon..].find(['+', '-'])?));
+    let Some((spaced, offset)) = sign.map(|sign| text.split_at(sign)) else { return text.into() };
+    let time = spaced.trim_end();
+    match (offset.len(), offset[1..].bytes().all(|byte| byte.is_ascii_digit())) {
+        (3, true) => format!("{time}{offset}:00").into(),
+        (5, true) => format!("{time}{}:{}", &offset[..3], &offset[3..]).into(),
+        _ if time.len() < spaced.len() => format!("{time}{offset}").into(),
+        _ => text.into(),
+    }
+}
+
 fn instant(text: &str, per_second: i64) -> Result<i64, ParseTimeError> {
+    let text = &*with_rfc_3339_offset(text);
     if let Some(utc) = text.strip_suffix(['Z', 'z']) {
         return local(utc, per_second);
     }

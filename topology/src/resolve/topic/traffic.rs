@@ -56,7 +56,7 @@ fn rate(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
         Err(error) => {
             findings.push(
                 quantity(field, text.value, &error, "not a rate")
-                    .note("A rate is an integer, a `/` and a unit: `s`, `m`, `h` or `d`.")
+                    .note("A rate is a number, a `/` and a unit: `s`, `m`, `h` or `d`.")
                     .help("write a rate such as `500/s` or `20/m`"),
             );
             None
@@ -71,7 +71,7 @@ fn size(field: &Field<'_>, findings: &mut Findings) -> Option<u32> {
         Err(error) => {
             findings.push(
                 quantity(field, text.value, &error, "not a size")
-                    .note("A size is an integer and a unit: `B`, `kB`, `MB`, `KiB` or `MiB`.")
+                    .note("A size is a number and a unit: `B`, `kB`, `MB`, `KiB` or `MiB`.")
                     .help("write a size such as `300B` or `2kB`"),
             );
             return None;
