@@ -25,7 +25,7 @@ pub(crate) mod fields;
 pub(crate) mod made;
 pub(crate) mod head;
 mod topics;
-mod settings;
+pub(crate) mod settings;
 mod parameter;
 mod producer;
 mod outbox;

@@ -8,7 +8,7 @@ use quote::{format_ident, quote};
 use syn::ext::IdentExt as _;
 use syn::parse_quote;
 use topology::Topology;
-use topology::ir::{Consumer, Database, Payload, Processor, Producer, ServiceKind, TopicId};
+use topology::ir::{Consumer, Database, Payload, Processor, Producer, Service, ServiceKind, SettingKind, TopicId};
 
 use super::example::Examples;
 use crate::crates::{ServiceCrates, rust_name, service_crates};
@@ -18,6 +18,7 @@ use crate::render;
 use crate::services::flow::Method;
 use crate::services::head::{output_type, service_type};
 use crate::services::names::{Names, ident};
+use crate::services::settings;
 
 /// The workspace finds its packages by itself, so that a new service needs no change here.
 const WORKSPACE: &str = r#"[workspace]
@@ -51,7 +52,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
             }
             ServiceKind::Processor(node) => (Vec::new(), processor(&names, crates, node)),
             ServiceKind::Consumer(node) => {
-                (vec![Dependency::version("tracing", "0.1", &[])], consumer(&names, crates, node))
+                (vec![Dependency::version("tracing", "0.1", &[])], consumer(&names, crates, service, node))
             }
         };
         files.extend(binary(crates, service.doc.as_deref(), dependencies, main));
@@ -127,7 +128,7 @@ fn enricher(crates: &ServiceCrates, methods: &[Method]) -> syn::File {
     }
 }
 
-fn consumer(names: &Names<'_>, crates: &ServiceCrates, consumer: &Consumer) -> syn::File {
+fn consumer(names: &Names<'_>, crates: &ServiceCrates, service: &Service, consumer: &Consumer) -> syn::File {
     let library = ident(&rust_name(&crates.library));
     let title = format!(" The service `{}`.", crates.service);
     let handler = service_type(&crates.service);
@@ -153,7 +154,15 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, consumer: &Consumer) -> s
     });
     let has_records = topics.iter().any(|topic| names.has_records(*topic));
     let events = has_records.then(|| quote!(events,));
-    let test = topics.iter().find_map(|topic| consumer_test(names, &library, *topic));
+    let test = topics.iter().find_map(|topic| consumer_test(names, &library, service, *topic));
+    let (run, fields) = if service.settings.is_empty() {
+        (quote!(#library::run(Handlers)), quote!(;))
+    } else {
+        let settings = settings::type_name(service);
+        let field =
+            quote!(#[allow(dead_code, reason = "the handlers do not use it yet")] settings: #library::#settings);
+        (quote!(#library::#settings::with(|settings| #library::run(Handlers { settings }))), quote!({ #field }))
+    };
     parse_quote! {
         #![doc = #title]
 
@@ -162,11 +171,11 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, consumer: &Consumer) -> s
         use #library::{#handler, Context, HandlerError, Message, #imported #events};
 
         fn main() -> ExitCode {
-            #library::run(Handlers)
+            #run
         }
 
         /// Logs every record. Replace this with your own logic.
-        struct Handlers;
+        struct Handlers #fields
 
         impl #handler for Handlers {
             #(#methods)*
@@ -177,7 +186,7 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, consumer: &Consumer) -> s
 }
 
 /// A test that hands an example to the handler of a topic; none where that needs more than a line.
-fn consumer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> Option<TokenStream> {
+fn consumer_test(names: &Names<'_>, library: &Ident, service: &Service, topic: TopicId) -> Option<TokenStream> {
     let node = &names.topology[topic];
     if node.tombstones {
         return None;
@@ -193,6 +202,8 @@ fn consumer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> Option<T
     let number = mentions("number").then(|| quote!(let number: u32 = 1;));
     let events = mentions("events ::").then(|| quote!(events,));
     let (constant, name) = (names.constant(topic), format_ident!("handles_{}", names.handler(topic).unraw()));
+    let settings = example_settings(library, service);
+    let fields = settings.as_ref().map(|_| quote!({ settings }));
     Some(quote! {
         #[cfg(test)]
         mod tests {
@@ -204,12 +215,33 @@ fn consumer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> Option<T
             #[test]
             fn #name() {
                 #number
-                let mut harness = Harness::from(#library::consumer(Handlers));
+                #settings
+                let mut harness = Harness::from(#library::consumer(Handlers #fields));
                 let outcome = harness.send(&topics::#constant, #key, #value);
                 assert_eq!(outcome, Outcome::Done);
             }
         }
     })
+}
+
+/// Statements that define `settings`, with the defaults and an example for each required setting; none without settings.
+fn example_settings(library: &Ident, service: &Service) -> Option<TokenStream> {
+    let required = service.settings.iter().filter(|setting| setting.default.is_none()).map(|setting| {
+        let variable = format!("TOPOLOGY_SETTING_{}", setting.name.as_str().to_uppercase());
+        let example = match setting.kind {
+            SettingKind::String | SettingKind::Secret => "example",
+            SettingKind::Int | SettingKind::Float => "1",
+            SettingKind::Bool => "true",
+            SettingKind::Duration => "1s",
+        };
+        quote!(.set(#variable, #example))
+    });
+    let settings = settings::type_name(service);
+    let statements = quote! {
+        let config = #library::embed::Config::new("localhost:9092") #(#required)*;
+        let settings = #library::#settings::from_config(&config).unwrap();
+    };
+    (!service.settings.is_empty()).then_some(statements)
 }
 
 fn producer(names: &Names<'_>, crates: &ServiceCrates, producer: &Producer) -> syn::File {

@@ -61,7 +61,7 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
 }
 
 /// The name of the type.
-pub(super) fn type_name(service: &Service) -> Ident {
+pub(crate) fn type_name(service: &Service) -> Ident {
     ident(if service_type(&service.name) == "Settings" { "OwnSettings" } else { "Settings" })
 }
 
