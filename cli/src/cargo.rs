@@ -15,14 +15,20 @@ use launch::command::{Helper, Stream};
 use launch::proc::identity::RunId;
 use serde_json::Value;
 use topology::Topology;
+use worktree::Files;
 
 use self::progress::Progress;
+use crate::disk;
 use crate::failure::Failure;
 use crate::local::lines::seconds;
 use crate::local::running;
 use crate::plural::counted;
 use crate::project::Project;
 use crate::terminal::Terminal;
+
+/// The files of the workspace that cargo reads or writes, besides the packages and the target directory.
+const CARGO_FILES: [&str; 6] =
+    ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", ".cargo/config", "rust-toolchain.toml", "rust-toolchain"];
 
 /// How to optimise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,13 +73,16 @@ pub(crate) async fn build(
     let mut collected = Messages::default();
     let services = service_crates(topology);
     if !codegen::is_rust_project(topology) {
-        terminal.step("Built", "nothing: no service is generated");
+        terminal.step("Skipped", "the build, because no service is generated");
         return Ok(Built::default());
     }
     if services.is_empty() && !has_packages(&project.root) {
-        terminal.step("Built", "nothing: the manifest has no services");
+        terminal.step("Skipped", "the build, because the manifest has no services");
         return Ok(Built::default());
     }
+    // Cargo follows any link.
+    disk::check_paths(Files::of(&project.root), CARGO_FILES)?;
+    running::check_links(project)?;
     terminal.step("Building", "the services");
     let target = target::prepare(&services, profile, || cargo(&project.root, run)).await?;
     if target.as_ref().is_some_and(|target| target.was_cleaned) {
@@ -113,16 +122,16 @@ pub(crate) async fn build(
 
 /// Whether a person has packages beside those that are generated. Without any, the workspace is an error to cargo.
 fn has_packages(root: &Path) -> bool {
-    std::fs::read_dir(root.join("services")).is_ok_and(|mut packages| packages.next().is_some())
+    Files::of(root).list("services").is_ok_and(|packages| !packages.is_empty())
 }
 
 /// The failure for directories under `services/` that the workspace includes although they are not Rust packages.
 fn non_packages(root: &Path) -> Option<Failure> {
-    let workspace = std::fs::read_to_string(root.join("Cargo.toml")).ok().filter(|text| text.contains("services/*"))?;
+    let workspace = Files::of(root).read_text("Cargo.toml").ok().filter(|text| text.contains("services/*"))?;
     let excluded = codegen::project::rename::excluded(&workspace);
-    let entries = std::fs::read_dir(root.join("services")).ok()?.flatten();
-    let others = entries.filter(|entry| entry.path().is_dir() && !entry.path().join("Cargo.toml").exists());
-    let mut folders: Vec<String> = others.map(|entry| format!("services/{}", entry.file_name().display())).collect();
+    let entries = Files::of(root).list("services").ok()?;
+    let mut folders: Vec<String> = entries.iter().map(|entry| format!("services/{}", entry.name.display())).collect();
+    folders.retain(|folder| root.join(folder).is_dir() && !root.join(folder).join("Cargo.toml").exists());
     folders.retain(|folder| !excluded.contains(folder));
     folders.sort();
     if folders.is_empty() {
@@ -138,7 +147,7 @@ fn non_packages(root: &Path) -> Option<Failure> {
 fn log(project: &Project) -> Option<File> {
     let folder = running::folder(project);
     folder.create().ok()?;
-    File::create(folder.build_log()).ok()
+    folder.files().open_with(folder.build_log(), File::options().write(true).create(true).truncate(true)).ok()
 }
 
 /// Cargo, wherever it is, in the folder of a project.
@@ -183,7 +192,7 @@ impl Messages {
 
     /// Shows why the build failed: errors in expressions at their place in the manifest, others as rustc wrote them.
     fn explain(&self, project: &Project, topology: &Topology, terminal: Terminal, ended: &str) -> Failure {
-        let read = |path: &str| std::fs::read_to_string(project.root.join(path)).ok();
+        let read = |path: &str| Files::of(&project.root).read_text(path).ok();
         let located = codegen::locate::compiler_diagnostics(topology, &self.compiler, &read);
         terminal.findings(&project.sources, &located.diagnostics);
         for rendered in &located.others {

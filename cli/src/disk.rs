@@ -1,16 +1,18 @@
 //! Generated files on disk: writes what changed, removes what is left over, never touches what a person owns.
 
 use std::collections::BTreeSet;
-use std::fs::Permissions;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use codegen::{File, Ownership};
+use worktree::{Entry, Files, Refusal};
 
 use crate::failure::Failure;
 
 /// The folder that the generator owns.
 const GENERATED: &str = "generated";
+/// The file that marks that folder as the generator's.
+const LOCK: &str = "topology.lock";
 
 /// What writing did.
 #[derive(Debug, Default)]
@@ -23,8 +25,45 @@ pub(crate) struct Written {
     pub(crate) unchanged: usize,
 }
 
+/// Fails if a symbolic link is in the way of writing `files`, or of removing what is left over in `generated/`.
+pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
+    check_generated(root)?;
+    check_paths(Files::of(root), files.iter().map(|file| &file.path))
+}
+
+fn check_generated(root: &Path) -> Result<(), Failure> {
+    Files::of(root).check_owned(GENERATED, LOCK).map_err(|error| refused(&error))
+}
+
+/// Fails if a symbolic link is in the way of one of these paths. Call it before the first of them is written.
+pub(crate) fn check_paths(files: Files<'_>, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<(), Failure> {
+    paths.into_iter().try_for_each(|path| files.resolve(path).map(drop)).map_err(|error| refused(&error))
+}
+
+fn refused(error: &io::Error) -> Failure {
+    let failure = if Refusal::is(error) {
+        Failure::findings("a symbolic link cannot be followed; nothing was changed")
+    } else {
+        Failure::world("a path could not be resolved; nothing was changed")
+    };
+    failure.because(error)
+}
+
 /// Makes the project's folder hold `files`, and adds to what was `written`. A file is replaced whole or not at all.
-pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result<Written, Failure> {
+pub(crate) fn write(root: &Path, files: &[File], written: Written) -> Result<Written, Failure> {
+    check_generated(root)?;
+    let mut written = add(root, files, written)?;
+    let kept: BTreeSet<&str> = files.iter().map(|file| file.path.as_str()).collect();
+    for path in generated_files(root, files)?.into_iter().filter(|path| !kept.contains(path.as_str())) {
+        remove(root, &path, GENERATED)?;
+        written.removed.push(path);
+    }
+    Ok(written)
+}
+
+/// Like [`write()`], but removes nothing.
+pub(crate) fn add(root: &Path, files: &[File], mut written: Written) -> Result<Written, Failure> {
+    check_paths(Files::of(root), files.iter().map(|file| &file.path))?;
     for file in files {
         let path = root.join(&file.path);
         let old = read(&path)?;
@@ -40,17 +79,12 @@ pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result
             }
         }
     }
-    let kept: BTreeSet<&str> = files.iter().map(|file| file.path.as_str()).collect();
-    for path in generated_files(root)?.into_iter().filter(|path| !kept.contains(path.as_str())) {
-        remove(root, &path, GENERATED)?;
-        written.removed.push(path);
-    }
     Ok(written)
 }
 
 /// The text of a file; `None` if there is none.
 pub(crate) fn read(path: &Path) -> Result<Option<String>, Failure> {
-    match std::fs::read(path) {
+    match Files::NAMED.read(path) {
         // What is not UTF-8 was not written by the generator, so it differs from everything that is.
         Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -63,40 +97,43 @@ fn has_code(path: &Path) -> bool {
     let is_source = |path: &Path| path.extension().is_some_and(|extension| extension == "rs");
     let mut folders: Vec<PathBuf> = path.parent().filter(|_| is_source(path)).map(Path::to_owned).into_iter().collect();
     while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
-            match entry.file_type() {
-                Ok(kind) if kind.is_dir() => folders.push(entry.path()),
-                _ if is_source(&entry.path()) => return true,
-                _ => {}
+        for Entry { name, kind } in Files::NAMED.list(&folder).unwrap_or_default() {
+            if kind.is_dir() {
+                folders.push(folder.join(name));
+            } else if is_source(Path::new(&name)) {
+                return true;
             }
         }
     }
     false
 }
 
-/// Every file under `generated/`, as paths from `root`, sorted.
-pub(crate) fn generated_files(root: &Path) -> Result<Vec<String>, Failure> {
-    files(root, GENERATED)
+/// Every file under `generated/`, as paths from `root`, sorted. A link to a directory of `expected` files is not listed.
+pub(crate) fn generated_files(root: &Path, expected: &[File]) -> Result<Vec<String>, Failure> {
+    let leads_to_expected = |path: &str| {
+        expected.iter().any(|file| Path::new(&file.path).parent().is_some_and(|parent| parent.starts_with(path)))
+    };
+    let mut found = files(root, GENERATED)?;
+    found.retain(|path| !(root.join(path).is_symlink() && leads_to_expected(path)));
+    Ok(found)
 }
 
-/// Every file under a folder, as paths from `root`, sorted. Cargo's own `target/` is none of ours.
+/// Every file and link under a folder, as paths from `root`, sorted. Cargo's `target/` and Git's `.git` are none of ours.
 pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     let mut found = Vec::new();
     let mut folders = vec![PathBuf::from(folder)];
     while let Some(folder) = folders.pop() {
-        let entries = match std::fs::read_dir(root.join(&folder)) {
+        let entries = match Files::of(root).list(&folder) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             Err(error) => return Err(cannot_list(&folder, &error)),
         };
-        for entry in entries {
-            let entry = entry.map_err(|error| cannot_list(&folder, &error))?;
-            let path = folder.join(entry.file_name());
-            let kind = entry.file_type().map_err(|error| cannot_list(&path, &error))?;
-            if kind.is_dir() && entry.file_name() != "target" {
-                folders.push(path);
-            } else if !kind.is_dir() {
+        for Entry { name, kind } in entries.into_iter().filter(|entry| !entry.name.eq_ignore_ascii_case(".git")) {
+            let path = folder.join(&name);
+            if !kind.is_dir() {
                 found.push(path.to_string_lossy().into_owned());
+            } else if name != "target" {
+                folders.push(path);
             }
         }
     }
@@ -106,47 +143,28 @@ pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
 
 /// Gives a file of the user another text, at once or not at all. It keeps its permissions, and a link stays a link.
 pub(crate) fn rewrite(path: &Path, text: &str) -> io::Result<()> {
-    let path = path.canonicalize()?;
-    let permissions = std::fs::metadata(&path)?.permissions();
-    if permissions.readonly() {
-        return Err(io::Error::new(io::ErrorKind::PermissionDenied, "the file is read-only"));
-    }
-    put(&path, text, Some(permissions))
+    Files::NAMED.rewrite(path, text)
 }
 
-/// Writes beside the file and renames over it, so that no reader and no crash sees half of it.
+/// Creates or replaces a file atomically, with its missing directories.
 pub(crate) fn replace(path: &Path, text: &str) -> io::Result<()> {
     if let Some(parent) = path.parent() {
-        std::fs::create_dir_all(parent)?;
+        Files::NAMED.create_directory(parent)?;
     }
-    put(path, text, None)
-}
-
-fn put(path: &Path, text: &str, permissions: Option<Permissions>) -> io::Result<()> {
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(format!(".{}.tmp", std::process::id()));
-    let written = std::fs::write(&beside, text)
-        .and_then(|()| permissions.map_or(Ok(()), |permissions| std::fs::set_permissions(&beside, permissions)))
-        .and_then(|()| std::fs::rename(&beside, path));
-    written.inspect_err(|_| {
-        // The original error is what matters; a leftover that cannot be removed is named by it.
-        drop(std::fs::remove_file(&beside));
-    })
+    Files::NAMED.replace(path, text)
 }
 
 /// Removes a file, and the folders that are empty without it, up to the one that stays.
 pub(crate) fn remove(root: &Path, path: &str, stays: &str) -> Result<(), Failure> {
-    std::fs::remove_file(root.join(path)).map_err(|error| cannot_write(&root.join(path), &error))?;
-    remove_empty_parents(&root.join(stays), root.join(path));
-    Ok(())
-}
-
-fn remove_empty_parents(stays: &Path, mut folder: PathBuf) {
-    while folder.pop() && folder != stays && folder.starts_with(stays) {
-        if std::fs::remove_dir(&folder).is_err() {
-            return;
+    let files = Files::of(root);
+    files.remove_file(path).map_err(|error| cannot_write(&root.join(path), &error))?;
+    let parents = Path::new(path).ancestors().skip(1);
+    for folder in parents.take_while(|folder| *folder != Path::new(stays) && folder.starts_with(stays)) {
+        if files.remove_empty_directory(folder).is_err() {
+            break;
         }
     }
+    Ok(())
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> Failure {

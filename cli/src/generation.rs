@@ -12,8 +12,10 @@ use crate::terminal::Terminal;
 
 /// Brings the project's generated files up to date.
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
+    let files = files(project, topology)?;
+    disk::check(&project.root, &files)?;
     let settled = renamed::settle(&project.root, topology)?;
-    disk::write(&project.root, &files(project, topology)?, settled)
+    disk::write(&project.root, &files, settled)
 }
 
 /// Prints the files that changed.

@@ -15,6 +15,8 @@
 //!   [`events`], [`progress`] and [`reports`]: printing what `operate` returns.
 //! * [`command`]: the commands. No command imports another; `cargo xtask guard` checks this.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
+
 mod args;
 mod exit;
 mod git;

@@ -17,7 +17,7 @@ pub(crate) fn read(project: &Project, plan: &Plan) -> Result<Passwords, Failure>
             std::env::VarError::NotUnicode(_) => "it is not valid UTF-8".to_owned(),
         }),
         PasswordSource::File(path) => {
-            let bytes = project::read_file(&project.root.join(path)).map_err(|error| error.to_string())?;
+            let bytes = worktree::Files::TRUSTED.read(project.root.join(path)).map_err(|error| error.to_string())?;
             String::from_utf8(project::without_byte_order_mark(bytes)).map_err(|_| "it is not valid UTF-8".to_owned())
         }
     };

@@ -117,7 +117,8 @@ fn folder_of(manifest: &Path) -> Result<PathBuf, Failure> {
         Some(parent) if parent != Path::new("") => parent,
         _ => Path::new("."),
     };
-    root.canonicalize().map_err(|error| Failure::world("the project directory is not accessible").because(&error))
+    let root = worktree::Files::NAMED.resolve(root).and_then(|root| root.canonicalize());
+    root.map_err(|error| Failure::world("the project directory is not accessible").because(&error))
 }
 
 /// The environment that `--env` names, or the first.
@@ -150,7 +151,8 @@ pub(crate) fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
 fn find_upwards() -> Result<PathBuf, Failure> {
     let start = std::env::current_dir()
         .map_err(|error| Failure::world("the current directory is not accessible").because(&error))?;
-    let found = start.ancestors().map(|folder| folder.join(MANIFEST)).find(|path| path.is_file());
+    // A broken link counts, so that it is reported and the manifest of another project is not used instead.
+    let found = start.ancestors().map(|folder| folder.join(MANIFEST)).find(|path| path.is_file() || path.is_symlink());
     let Some(found) = found else {
         return Err(Failure::usage(format!("no {MANIFEST} in the current directory or its parents")).help(
             "change to the project directory, pass `--manifest FILE`, or create a project with `topology new \

@@ -11,6 +11,7 @@ use codegen::lock;
 use codegen::project::rename::{self, PackageNames};
 use topology::Topology;
 use topology::ir::Service;
+use worktree::Files;
 
 use crate::disk::{self, Written};
 use crate::failure::Failure;
@@ -62,6 +63,9 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
             }
         }
     }
+    for step in &moves {
+        disk::check_paths(Files::of(root), sources(root, &step.from.folder)?)?;
+    }
     let mut written = Written::default();
     for step in moves {
         step.carry_out(root, &mut written)?;
@@ -81,8 +85,9 @@ fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>,
         !is_shared && crates.iter().all(|kept| kept.library_folder != library)
     };
     let mut found = BTreeMap::new();
-    for entry in std::fs::read_dir(root.join(SERVICES)).into_iter().flatten().flatten() {
-        let folder = format!("{SERVICES}/{}", entry.file_name().to_string_lossy());
+    for entry in Files::of(root).list(SERVICES).unwrap_or_default() {
+        let folder = format!("{SERVICES}/{}", entry.name.to_string_lossy());
+        disk::check_paths(Files::of(root), [format!("{folder}/Cargo.toml")])?;
         let Some(package) = disk::read(&root.join(&folder).join("Cargo.toml"))? else { continue };
         if let Some(names) = PackageNames::read(&package, is_gone).filter(|_| !excluded.contains(&folder)) {
             found.insert(folder.clone(), Left { folder, names });
@@ -162,15 +167,13 @@ impl Move<'_> {
         let (from, to) = (&self.from.folder, &self.to.binary_folder);
         let names = PackageNames::of(self.to);
         if from != to {
-            std::fs::rename(root.join(from), root.join(to))
+            Files::of(root)
+                .rename(from, to)
                 .map_err(|error| Failure::world(format!("{from} could not be moved to {to}")).because(&error))?;
             written.moved.push((from.clone(), to.clone()));
             change(root, "Cargo.toml", |text| rename::workspace(text, from, to))?;
         }
-        for path in disk::files(root, to)?
-            .iter()
-            .filter(|path| Path::new(path).extension().is_some_and(|extension| extension == "rs"))
-        {
+        for path in &sources(root, to)? {
             change(root, path, |text| rename::source(text, &self.from.names, &names))?;
         }
         // The last, because it tells the next run that something is left to do.
@@ -183,9 +186,16 @@ impl Move<'_> {
     }
 }
 
+/// The Rust files of a package.
+fn sources(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
+    let mut files = disk::files(root, folder)?;
+    files.retain(|path| Path::new(path).extension().is_some_and(|extension| extension == "rs"));
+    Ok(files)
+}
+
 /// Gives a file another text, if that differs. A file that is no text stays as it is.
 fn change(root: &Path, path: &str, edit: impl Fn(&str) -> String) -> Result<(), Failure> {
-    let Ok(text) = std::fs::read_to_string(root.join(path)) else { return Ok(()) };
+    let Ok(text) = Files::of(root).read_text(path) else { return Ok(()) };
     let new = edit(&text);
     if new == text {
         return Ok(());

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use codegen::File;
 use topology::name::TopologyName;
+use worktree::Files;
 
 use crate::disk::{self, Written};
 use crate::failure::Failure;
@@ -18,7 +19,8 @@ pub(crate) fn name_for(folder: &Path) -> Result<TopologyName, Failure> {
         Failure::usage(format!("`{last}` is not a valid topology name: it {reason}"))
             .help("choose a name of lower-case letters, digits and `-`, such as `order-system`")
     })?;
-    let is_empty = std::fs::read_dir(folder).map_or(true, |mut entries| entries.next().is_none());
+    disk::check_paths(Files::NAMED, [folder])?;
+    let is_empty = Files::NAMED.list(folder).map_or(true, |entries| entries.is_empty());
     if !is_empty {
         return Err(Failure::usage(format!("directory `{}` is not empty", folder.display()))
             .help("choose another name; existing files are never overwritten"));
@@ -28,7 +30,7 @@ pub(crate) fn name_for(folder: &Path) -> Result<TopologyName, Failure> {
 
 /// Writes the files of a new project and lists them.
 pub(crate) fn write(folder: &Path, files: &[File], terminal: Terminal) -> Result<(), Failure> {
-    let written = disk::write(folder, files, Written::default())?;
+    let written = disk::add(folder, files, Written::default())?;
     for path in &written.created {
         terminal.say(&format!("     created {}/{path}", folder.display()));
     }

@@ -2,9 +2,9 @@
 //!
 //! The process writes a record into its folder once it serves, and leaves it there: whether it still runs is asked of the
 //! system, so a record can be old but never wrong. It does not keep two processes off one folder; whoever owns the data
-//! locks it.
+//! locks it. The caller checks the links in a folder that can come from a checkout.
 
-use std::fs::{self, OpenOptions};
+use std::fs::OpenOptions;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
+use worktree::Files;
 
 use crate::Error;
-use crate::folder::{create_folder, write_atomically};
 use crate::proc::group::signal_process;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, boot_id};
 use crate::state::now_millis;
@@ -69,7 +69,7 @@ impl Record {
         create_folder(folder)?;
         let path = file(folder);
         let text = serde_json::to_vec_pretty(self).map_err(|source| Error::Corrupt { path: path.clone(), source })?;
-        write_atomically(&path, &text)
+        Files::TRUSTED.replace(&path, text).map_err(Error::file("write", &path))
     }
 
     /// The record of the process that serves a folder now.
@@ -81,7 +81,7 @@ impl Record {
     /// The record of the process that served a folder last, whether it runs or not. One that does not read counts as none.
     pub fn last(folder: &Path) -> Result<Option<Self>, Error> {
         let path = file(folder);
-        match fs::read(&path) {
+        match Files::TRUSTED.read(&path) {
             Ok(text) => Ok(serde_json::from_slice(&text).ok()),
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(None),
             Err(error) => Err(Error::file("read", &path)(error)),
@@ -118,12 +118,16 @@ pub fn start(program: &Path, arguments: &[String], log: &Path) -> Result<Child, 
     if let Some(folder) = log.parent() {
         create_folder(folder)?;
     }
-    let open = OpenOptions::new().write(true).create(true).truncate(true).open(log);
+    let open = Files::TRUSTED.open_with(log, OpenOptions::new().write(true).create(true).truncate(true));
     let output = open.map_err(Error::file("write", log))?;
     let errors = output.try_clone().map_err(Error::file("write", log))?;
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).stdout(output).stderr(errors).process_group(0);
     command.spawn().map_err(|source| Error::Spawn { program: program.display().to_string(), source })
+}
+
+fn create_folder(path: &Path) -> Result<(), Error> {
+    Files::TRUSTED.create_directory(path).map_err(Error::file("create the directory", path))
 }
 
 #[cfg(test)]
@@ -144,7 +148,7 @@ mod tests {
         record.stop(Duration::from_secs(5)).await;
         child.wait().unwrap();
         assert_eq!(Record::running(folder.path()).unwrap(), None);
-        fs::write(file(folder.path()), "{").unwrap();
+        std::fs::write(file(folder.path()), "{").unwrap();
         assert_eq!(Record::running(folder.path()).unwrap(), None);
     }
 }

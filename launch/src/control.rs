@@ -5,7 +5,7 @@
 
 mod client;
 mod server;
-mod socket;
+pub(crate) mod socket;
 
 pub use client::{Client, connect};
 pub use server::{ProbeFactory, Server, serve};

@@ -6,10 +6,10 @@
 mod maven;
 mod version;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 pub use version::KafkaVersion;
+use worktree::Files;
 
 use crate::java::{Java, Places};
 use crate::proc::identity::RunId;
@@ -125,10 +125,10 @@ fn core_jar_version(jar: &Path) -> Option<String> {
 }
 
 fn jars_in(folder: &Path) -> Result<Vec<PathBuf>, Error> {
-    let entries = fs::read_dir(folder).map_err(Error::file("read the directory", folder))?;
+    let entries = Files::TRUSTED.list(folder).map_err(Error::file("read the directory", folder))?;
     let mut jars: Vec<PathBuf> = entries
-        .flatten()
-        .map(|entry| entry.path())
+        .iter()
+        .map(|entry| folder.join(&entry.name))
         .filter(|path| path.extension().is_some_and(|extension| extension == "jar"))
         .collect();
     // The order of a folder is the file system's; that of a class path must not be.

@@ -13,11 +13,18 @@
 //! ```
 //! This module builds paths and folders. It does not know what is in the files.
 
-use std::fs;
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use worktree::Files;
+
 use crate::Error;
+
+/// The name of the folder.
+const STATE: &str = ".topology";
+/// The file that marks the folder as ours.
+const LOCK: &str = "lock";
 
 /// The local state of one project.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +37,7 @@ impl Project {
     pub fn new(folder: impl AsRef<Path>) -> Self {
         let folder = folder.as_ref();
         let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-        Self { root: folder.join(".topology") }
+        Self { root: folder.join(STATE) }
     }
 
     /// The folder `.topology`.
@@ -41,17 +48,28 @@ impl Project {
     /// The folder `.topology` by the one name that every command sees, whether it exists or not.
     pub(crate) fn canonical_root(&self) -> PathBuf {
         let parent = self.root.parent().and_then(|parent| parent.canonicalize().ok());
-        parent.map_or_else(|| self.root.clone(), |parent| parent.join(".topology"))
+        parent.map_or_else(|| self.root.clone(), |parent| parent.join(STATE))
+    }
+
+    /// Access to the files of the project.
+    pub fn files(&self) -> Files<'_> {
+        Files::of(self.root.parent().unwrap_or(&self.root))
+    }
+
+    /// Fails if a symbolic link in the folder leaves the repository. Brokers and services write there, and follow any link.
+    pub fn check(&self) -> Result<(), Error> {
+        let checked = self.files().check_owned(STATE, LOCK).and_then(|()| self.files().check_tree(STATE));
+        checked.map_err(Error::file("use", &self.root))
     }
 
     /// The state of one environment of the project.
     pub fn environment(&self, name: &str) -> EnvironmentFolder {
-        EnvironmentFolder { root: self.root.join(name), name: name.to_owned() }
+        EnvironmentFolder { project: self.clone(), root: self.root.join(name), name: name.to_owned() }
     }
 
     /// The file that the running supervisor locks.
     pub fn lock_file(&self) -> PathBuf {
-        self.root.join("lock")
+        self.root.join(LOCK)
     }
 
     /// What cargo said in the last build of the services.
@@ -76,15 +94,19 @@ impl Project {
 
     /// Creates the folder, with a `.gitignore` that keeps it out of version control.
     pub fn create(&self) -> Result<(), Error> {
+        self.check()?;
         create_folder(&self.root)?;
+        let lock = self.lock_file();
+        self.files().open_with(&lock, File::options().create(true).append(true)).map_err(Error::file("open", &lock))?;
         let ignore = self.root.join(".gitignore");
-        if ignore.exists() { Ok(()) } else { fs::write(&ignore, "*\n").map_err(Error::file("write", &ignore)) }
+        if ignore.exists() { Ok(()) } else { write_atomically(&ignore, b"*\n") }
     }
 }
 
 /// The local state of one environment: data, logs and ports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnvironmentFolder {
+    project: Project,
     root: PathBuf,
     name: String,
 }
@@ -98,6 +120,11 @@ impl EnvironmentFolder {
     /// The folder `.topology/<environment>`.
     pub fn root(&self) -> &Path {
         &self.root
+    }
+
+    /// Access to the files of the project.
+    pub fn files(&self) -> Files<'_> {
+        self.project.files()
     }
 
     /// The file with the ports of the last run.
@@ -147,7 +174,7 @@ impl EnvironmentFolder {
 
     /// Deletes everything the environment has on disk. Absent folders are no error.
     pub fn purge(&self) -> Result<(), Error> {
-        match fs::remove_dir_all(&self.root) {
+        match self.files().check_owned(STATE, LOCK).and_then(|()| self.files().remove_tree(&self.root)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::file("delete", &self.root)(error)),
             _ => Ok(()),
         }
@@ -155,14 +182,10 @@ impl EnvironmentFolder {
 }
 
 pub(crate) fn create_folder(path: &Path) -> Result<(), Error> {
-    fs::create_dir_all(path).map_err(Error::file("create the directory", path))
+    Files::NAMED.create_directory(path).map_err(Error::file("create the directory", path))
 }
 
 /// Replaces a file in one step, so that a reader or a crash never sees half of it.
 pub(crate) fn write_atomically(path: &Path, content: &[u8]) -> Result<(), Error> {
-    let mut temporary = path.as_os_str().to_owned();
-    temporary.push(".new");
-    let temporary = PathBuf::from(temporary);
-    fs::write(&temporary, content).map_err(Error::file("write", &temporary))?;
-    fs::rename(&temporary, path).map_err(Error::file("write", path))
+    Files::NAMED.replace(path, content).map_err(Error::file("write", path))
 }

@@ -13,14 +13,14 @@ mod stamp;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use worktree::Files;
 
 use crate::distribution::{Distribution, KafkaVersion};
-use crate::folder::{EnvironmentFolder, create_folder};
+use crate::folder::{EnvironmentFolder, create_folder, write_atomically};
 use crate::ports::{PortPlan, PortRequest};
 use crate::proc::identity::{RunId, hexadecimal};
 use crate::supervisor::{Kind, Port, Probe, ProcessSpec};
@@ -213,10 +213,10 @@ fn write_logging(setup: &Setup<'_>, folder: &Path) -> Result<(), Error> {
 
 fn write(path: &Path, text: &str) -> Result<(), Error> {
     // Untouched when equal, so that preparing again while nodes run is harmless.
-    if fs::read(path).is_ok_and(|present| present == text.as_bytes()) {
+    if Files::NAMED.read(path).is_ok_and(|present| present == text.as_bytes()) {
         return Ok(());
     }
-    fs::write(path, text).map_err(Error::file("write", path))
+    write_atomically(path, text.as_bytes())
 }
 
 fn port(label: &str, number: u16) -> Port {

@@ -42,6 +42,8 @@
 //! # }
 //! ```
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
+
 pub mod background;
 pub mod command;
 pub mod control;

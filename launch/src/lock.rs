@@ -24,7 +24,8 @@ impl Lock {
     pub fn acquire(project: &Project) -> Result<Self, Error> {
         project.create()?;
         let path = project.lock_file();
-        let open = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
+        let open =
+            project.files().open_with(&path, OpenOptions::new().read(true).write(true).create(true).truncate(false));
         let mut file = open.map_err(Error::file("open", &path))?;
         if let Err(errno) = flock(&file, FlockOperation::NonBlockingLockExclusive) {
             if errno != Errno::WOULDBLOCK {

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 
@@ -239,7 +238,7 @@ impl Planner {
 
 fn load(folder: &EnvironmentFolder) -> Result<BTreeMap<String, u16>, Error> {
     let path = folder.ports_file();
-    match fs::read(&path) {
+    match folder.files().read(&path) {
         Ok(text) => serde_json::from_slice(&text).map_err(|source| Error::Corrupt { path, source }),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(BTreeMap::new()),
         Err(error) => Err(Error::file("read", &path)(error)),

@@ -4,14 +4,14 @@
 //! This module does not act on the list; see [`run`](crate::run) for cleaning up after a crash.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use tokio::sync::watch;
+use worktree::Files;
 
 use crate::Error;
 use crate::folder::{Project, write_atomically};
@@ -71,6 +71,7 @@ impl std::fmt::Display for Phase {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessRecord {
     /// Its name.
+    #[serde(deserialize_with = "file_name")]
     pub name: String,
     /// What it is.
     pub kind: Kind,
@@ -142,6 +143,7 @@ pub struct State {
     /// The supervisor.
     pub supervisor: Identity,
     /// The environment that it runs.
+    #[serde(deserialize_with = "file_name")]
     pub environment: String,
     /// When it started, in milliseconds since 1970.
     pub started_at: u64,
@@ -165,12 +167,21 @@ impl State {
     /// The state that the last supervisor of the project wrote, if there was one.
     pub fn load(project: &Project) -> Result<Option<Self>, Error> {
         let path = project.state_file();
-        match fs::read(&path) {
+        match project.files().read(&path) {
             Ok(text) => serde_json::from_slice(&text).map(Some).map_err(|source| Error::Corrupt { path, source }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(Error::file("read", &path)(error)),
         }
     }
+}
+
+/// Reads a name that becomes part of a path. The state file can come from a checkout, and `down --purge` deletes that path.
+fn file_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    if matches!(name.as_str(), "" | "." | "..") || name.contains('/') {
+        return Err(serde::de::Error::custom("a name must not be a path"));
+    }
+    Ok(name)
 }
 
 /// Keeps the state of the running supervisor, in memory and on disk alike.
@@ -218,7 +229,7 @@ impl StateStore {
 }
 
 pub(crate) fn remove(path: &std::path::Path) -> Result<(), Error> {
-    match fs::remove_file(path) {
+    match Files::NAMED.remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::file("delete", path)(error)),
         _ => Ok(()),
     }

@@ -2,9 +2,13 @@
 //!
 //! `librdkafka.mk` shortens that build, and explains how. This module hands the file to `make`.
 
+use std::env;
 use std::ffi::OsString;
 use std::path::Path;
-use std::{env, fs};
+
+use worktree::Files;
+
+use crate::disk;
 
 /// The variable that lists the files that `make` reads before any other.
 const MAKEFILES: &str = "MAKEFILES";
@@ -29,13 +33,8 @@ fn has_cpp_compiler() -> bool {
 /// Returns nothing if the file cannot be written: cargo reports an unwritable directory, and builds without the file too.
 fn install(target: &Path) -> Option<OsString> {
     let path = target.join("topology-librdkafka.mk");
-    if !fs::read_to_string(&path).is_ok_and(|text| text == MAKEFILE) {
-        // Another build may be reading the file.
-        let partial = path.with_extension(std::process::id().to_string());
-        fs::create_dir_all(target)
-            .and_then(|()| fs::write(&partial, MAKEFILE))
-            .and_then(|()| fs::rename(&partial, &path))
-            .ok()?;
+    if !Files::NAMED.read_text(&path).is_ok_and(|text| text == MAKEFILE) {
+        disk::replace(&path, MAKEFILE).ok()?;
     }
     let mut makefiles = path.into_os_string();
     makefiles.extend(env::var_os(MAKEFILES).into_iter().flat_map(|others| [" ".into(), others]));

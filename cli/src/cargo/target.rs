@@ -7,14 +7,15 @@
 //! for the other's: services would run with the schemas and the code of another checkout. The same
 //! holds for a shared `build.build-dir`.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use codegen::crates::ServiceCrates;
 use launch::command::{Helper, Stream};
 use serde_json::Value;
+use worktree::Files;
 
 use super::Profile;
+use crate::disk;
 use crate::failure::Failure;
 
 /// The vendored packages. Cargo rebuilds them when their source differs; see [`crate::runtime_source`].
@@ -46,6 +47,8 @@ pub(super) async fn prepare(
         return Err(no_place(&workspace.target));
     }
     let folder = workspace.target.join(profile.folder());
+    disk::check_paths(Files::NAMED, [&folder].into_iter().chain(&workspace.build))
+        .map_err(|failure| failure.help("to build in another directory, set CARGO_TARGET_DIR to its real path"))?;
     let is_foreign = services.iter().any(|service| workspace.is_foreign(service, &folder));
     let stale: Vec<&String> =
         workspace.packages.iter().filter(|package| is_foreign || !workspace.owns(package, profile)).collect();
@@ -106,21 +109,20 @@ impl Workspace {
     }
 
     fn owns(&self, package: &str, profile: Profile) -> bool {
-        let is_own = |file| fs::read_to_string(file).is_ok_and(|owner| Path::new(&owner) == self.root);
+        let is_own = |file: PathBuf| Files::NAMED.read_text(file).is_ok_and(|owner| Path::new(&owner) == self.root);
         self.owner_file(package, profile).is_none_or(is_own)
     }
 
     /// If the file cannot be written, the next build cleans the package again.
     fn claim(&self, package: &str, profile: Profile) {
         let Some(file) = self.owner_file(package, profile) else { return };
-        drop(file.parent().map(fs::create_dir_all));
-        drop(fs::write(file, self.root.to_string_lossy().as_bytes()));
+        drop(disk::replace(&file, &self.root.to_string_lossy()));
     }
 
     /// Whether the executable's dependency file, which every build rewrites, lists another checkout's sources.
     fn is_foreign(&self, service: &ServiceCrates, executables: &Path) -> bool {
         let list = executables.join(format!("{}.d", service.binary));
-        let Ok(list) = fs::read_to_string(list) else { return false };
+        let Ok(list) = Files::NAMED.read_text(list) else { return false };
         // Make's way of writing a space.
         let own = self.root.join(&service.binary_folder).to_string_lossy().replace(' ', "\\ ");
         let sources = list.split_once(": ").map_or("", |(_, sources)| sources);

@@ -87,7 +87,9 @@ fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
 }
 
 fn load(path: &Path) -> Result<Plan, Failure> {
-    let text = std::fs::read_to_string(path)
+    let text = worktree::Files::NAMED
+        .open(path)
+        .and_then(std::io::read_to_string)
         .map_err(|error| Failure::usage(format!("the plan `{}` could not be read", path.display())).because(&error))?;
     Plan::from_json(&text).map_err(Failure::from)
 }

@@ -3,6 +3,7 @@
 use std::io::{self, BufReader};
 
 use topology::load::ProjectFiles as _;
+use worktree::Files;
 
 use crate::args::Global;
 use crate::exit::ExitStatus;
@@ -14,7 +15,7 @@ pub(crate) fn serve(global: &Global) -> Result<ExitStatus, Failure> {
     let manifest = global.manifest.as_ref().map(std::path::absolute).transpose();
     let host = lsp::Host {
         manifest: manifest.map_err(|error| Failure::usage("the path of `--manifest` is not valid").because(&error))?,
-        read: project::read_file,
+        read: |path| Files::around(path).read(path),
         list: |root, directory| OnDisk(root).list(directory),
         today: project::today,
     };

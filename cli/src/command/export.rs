@@ -139,6 +139,7 @@ fn put(files: &[File], output: &ExportOutput, scope: &Scope) -> Result<(), Failu
 }
 
 fn write(folder: &Path, files: &[File], scope: &Scope) -> Result<(), Failure> {
+    disk::check_paths(worktree::Files::NAMED, files.iter().map(|file| folder.join(&file.name)))?;
     for File { name, text } in files {
         let path = folder.join(name);
         disk::replace(&path, text)

@@ -1,6 +1,7 @@
 //! `generate`: writes the generated crates, or checks that they are up to date.
 
 use topology::Topology;
+use worktree::Files;
 
 use crate::args::GenerateArgs;
 use crate::command::Scope;
@@ -23,8 +24,10 @@ pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Fail
 }
 
 fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    let listed = disk::generated_files(&project.root)?;
     let expected = generation::files(project, topology)?;
+    disk::check(&project.root, &expected)?;
+    let listed = disk::generated_files(&project.root, &expected)?;
+    disk::check_paths(Files::of(&project.root), &listed)?;
     let mut actual = std::collections::BTreeMap::new();
     for path in expected.iter().map(|file| &file.path).chain(&listed) {
         if let Some(text) = disk::read(&project.root.join(path))? {

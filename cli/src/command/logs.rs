@@ -21,6 +21,7 @@ const LOOK: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
+    running::check_links(&project)?;
     let logs = Logs::find(&project, scope)?;
     let shown = logs.wanted(&args.names)?;
     let terminal = scope.terminal;
@@ -116,8 +117,8 @@ impl Logs {
 
     /// The names of all processes that have a log.
     fn files(&self) -> BTreeSet<String> {
-        let entries = std::fs::read_dir(self.folder.logs()).into_iter().flatten().flatten();
-        entries.filter_map(|entry| entry.file_name().to_str()?.strip_suffix(".log").map(str::to_owned)).collect()
+        let entries = self.folder.files().list(self.folder.logs()).into_iter().flatten();
+        entries.filter_map(|entry| entry.name.to_str()?.strip_suffix(".log").map(str::to_owned)).collect()
     }
 }
 

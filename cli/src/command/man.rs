@@ -1,9 +1,9 @@
 //! `man`: generates man pages from the help texts.
 
-use std::fs;
 use std::path::Path;
 
 use clap::CommandFactory;
+use worktree::Files;
 
 use crate::args::Cli;
 use crate::exit::ExitStatus;
@@ -21,7 +21,9 @@ pub(crate) fn run(folder: Option<&Path>, terminal: Terminal) -> Result<ExitStatu
                 .map_err(|error| Failure::world("the page could not be written").because(&error))?;
             terminal.result(&String::from_utf8_lossy(&page));
         }
-        Some(folder) => fs::create_dir_all(folder)
+        Some(folder) => Files::NAMED
+            .check_tree(folder)
+            .and_then(|()| Files::NAMED.create_directory(folder))
             .and_then(|()| clap_mangen::generate_to(command, folder))
             .map_err(|error| Failure::world(format!("`{}` could not be written", folder.display())).because(&error))?,
     }

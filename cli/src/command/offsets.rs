@@ -38,7 +38,8 @@ pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, 
             let text = json(&backup);
             match &args.file {
                 None => terminal.result(&text),
-                Some(file) => std::fs::write(file, text)
+                Some(file) => worktree::Files::NAMED
+                    .replace(file, text)
                     .map_err(|error| Failure::world(format!("cannot write `{}`", file.display())).because(&error))?,
             }
         }

@@ -45,7 +45,9 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     config.leader_eligible = !args.follow && !config.http.read_only;
     if let Some(file) = args.command_config {
         let name = file.display();
-        let text = std::fs::read_to_string(&file)
+        let text = worktree::Files::TRUSTED
+            .open(&file)
+            .and_then(std::io::read_to_string)
             .map_err(|error| Failure::usage(format!("{name} cannot be read")).because(&error))?;
         let properties = registry::properties::parse(&text);
         config

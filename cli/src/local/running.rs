@@ -13,6 +13,13 @@ pub(crate) fn folder(project: &Project) -> StateFolder {
     StateFolder::new(&project.root)
 }
 
+/// Fails if a symbolic link in the local state leaves the repository.
+pub(crate) fn check_links(project: &Project) -> Result<(), Failure> {
+    folder(project)
+        .check()
+        .map_err(|error| Failure::findings("the local state of the project is not usable").because(&error))
+}
+
 /// The state that the last supervisor wrote; `None` after a clean shutdown. A corrupt file also counts as `None`,
 /// because `down` finds the project's processes without it and rewrites it.
 pub(crate) fn last(project: &Project) -> Result<Option<State>, Failure> {

@@ -1,13 +1,10 @@
 //! Reads the files of a project from disk.
 
-use std::fs::{self, File};
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 
 use topology::load::{DirectoryEntry, ProjectFiles};
-
-/// More is not read; a file of this length is refused as too large.
-const LARGEST_FILE_BYTES: u64 = 64 * 1024 * 1024 + 1;
+use worktree::{Entry, Files};
 
 /// The files in and below the directory of a manifest.
 #[derive(Clone, Copy, Debug)]
@@ -15,33 +12,29 @@ pub(crate) struct OnDisk<'r>(pub(crate) &'r Path);
 
 impl ProjectFiles for OnDisk<'_> {
     fn read(&self, path: &str) -> io::Result<Vec<u8>> {
-        read_file(&self.0.join(path))
+        Files::of(self.0).read(path)
     }
 
     /// A symbolic link to a directory counts as a directory, unless it leads to one that contains it.
     fn list(&self, directory: &str) -> io::Result<Vec<DirectoryEntry>> {
-        let directory = self.0.join(directory).canonicalize()?;
-        let mut entries = Vec::new();
-        for entry in fs::read_dir(&directory)? {
-            let entry = entry?;
-            let target = if entry.file_type()?.is_symlink() { entry.path().canonicalize().ok() } else { None };
-            if target.as_ref().is_some_and(|target| directory.starts_with(target)) {
-                continue;
-            }
-            let is_directory = entry.file_type()?.is_dir() || target.is_some_and(|target| target.is_dir());
-            entries.push(DirectoryEntry { name: entry.file_name().to_string_lossy().into_owned(), is_directory });
-        }
-        Ok(entries)
+        let files = Files::of(self.0);
+        let directory = files.resolve(directory)?;
+        let entries = files.list(&directory)?.into_iter().filter_map(|Entry { name, kind }| {
+            let path = directory.join(&name);
+            let is_directory = match kind.is_symlink().then(|| files.resolve(&path)) {
+                None => kind.is_dir(),
+                Some(Ok(target)) if directory.starts_with(&target) => return None,
+                Some(Ok(target)) => target.is_dir(),
+                // Listing it reports the refusal, so that its files are not silently left out.
+                Some(Err(_)) => path.metadata().map_or(path.extension().is_none(), |target| target.is_dir()),
+            };
+            Some(DirectoryEntry { name: name.to_string_lossy().into_owned(), is_directory })
+        });
+        Ok(entries.collect())
     }
 }
 
-/// Reads a regular file: a pipe would block, and a device would never end.
+/// Reads a regular file that the user has named.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
-    // Before it is opened: opening a pipe waits for its writer.
-    if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
-    }
-    let mut bytes = Vec::new();
-    File::open(path)?.take(LARGEST_FILE_BYTES).read_to_end(&mut bytes)?;
-    Ok(bytes)
+    Files::NAMED.read(path)
 }

@@ -10,6 +10,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::task::{JoinHandle, JoinSet};
+use worktree::Files;
 
 use super::{Answer, Request, socket};
 use crate::Error;
@@ -39,7 +40,7 @@ pub fn serve(supervisor: Supervisor, probes: ProbeFactory) -> Result<Server, Err
     // Whoever made it is gone: this supervisor holds the project's lock.
     state::remove(&path)?;
     let listener = UnixListener::bind(&path).map_err(Error::file("listen on", &path))?;
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).map_err(Error::file("protect", &path))?;
+    Files::NAMED.set_permissions(&path, fs::Permissions::from_mode(0o600)).map_err(Error::file("protect", &path))?;
     supervisor.shared().state.change(|state| state.socket = Some(path.clone()))?;
     let task = tokio::spawn(accept(listener, supervisor, probes));
     Ok(Server { path, task })

@@ -11,7 +11,7 @@ use crate::proc::identity::hexadecimal;
 /// The path of the socket: inside the project if it fits, else in the runtime folder of the user or the temporary one.
 ///
 /// It follows from the project alone, so that a supervisor is found without its state.
-pub(super) fn path(project: &Project) -> PathBuf {
+pub(crate) fn path(project: &Project) -> PathBuf {
     let near = project.root().join("control.sock");
     if fits(&near) {
         return near;

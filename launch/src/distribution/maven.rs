@@ -1,12 +1,12 @@
 //! Fetches a distribution with the user's own Maven, so that its mirrors and proxies apply.
 
 use std::fmt::Write;
-use std::fs;
 use std::path::Path;
+
+use worktree::Files;
 
 use super::{KafkaVersion, Lookup, MARKER, jars_in};
 use crate::command::Helper;
-use crate::folder::create_folder;
 use crate::proc::identity::RunId;
 use crate::{Error, Progress};
 
@@ -22,14 +22,14 @@ pub(super) async fn fetch(
     progress: Progress<'_>,
 ) -> Result<(), Error> {
     let Some(maven) = lookup.places.program("mvn") else { return Err(missing(lookup, version, folder)) };
-    create_folder(&lookup.cache)?;
+    Files::TRUSTED.create_directory(&lookup.cache).map_err(Error::file("create the directory", &lookup.cache))?;
     // A folder of this run alone: two projects may fetch at the same time.
     let temporary = lookup.cache.join(format!(".{version}-{}", run.as_str()));
     let guard = Temporary(&temporary);
     let library = temporary.join("lib");
-    create_folder(&library)?;
+    Files::TRUSTED.create_directory(&library).map_err(Error::file("create the directory", &library))?;
     let pom = temporary.join("pom.xml");
-    fs::write(&pom, project(version)).map_err(Error::file("write", &pom))?;
+    Files::TRUSTED.replace(&pom, project(version)).map_err(Error::file("write", &pom))?;
     progress(&format!("fetching Apache Kafka {version} with Maven (once, about 60 MB)"));
 
     let mut jars = 0u32;
@@ -57,11 +57,11 @@ pub(super) async fn fetch(
 
 fn install(temporary: &Path, folder: &Path) -> Result<(), Error> {
     let marker = temporary.join(MARKER);
-    fs::write(&marker, "").map_err(Error::file("write", &marker))?;
+    Files::TRUSTED.replace(&marker, "").map_err(Error::file("write", &marker))?;
     if folder.exists() {
-        fs::remove_dir_all(folder).map_err(Error::file("delete", folder))?;
+        Files::TRUSTED.remove_tree(folder).map_err(Error::file("delete", folder))?;
     }
-    match fs::rename(temporary, folder) {
+    match Files::TRUSTED.rename(temporary, folder) {
         // Someone else was quicker, and theirs is as good.
         Err(_) if folder.join(MARKER).is_file() => Ok(()),
         renamed => renamed.map_err(Error::file("write", folder)),
@@ -134,6 +134,6 @@ struct Temporary<'a>(&'a Path);
 
 impl Drop for Temporary<'_> {
     fn drop(&mut self) {
-        drop(fs::remove_dir_all(self.0));
+        drop(Files::TRUSTED.remove_tree(self.0));
     }
 }

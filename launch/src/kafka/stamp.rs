@@ -2,7 +2,6 @@
 //!
 //! Kafka itself would start on data of another version or size and fail in ways that take an hour to understand.
 
-use std::fs;
 use std::io;
 
 use serde::{Deserialize, Serialize};
@@ -25,7 +24,7 @@ struct Stamp {
 /// The id of the cluster whose data is in the folder. A folder without data gets a new cluster.
 pub(super) fn check_or_write(folder: &EnvironmentFolder, spec: &ClusterSpec) -> Result<String, Error> {
     let path = folder.kafka().join("cluster.json");
-    let text = match fs::read(&path) {
+    let text = match folder.files().read(&path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return write_new(folder, spec),
         Err(error) => return Err(Error::file("read", &path)(error)),

@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
+use worktree::Files;
+
 use super::sink::numbered;
 use crate::Error;
 use crate::folder::EnvironmentFolder;
@@ -16,17 +18,17 @@ const BLOCK: u64 = 64 << 10;
 /// A process without a log has no lines.
 pub fn tail(folder: &EnvironmentFolder, name: &str, count: usize) -> Result<Vec<String>, Error> {
     let path = folder.log(name);
-    let mut lines = tail_of_file(&path, count)?;
+    let mut lines = tail_of_file(folder.files(), &path, count)?;
     if lines.len() < count {
-        let mut older = tail_of_file(&numbered(&path, 1), count - lines.len())?;
+        let mut older = tail_of_file(folder.files(), &numbered(&path, 1), count - lines.len())?;
         older.append(&mut lines);
         lines = older;
     }
     Ok(lines)
 }
 
-fn tail_of_file(path: &Path, count: usize) -> Result<Vec<String>, Error> {
-    match File::open(path).and_then(|file| read_backwards(file, count)) {
+fn tail_of_file(files: Files<'_>, path: &Path, count: usize) -> Result<Vec<String>, Error> {
+    match files.open(path).and_then(|file| read_backwards(file, count)) {
         Ok(lines) => Ok(lines),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(Error::file("read the log", path)(error)),

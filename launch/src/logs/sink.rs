@@ -2,10 +2,12 @@
 
 use std::collections::VecDeque;
 use std::ffi::OsString;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use worktree::Files;
 
 use super::EXCERPT;
 use crate::Error;
@@ -40,6 +42,8 @@ struct Inner {
     size: u64,
     rotation: Rotation,
     last: VecDeque<String>,
+    /// Whether `last` is the output of a process that has exited since.
+    is_last_outdated: bool,
 }
 
 impl Sink {
@@ -48,7 +52,8 @@ impl Sink {
             create_folder(folder)?;
         }
         let (file, size) = open(path).map_err(Error::file("write the log", path))?;
-        let inner = Inner { path: path.to_owned(), file, size, rotation, last: VecDeque::new() };
+        let inner =
+            Inner { path: path.to_owned(), file, size, rotation, last: VecDeque::new(), is_last_outdated: false };
         Ok(Self { name: name.into(), inner: Arc::new(Mutex::new(inner)) })
     }
 
@@ -60,6 +65,9 @@ impl Sink {
     /// Appends lines. They reach the file before this returns, so that a crash loses none that were read from the process.
     pub(crate) fn write(&self, lines: &[String]) -> io::Result<()> {
         let mut inner = self.lock();
+        if std::mem::take(&mut inner.is_last_outdated) {
+            inner.last.clear();
+        }
         for line in lines {
             if inner.last.len() == EXCERPT {
                 inner.last.pop_front();
@@ -77,6 +85,11 @@ impl Sink {
             }
             inner.append(format!("{line}\n").as_bytes())
         })
+    }
+
+    /// Notes a restart. The next lines replace the last lines, so that these show the error of a crash loop only once.
+    pub(crate) fn restart(&self) {
+        self.lock().is_last_outdated = true;
     }
 
     /// The last lines, oldest first.
@@ -108,7 +121,7 @@ impl Inner {
         if self.rotation.older_files > 0 {
             rename_if_there(&self.path, &numbered(&self.path, 1))?;
         } else {
-            fs::remove_file(&self.path)?;
+            Files::NAMED.remove_file(&self.path)?;
         }
         (self.file, self.size) = open(&self.path)?;
         Ok(())
@@ -116,7 +129,7 @@ impl Inner {
 }
 
 fn open(path: &Path) -> io::Result<(File, u64)> {
-    let file = OpenOptions::new().create(true).append(true).open(path)?;
+    let file = Files::NAMED.open_with(path, OpenOptions::new().create(true).append(true))?;
     let size = file.metadata()?.len();
     Ok((file, size))
 }
@@ -129,7 +142,7 @@ pub(super) fn numbered(path: &Path, number: u32) -> PathBuf {
 }
 
 fn rename_if_there(from: &Path, to: &Path) -> io::Result<()> {
-    match fs::rename(from, to) {
+    match Files::NAMED.rename(from, to) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }

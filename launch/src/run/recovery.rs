@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
+use crate::control::socket;
 use crate::folder::Project;
 use crate::proc::group::{signal_group, signal_process};
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, boot_id};
@@ -75,8 +76,9 @@ pub(super) async fn end_orphans(project: &Project, progress: Progress<'_>) -> Re
         }
         ended.extend(end(orphans, kind.grace()).await);
     }
-    if let Some(socket) = old.and_then(|old| old.socket) {
-        state::remove(&socket)?;
+    // The recorded path is not trusted: the state file can come from a checkout.
+    if old.is_some_and(|old| old.socket.is_some()) {
+        state::remove(&socket::path(project))?;
     }
     state::remove(&project.state_file())?;
     Ok(ended)

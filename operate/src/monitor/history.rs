@@ -2,7 +2,7 @@
 //!
 //! The console works without its history, so I/O errors are ignored.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -29,7 +29,7 @@ impl LagHistory {
     pub fn read(&self, each: &mut dyn FnMut(&str)) {
         let today = today();
         for day in [today.saturating_sub(1), today] {
-            let Ok(file) = File::open(self.file(day)) else { continue };
+            let Ok(file) = self.project.files().open(self.file(day)) else { continue };
             BufReader::new(file).lines().map_while(Result::ok).for_each(|line| each(&line));
         }
     }
@@ -39,18 +39,19 @@ impl LagHistory {
         let today = today();
         if !self.file(today).exists() {
             drop(self.project.create());
-            drop(fs::create_dir_all(&self.folder));
+            drop(self.project.files().create_directory(&self.folder));
             self.delete_before(today.saturating_sub(1));
         }
-        let file = OpenOptions::new().create(true).append(true).open(self.file(today));
+        let file = self.project.files().open_with(self.file(today), OpenOptions::new().create(true).append(true));
         // A single write, so that the lines of two consoles do not interleave.
         drop(file.and_then(|mut file| file.write_all(format!("{line}\n").as_bytes())));
     }
 
     fn delete_before(&self, first: u64) {
-        for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
-            if day(&entry.path()).is_some_and(|day| day < first) {
-                drop(fs::remove_file(entry.path()));
+        let files = self.project.files();
+        for entry in files.list(&self.folder).unwrap_or_default() {
+            if day(Path::new(&entry.name)).is_some_and(|day| day < first) {
+                drop(files.remove_file(self.folder.join(entry.name)));
             }
         }
     }

@@ -41,7 +41,7 @@ pub(super) fn run(args: &ClusterDownArgs, scope: &Scope) -> Result<ExitStatus, F
 
 fn purge(folder: &Path) -> Result<(), Failure> {
     place::is_for_clusters(folder)?;
-    match std::fs::remove_dir_all(folder) {
+    match worktree::Files::TRUSTED.remove_tree(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(Failure::world(format!("`{}` could not be removed", folder.display())).because(&error))
         }

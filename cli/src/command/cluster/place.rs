@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use launch::background::{self, Record};
 use launch::folder::Project as StateFolder;
 use launch::state::State;
+use worktree::Files;
 
 use crate::args::ClusterFolder;
 use crate::command::Scope;
@@ -18,14 +19,14 @@ use crate::project;
 /// The folder of a running cluster: the one that is named, the project's if its `up` runs, or the user's.
 pub(super) fn of_running(folder: &ClusterFolder, scope: &Scope) -> Result<PathBuf, Failure> {
     match &folder.data {
-        Some(path) => Ok(absolute(path)),
+        Some(path) => named(path),
         None => of_project(scope).map_or_else(of_user, Ok),
     }
 }
 
 /// The folder for a new cluster: the one that is named, or the user's.
 pub(super) fn of_new(data: Option<&Path>) -> Result<PathBuf, Failure> {
-    data.map_or_else(of_user, |path| Ok(absolute(path)))
+    data.map_or_else(of_user, named)
 }
 
 fn of_project(scope: &Scope) -> Option<PathBuf> {
@@ -45,8 +46,16 @@ fn of_user() -> Result<PathBuf, Failure> {
     Ok(state.join("topology/cluster"))
 }
 
-fn absolute(path: &Path) -> PathBuf {
-    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
+/// A directory that the user has named. Its links are checked here, because the cluster follows them.
+fn named(path: &Path) -> Result<PathBuf, Failure> {
+    Files::NAMED.check_tree(path).map_err(|error| unusable(path, &error))?;
+    Ok(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()))
+}
+
+fn unusable(folder: &Path, error: &std::io::Error) -> Failure {
+    Failure::world(format!("`{}` cannot be used as a data directory", folder.display()))
+        .because(error)
+        .help("choose another directory with `--data DIR`")
 }
 
 /// The process that serves a folder.
@@ -70,18 +79,14 @@ pub(super) fn log(folder: &Path) -> PathBuf {
 /// Rejects a non-empty directory that is not a cluster's, so that unrelated files are never mixed with its data or
 /// purged.
 pub(super) fn is_for_clusters(folder: &Path) -> Result<(), Failure> {
-    let mut entries = match std::fs::read_dir(folder) {
-        Ok(entries) => entries.flatten().peekable(),
+    let entries = match Files::TRUSTED.list(folder) {
+        Ok(entries) => entries,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => {
-            return Err(Failure::world(format!("`{}` cannot be used as a data directory", folder.display()))
-                .because(&error)
-                .help("choose another directory with `--data DIR`"));
-        }
+        Err(error) => return Err(unusable(folder, &error)),
     };
     let data = ["topology-cluster", "ports.json"].map(|name| folder.join(name));
     let marks = data.into_iter().chain([background::file(folder), log(folder)]);
-    if entries.peek().is_none() || marks.into_iter().any(|mark| mark.exists()) {
+    if entries.is_empty() || marks.into_iter().any(|mark| mark.exists()) {
         return Ok(());
     }
     Err(Failure::usage(format!("`{}` is not empty and is not a cluster's data directory", folder.display()))

@@ -140,7 +140,7 @@ async fn ready(mut child: Child, service: &Service) -> Result<Record, Failure> {
 
 /// The error of a cluster that exited during startup, with the end of its log.
 fn ended_early(log: &Path) -> Failure {
-    let text = std::fs::read_to_string(log).unwrap_or_default();
+    let text = worktree::Files::TRUSTED.read_text(log).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
     let last = &lines[lines.len().saturating_sub(10)..];
     let failure = Failure::world("the cluster exited before it was ready");

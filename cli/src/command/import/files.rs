@@ -7,6 +7,7 @@ use serde_json::json;
 use topology::Severity;
 use topology::convert::{Converted, LeftOut, Tool, Unreadable, convert};
 use topology::name::TopologyName;
+use worktree::Files;
 
 use super::siblings;
 use crate::args::{Format, ImportProjectArgs};
@@ -29,7 +30,7 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
     let implicit = if tool == Tool::Terraform { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
     let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
-    let converted = convert(tool, &name, files, &|path| read_file(Path::new(path))).map_err(|unreadable| {
+    let converted = convert(tool, &name, files, &|path| read_referenced(&args.paths, path)).map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
         terminal.findings(&sources, &diagnostics);
         Failure::findings("the files have errors; nothing was written")
@@ -84,6 +85,15 @@ fn read(path: &Path) -> Result<(String, Vec<u8>), Failure> {
             Err(if path.is_dir() { failure.help(format!("name its files, such as `{name}/*`")) } else { failure })
         }
     }
+}
+
+/// Reads a file that the imported files refer to. It must be in the repository of one of those that were `named`.
+fn read_referenced(named: &[PathBuf], path: &str) -> std::io::Result<Vec<u8>> {
+    let path = std::path::absolute(path)?;
+    let read = |file: &PathBuf| Files::around(&Files::NAMED.resolve(file)?).read(&path);
+    let mut results = named.iter().map(read);
+    let first = results.next().unwrap_or_else(|| Err(std::io::ErrorKind::NotFound.into()));
+    first.or_else(|error| results.find(Result::is_ok).unwrap_or(Err(error)))
 }
 
 /// Fails if an existing file would be overwritten.

@@ -1,8 +1,9 @@
 //! The files in the directories of named `.tf` files, all of which Terraform reads.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::{Path, PathBuf};
+
+use worktree::Files;
 
 use crate::terminal::Terminal;
 
@@ -14,8 +15,8 @@ pub(super) fn implicit(named: &[PathBuf], terminal: Terminal) -> Vec<PathBuf> {
     let named: BTreeSet<PathBuf> = named.iter().filter_map(|path| path.canonicalize().ok()).collect();
     let mut siblings = BTreeSet::new();
     for directory in directories {
-        let entries = fs::read_dir(Path::new(".").join(directory)).into_iter().flatten().flatten();
-        siblings.extend(entries.map(|entry| directory.join(entry.file_name())));
+        let entries = Files::NAMED.list(directory).into_iter().flatten();
+        siblings.extend(entries.map(|entry| directory.join(entry.name)));
     }
     siblings.retain(|path| path.is_file() && path.canonicalize().is_ok_and(|path| !named.contains(&path)));
     let (read, others): (Vec<PathBuf>, Vec<PathBuf>) = siblings.into_iter().partition(|path| is_needed(path));
@@ -37,7 +38,7 @@ fn is_needed(path: &Path) -> bool {
     if is_configuration(path) {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let denies = |text: String| text.to_ascii_lowercase().contains("\"deny\"");
-        return stem == "override" || stem.ends_with("_override") || fs::read_to_string(path).is_ok_and(denies);
+        return stem == "override" || stem.ends_with("_override") || Files::NAMED.read_text(path).is_ok_and(denies);
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let name = name.trim_end_matches(".json");

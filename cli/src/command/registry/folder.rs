@@ -8,13 +8,14 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use provision::registry::{Archive, ArchivedSubject, SchemaVersion, Settings};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use worktree::Files;
 
+use crate::disk;
 use crate::failure::Failure;
 use crate::project::read_file;
 
@@ -41,20 +42,21 @@ struct SubjectHead {
 
 /// Writes an archive. The folder is replaced as a whole, after everything is on disk beside it.
 pub(super) fn write(folder: &Path, archive: &Archive) -> Result<(), Failure> {
+    disk::check_paths(Files::NAMED, [folder])?;
     may_replace(folder)?;
     let beside = beside(folder, "partial");
     let written = write_files(&beside, archive).and_then(|()| swap(folder, &beside));
     written.map_err(|error| {
         // The error matters; what is left of the attempt is named by it.
-        drop(fs::remove_dir_all(&beside));
+        drop(Files::NAMED.remove_tree(&beside));
         Failure::world(format!("the export could not be written to `{}`", folder.display())).because(&error)
     })
 }
 
 /// Only what an export wrote may be replaced by one.
 fn may_replace(folder: &Path) -> Result<(), Failure> {
-    let is_free = match fs::read_dir(folder) {
-        Ok(mut entries) => entries.next().is_none() || folder.join(HEAD).is_file(),
+    let is_free = match Files::NAMED.list(folder) {
+        Ok(entries) => entries.is_empty() || folder.join(HEAD).is_file(),
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     };
     if is_free {
@@ -74,29 +76,29 @@ fn swap(folder: &Path, fresh: &Path) -> io::Result<()> {
     let old = beside(folder, "old");
     let had = folder.exists();
     if had {
-        fs::rename(folder, &old)?;
+        Files::NAMED.rename(folder, &old)?;
     }
-    if let Err(error) = fs::rename(fresh, folder) {
+    if let Err(error) = Files::NAMED.rename(fresh, folder) {
         if had {
-            fs::rename(&old, folder)?;
+            Files::NAMED.rename(&old, folder)?;
         }
         return Err(error);
     }
-    if had { fs::remove_dir_all(&old) } else { Ok(()) }
+    if had { Files::NAMED.remove_tree(&old) } else { Ok(()) }
 }
 
 fn write_files(folder: &Path, archive: &Archive) -> io::Result<()> {
-    fs::create_dir_all(folder.join("subjects"))?;
+    Files::NAMED.create_directory(folder.join("subjects"))?;
     let head =
         Head { format_version: FORMAT_VERSION, global: archive.global.clone(), contexts: archive.contexts.clone() };
     write_json(&folder.join(HEAD), &head)?;
     for (name, subject) in &archive.subjects {
         let folder = folder.join("subjects").join(file_name(name));
-        fs::create_dir_all(&folder)?;
+        Files::NAMED.create_directory(&folder)?;
         let head = SubjectHead { subject: name.clone(), settings: subject.settings.clone() };
         write_json(&folder.join("subject.json"), &head)?;
         for (number, version) in &subject.versions {
-            fs::write(folder.join(format!("{number}.{}", extension(version))), &version.schema)?;
+            Files::NAMED.replace(folder.join(format!("{number}.{}", extension(version))), &version.schema)?;
             let mut head = serde_json::to_value(version).map_err(io::Error::other)?;
             if let Some(fields) = head.as_object_mut() {
                 // The text has a file of its own.
@@ -110,7 +112,7 @@ fn write_files(folder: &Path, archive: &Archive) -> io::Result<()> {
 
 fn write_json(path: &Path, value: &impl Serialize) -> io::Result<()> {
     let text = serde_json::to_string_pretty(value).map_err(io::Error::other)?;
-    fs::write(path, text + "\n")
+    Files::NAMED.replace(path, text + "\n")
 }
 
 fn extension(version: &SchemaVersion) -> &'static str {
@@ -190,10 +192,8 @@ fn versions(folder: &Path, subject: &str) -> Result<BTreeMap<u32, SchemaVersion>
 }
 
 fn entries(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
-    let list = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut paths: Vec<PathBuf> = list.map_err(|error: io::Error| unreadable(folder).because(&error))?;
-    paths.sort();
-    Ok(paths)
+    let entries = Files::NAMED.list(folder).map_err(|error| unreadable(folder).because(&error))?;
+    Ok(entries.iter().map(|entry| folder.join(&entry.name)).collect())
 }
 
 fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
@@ -208,6 +208,8 @@ fn unreadable(path: &Path) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn archive() -> Archive {

@@ -14,6 +14,7 @@ use schema::imports;
 use schema::{Document, Finding, Format, Referenced, Source, Strictness};
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Severity};
+use worktree::Files;
 
 use crate::args::SchemaTextArgs;
 use crate::failure::Failure;
@@ -202,10 +203,19 @@ impl Finder<'_> {
         let imports = if is_idl { imports::of_idl(text) } else { imports::of(self.format, text) };
         for import in imports {
             if let Some(place) = self.find(&import.name) {
+                self.require_same_repository(&place)?;
                 self.add(&import.name, &place)?;
             }
         }
         Ok(())
+    }
+
+    /// The user has named the schema, but its author has named the imports.
+    fn require_same_repository(&self, imported: &Origin) -> Result<(), Failure> {
+        let (Origin::Disk(schema), Origin::Disk(path)) = (self.place, imported) else { return Ok(()) };
+        let resolve = || Files::around(&Files::NAMED.resolve(schema)?).resolve(std::path::absolute(path)?);
+        let unreadable = || Failure::usage(format!("the import `{}` could not be read", path.display()));
+        resolve().map(drop).map_err(|error| unreadable().because(&error))
     }
 
     fn add(&mut self, name: &str, place: &Origin) -> Result<(), Failure> {

@@ -92,7 +92,9 @@ impl Background {
         folder.create().map_err(cannot)?;
         let path = folder.supervisor_log();
         let child = background::start(&this_program()?, &arguments(job), &path).map_err(cannot)?;
-        let log = File::open(&path)
+        let log = folder
+            .files()
+            .open(&path)
             .map_err(|error| Failure::world(format!("`{}` could not be read", path.display())).because(&error))?;
         Ok(Self { child, log: BufReader::new(log), line: Vec::new() })
     }

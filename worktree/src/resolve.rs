@@ -1,0 +1,111 @@
+//! Resolves a path one component at a time, and checks each symbolic link against the repository that contains it.
+
+use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
+
+use crate::refusal::{Reason, Refusal};
+use crate::{Files, Scope};
+
+/// The most symbolic links in one path, as on Linux.
+const MAX_LINKS: usize = 40;
+const GIT: &str = ".git";
+const MANIFEST: &str = "topology.yaml";
+
+impl Files<'_> {
+    /// Where a path leads. It need not exist. Use this to check a path before another program gets it.
+    ///
+    /// # Errors
+    ///
+    /// With a [`Refusal`] inside, if the path breaks the rule.
+    pub fn resolve(self, path: impl AsRef<Path>) -> io::Result<PathBuf> {
+        let path = path.as_ref();
+        let project = match self.0 {
+            Scope::Trusted => return Ok(path.to_owned()),
+            Scope::Named => {
+                return Walk::default().along(PathBuf::new(), &std::path::absolute(Path::new(".").join(path))?);
+            }
+            Scope::Project(project) => Files::NAMED.resolve(project)?,
+        };
+        let resolved = Walk { project: Some(&project), links: 0 }.along(project.clone(), path)?;
+        // Most paths stay below the project directory, and need no search for the repository.
+        let top = if resolved.starts_with(&project) { None } else { boundary(&project, Some(&project)) };
+        match violation(&resolved, top.unwrap_or(&project)) {
+            Some(reason) => Err(Refusal::of_path(path, reason).into()),
+            None => Ok(resolved),
+        }
+    }
+
+    /// Like [`resolve`](Self::resolve), but a link in the last component is not followed.
+    pub(crate) fn resolve_entry(self, path: &Path) -> io::Result<PathBuf> {
+        match path.parent().zip(path.file_name()) {
+            Some((parent, name)) if !name.eq_ignore_ascii_case(GIT) => Ok(self.resolve(parent)?.join(name)),
+            _ => self.resolve(path),
+        }
+    }
+}
+
+/// The state of one resolution.
+#[derive(Default)]
+struct Walk<'p> {
+    project: Option<&'p Path>,
+    links: usize,
+}
+
+impl Walk<'_> {
+    /// Follows `path` from the resolved directory `here`.
+    fn along(&mut self, mut here: PathBuf, path: &Path) -> io::Result<PathBuf> {
+        for component in path.components() {
+            match component {
+                Component::CurDir => {}
+                Component::ParentDir => drop(here.pop()),
+                Component::RootDir | Component::Prefix(_) => here.push(component),
+                Component::Normal(name) => {
+                    here.push(name);
+                    // Any other error recurs in the operation, which reports it.
+                    if here.is_symlink() {
+                        here = self.through(here)?;
+                    }
+                }
+            }
+        }
+        Ok(here)
+    }
+
+    fn through(&mut self, link: PathBuf) -> io::Result<PathBuf> {
+        let written = fs::read_link(&link)?;
+        let directory = link.parent().unwrap_or(&link);
+        let top = boundary(directory, self.project);
+        let shown = top.and_then(|top| link.strip_prefix(top).ok()).unwrap_or(&link);
+        let refuse = |reason| io::Error::from(Refusal::of_link(shown, &written, reason));
+        self.links += 1;
+        if self.links > MAX_LINKS {
+            return Err(refuse(Reason::Loop));
+        }
+        let target = self.along(directory.to_owned(), &written)?;
+        let is_missing = matches!(target.try_exists(), Ok(false));
+        match top.map(|top| violation(&target, top)) {
+            // This comes first, so that the error does not reveal which files exist outside.
+            Some(Some(reason)) => Err(refuse(reason)),
+            Some(None) if is_missing => Err(refuse(Reason::Dangling)),
+            // Only the kernel can follow a link such as `/dev/stdout` to a pipe.
+            None if is_missing => Ok(link),
+            _ => Ok(target),
+        }
+    }
+}
+
+/// The directory that the links in `directory` must not leave: its Git working tree, or else its project.
+pub(crate) fn boundary<'d>(directory: &'d Path, project: Option<&Path>) -> Option<&'d Path> {
+    let containing = |name: &str| directory.ancestors().find(|above| above.join(name).symlink_metadata().is_ok());
+    containing(GIT)
+        .or_else(|| directory.ancestors().find(|above| Some(*above) == project))
+        .or_else(|| containing(MANIFEST))
+}
+
+fn violation(target: &Path, top: &Path) -> Option<Reason> {
+    let Ok(inside) = target.strip_prefix(top) else {
+        return Some(if top.join(GIT).exists() { Reason::OutsideRepository } else { Reason::OutsideProject });
+    };
+    // The file system may ignore case.
+    inside.iter().any(|name| name.eq_ignore_ascii_case(GIT)).then_some(Reason::Git)
+}
