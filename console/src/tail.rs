@@ -135,7 +135,7 @@ impl Tail {
         (key.is_empty()
             || is_key(&record["key"], key)
             || record[DETAILS]["key_alias"] == *key
-            || record["unreadable"].get("key").is_some())
+            || record["unreadable"]["key"]["bytes"].as_str().is_some_and(|bytes| !bytes.is_empty()))
             && (partitions.is_empty() || partitions.iter().any(|partition| record["partition"] == *partition))
     }
 

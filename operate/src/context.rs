@@ -24,6 +24,7 @@ use topology::ir;
 use crate::failure::Failure;
 use crate::interrupt;
 
+pub(crate) use self::decoded::FORBIDDEN_NULL;
 pub use self::decoded::{Decoded, VALUE_TYPE};
 pub use self::encoders::Encoders;
 pub(crate) use self::encoders::simple_name;

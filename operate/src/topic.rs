@@ -1,9 +1,11 @@
 //! Reads and writes the records of any topic, as JSON.
 //!
-//! * `scan`: reading a range of records; `produce`: validating, encoding and writing records.
+//! * `scan`: reading a range of records; `produce`: validating, encoding and writing records; `input`: splitting a text into records.
 
 mod scan;
 mod produce;
+mod input;
 
+pub use self::input::{Input, InputKind};
 pub use self::produce::{Acknowledgement, Draft, ProduceOptions, TopicProducer};
 pub use self::scan::{ScanSummary, TopicScan};

@@ -7,6 +7,7 @@ mod console;
 mod cost;
 mod dlq;
 mod gaps;
+mod input;
 mod offsets;
 mod replay;
 mod site;

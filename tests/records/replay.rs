@@ -44,7 +44,7 @@ fn a_range_of_several_topics_is_copied_whole_however_soon_one_of_them_ends() {
     site.run(&["topic", "produce", "refunds", "--key", "1", "--sample", "1", "--partition", "0"]).expect_code(0);
     // So much that it does not come with one answer of the broker.
     let order = format!("{}\n", json!({ "id": "o".repeat(100_000), "amount": 1.0 }));
-    site.feed(&["topic", "produce", "orders", "--partition", "0"], &order.repeat(60)).expect_code(0);
+    site.feed(&["topic", "produce", "orders", "--key", "o", "--partition", "0"], &order.repeat(60)).expect_code(0);
     site.run(&["offsets", "reset", "archive", "--to", "latest"]).expect_code(0);
     let range = ["replay", "archive", "--from", "earliest", "--to", "latest", "--format", "json"];
     let replayed: Value = serde_json::from_str(&site.run(&range).expect_code(0).stdout).expect("it is JSON");

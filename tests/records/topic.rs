@@ -53,11 +53,11 @@ fn poison_records_are_shown_as_what_they_are_and_do_not_end_the_tail() {
     let site = Site::start();
     // Without a manifest and a registry, what is given is written as it is.
     let strangers = tempfile::tempdir().expect("a temporary folder can be made");
-    let raw = ["topic", "produce", "orders", "--partition", "0", "--bootstrap-servers", &site.servers];
+    let raw = ["topic", "produce", "orders", "--key", "o0", "--partition", "0", "--bootstrap-servers", &site.servers];
     let outcome = feed(strangers.path(), &raw, &[], "no frame\n\0\0\0\u{3}\u{7}unknown\n");
     outcome.expect_code(0);
     let good = r#"{"id": "o1", "amount": 1}"#;
-    site.run(&["topic", "produce", "orders", "--partition", "0", good]).expect_code(0);
+    site.run(&["topic", "produce", "orders", "--partition", "0", "--key", "o1", good]).expect_code(0);
     insta::assert_snapshot!("poison", site.transcript(&["topic", "tail", "orders", "--until-end"]));
     let records = site.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!(records[0]["unreadable"]["value"]["bytes"], "bm8gZnJhbWU=");
@@ -82,7 +82,7 @@ fn a_tail_begins_and_ends_where_it_is_told_to() {
     assert_eq!(offsets(&["--filter", "offset > 10 && offset <= 12 && value.amount >= 0"]), [11, 12]);
     let none = site.run(&["topic", "tail", "orders", "--until-end", "--filter", "value.amuont > 1"]).expect_code(0);
     assert!(
-        none.stderr.contains("none of the 40 records matches the filter; no record has `value.amuont`"),
+        none.stderr.contains("no record matches the filter (40 records read); no record has `value.amuont`"),
         "{}",
         none.transcript()
     );
@@ -178,9 +178,9 @@ fn input_may_have_a_byte_order_mark_and_whole_numbers_a_fraction() {
     site.feed(&["topic", "produce", "notes", "--key", "a"], "\u{feff}hello\r\n").expect_code(0);
     assert_eq!(site.lines(&["topic", "tail", "notes", "--until-end"])[0]["value"], "hello");
     let order = "\u{feff}{\"id\": \"o1\", \"amount\": 1, \"lines\": [{\"sku\": \"tea\", \"count\": 2.0}]}\n";
-    site.feed(&["topic", "produce", "orders"], order).expect_code(0);
+    site.feed(&["topic", "produce", "orders", "--key", "o1"], order).expect_code(0);
     assert_eq!(site.lines(&["topic", "tail", "orders", "--until-end"])[0]["value"]["lines"][0]["count"], 2);
-    site.feed(&["topic", "produce", "orders"], &order.replace("2.0", "2.5")).expect_code(1);
+    site.feed(&["topic", "produce", "orders", "--key", "o1"], &order.replace("2.0", "2.5")).expect_code(1);
 }
 
 #[test]

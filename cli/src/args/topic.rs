@@ -107,17 +107,18 @@ pub(crate) struct TailArgs {
 #[command(after_help = "Examples:\n  topology topic produce orders --key o1 '{\"id\": \"o1\", \"amount\": 12.5}'\n  \
                         topology topic produce orders --sample 100\n  \
                         topology topic tail orders --until-end --format json | topology topic produce copy --records")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a command-line flag")]
 pub(crate) struct ProduceArgs {
     /// Name of the topic.
     pub(crate) topic: String,
-    /// Record values as JSON, or as plain text for a string topic. Default: one value per line of stdin. All values are
-    /// validated before the first is produced.
+    /// Record values as JSON, or as plain text for a string topic. Default: one value per line of stdin, or a JSON
+    /// array. All values are validated before the first is produced.
     #[arg(value_name = "VALUE", allow_negative_numbers = true)]
     pub(crate) values: Vec<String>,
-    /// Read the values from a file, one per line.
+    /// Read the values from a file: one per line, or a JSON array.
     #[arg(long, value_name = "FILE", conflicts_with = "values")]
     pub(crate) file: Option<PathBuf>,
-    /// Read each line as a complete record in the format of `topic tail --format json`: `key`, `value`, `headers`,
+    /// Read each value as a complete record in the format of `topic tail --format json`: `key`, `value`, `headers`,
     /// `timestamp`.
     #[arg(long, conflicts_with_all = ["key", "tombstone", "sample"])]
     pub(crate) records: bool,
@@ -130,6 +131,9 @@ pub(crate) struct ProduceArgs {
     /// Record key: a string, or JSON if keys have a schema.
     #[arg(long, allow_hyphen_values = true)]
     pub(crate) key: Option<String>,
+    /// Write records without a key although the topic declares one. Most services treat them as poison records.
+    #[arg(long, conflicts_with_all = ["key", "sample"])]
+    pub(crate) allow_null_key: bool,
     /// Record header. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = header)]
     pub(crate) header: Vec<(String, String)>,

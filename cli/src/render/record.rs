@@ -18,6 +18,9 @@ pub(crate) fn line(record: &Record, decoded: &Decoded, color: bool) -> String {
     let part = |part: &Part, absent: &str| match part {
         Part::Null => format!("{dim}{absent}{plain}"),
         Part::Value { value, .. } => text(value),
+        Part::Unreadable { reason, bytes } if bytes.is_empty() => {
+            format!("{red}unreadable: {}{plain}", harmless(&reason.to_string()))
+        }
         Part::Unreadable { reason, bytes } => {
             format!("{red}unreadable: {}{plain} {}", harmless(&reason.to_string()), hexadecimal(bytes))
         }

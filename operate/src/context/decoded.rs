@@ -3,14 +3,18 @@
 use records::Record;
 use records::decode::{Decoder, Part, Schemas};
 use records::document::document;
+use records::validation::ValidationError;
 use serde_json::Value;
-use topology::ir::Side;
+use topology::ir::{Payload, Side};
 
 use super::ClusterContext;
 use crate::failure::Failure;
 
 /// The field of a record's JSON that names the type of its value.
 pub const VALUE_TYPE: &str = "value_type";
+
+/// Why services cannot read a null key or value that the manifest does not allow.
+pub(crate) const FORBIDDEN_NULL: &str = "it is null, but the topic does not allow null";
 
 /// The key and the value of a record.
 #[derive(Debug)]
@@ -31,8 +35,17 @@ impl Decoded {
         record: &Record,
     ) -> Result<Self, Failure> {
         let (key, value) = context.payloads(record);
-        let key = decoder.read(key, record.key.as_deref())?;
-        let value = decoder.read(value, record.value.as_deref())?;
+        let mut key = decoder.read(key, record.key.as_deref())?;
+        let mut value = decoder.read(value, record.value.as_deref())?;
+        if let Some(topic) = context.declared(&record.place.topic) {
+            let forbidden = || Part::Unreadable { reason: ValidationError::new(FORBIDDEN_NULL), bytes: Vec::new() };
+            if record.key.is_none() && topic.key.value != Payload::Nothing {
+                key = forbidden();
+            }
+            if record.value.is_none() && topic.value.value != Payload::Nothing && !topic.tombstones {
+                value = forbidden();
+            }
+        }
         let topic = context.topology().zip(context.origin(record));
         let has_several = topic.is_some_and(|(topology, topic)| topology.named(topic, Side::Value).len() > 1);
         let value_type = record.value.as_deref().filter(|_| has_several).and_then(|bytes| decoder.type_name(bytes));

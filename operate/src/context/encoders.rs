@@ -1,7 +1,8 @@
-//! Encodes JSON as the keys or values of a topic, with the latest registered schemas.
+//! Encodes JSON as the keys or values of a topic, with the schemas that its services write.
 
 use std::collections::BTreeMap;
 
+use provision::Desired;
 use provision::registry::{Client, Refusal};
 use records::Payload;
 use records::encode::Encoder;
@@ -20,6 +21,8 @@ use crate::failure::Failure;
 pub struct Encoders {
     /// Never empty.
     choices: Vec<Choice>,
+    /// The subjects that lack the manifest's schema, so that their latest version is used.
+    unapplied: Vec<String>,
 }
 
 /// One allowed type.
@@ -43,28 +46,39 @@ impl Encoders {
     pub fn find(context: &ClusterContext, topic: &str, side: Side) -> Result<Self, Failure> {
         let default_subject = || format!("{topic}-{}", side.as_str());
         let Some(declared) = context.declared(topic) else {
-            let choice = registered(context, &default_subject(), None)?.map(|(subject, encoder)| Choice {
-                subject,
-                name: None,
-                encoder,
-            });
+            let (subject, desired) = (default_subject(), Desired::default());
+            let found = registered(context, &desired, &subject, None)?;
+            let choice = found.map(|(encoder, _)| Choice { subject, name: None, encoder });
             let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
-            return Ok(Self { choices: vec![choice] });
+            return Ok(Self::of(vec![choice]));
         };
         let subjects = context.topology().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
         if subjects.is_empty() {
-            return Ok(Self { choices: vec![Choice::plain(payload(declared.payload(side).value))] });
+            return Ok(Self::of(vec![Choice::plain(payload(declared.payload(side).value))]));
         }
-        let mut choices = Vec::new();
+        let desired = context.topology().map(Desired::of).unwrap_or_default();
+        let (mut choices, mut unapplied) = (Vec::new(), Vec::new());
         for (subject, message, name) in subjects {
             let unregistered = || {
                 Failure::findings(format!("the registry has no schema for the {}s of `{topic}`", side.as_str()))
                     .help(format!("run `topology apply` to register it under `{subject}`"))
             };
-            let (subject, encoder) = registered(context, &subject, message)?.ok_or_else(unregistered)?;
+            let (encoder, is_declared) = registered(context, &desired, &subject, message)?.ok_or_else(unregistered)?;
+            if !is_declared && desired.subjects.contains_key(subject.as_str()) {
+                unapplied.push(subject.clone());
+            }
             choices.push(Choice { subject, name, encoder });
         }
-        Ok(Self { choices })
+        Ok(Self { choices, unapplied })
+    }
+
+    fn of(choices: Vec<Choice>) -> Self {
+        Self { choices, unapplied: Vec::new() }
+    }
+
+    /// The subjects that lack the manifest's schema, so that their latest version is used.
+    pub(crate) fn unapplied(&self) -> &[String] {
+        &self.unapplied
     }
 
     /// Builds the encoders from the manifest alone. `ids` has the schema id of each subject.
@@ -86,16 +100,21 @@ impl Encoders {
         if choices.is_empty() {
             choices.push(Choice::plain(payload(topic.payload(side).value)));
         }
-        Ok(Self { choices })
+        Ok(Self::of(choices))
     }
 
     /// Parses a command-line argument or a line of a file.
     pub fn parse(&self, text: &str) -> Result<Value, ValidationError> {
-        if matches!(self.payload(), Some(Payload::String | Payload::Unknown | Payload::Bytes)) {
+        if self.is_verbatim() {
             return Ok(text.into());
         }
         self.require_exact_numbers(text)?;
         serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
+    }
+
+    /// Whether input is taken as it is written, and not parsed as JSON.
+    pub(crate) fn is_verbatim(&self) -> bool {
+        matches!(self.payload(), Some(Payload::String | Payload::Unknown | Payload::Bytes))
     }
 
     /// Refuses a JSON text with a number that would be rounded, if it may be written with a JSON Schema.
@@ -193,19 +212,23 @@ fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
     }
 }
 
-/// The encoder for the latest version of a subject, if the subject exists.
+/// The encoder of a subject, if the subject exists, and whether it has the declared schema. Otherwise it has the latest.
 fn registered(
     context: &ClusterContext,
+    desired: &Desired,
     subject: &str,
     message: Option<String>,
-) -> Result<Option<(String, Encoder)>, Failure> {
+) -> Result<Option<(Encoder, bool)>, Failure> {
     let Some(endpoint) = &context.connection.registry else { return Ok(None) };
     let client = Client::of(endpoint, &context.connection)?;
     let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
-    let Some(version) = client.latest(subject).map_err(refused)? else { return Ok(None) };
+    let declared = client.declared(&desired.subjects, subject).map_err(refused)?;
+    let is_declared = declared.is_some();
+    let version = if is_declared { declared } else { client.latest(subject).map_err(refused)? };
+    let Some(version) = version else { return Ok(None) };
     let document = schemas::document(&client, &version).map_err(refused)?.map_err(Failure::findings)?;
     let encoder = Encoder::of(document, version.id, message);
     let encoder = encoder
         .map_err(|error| Failure::findings(format!("cannot encode records of subject `{subject}`")).because(&error))?;
-    Ok(Some((subject.to_owned(), encoder)))
+    Ok(Some((encoder, is_declared)))
 }

@@ -49,6 +49,9 @@ fn encode<'a>(
     match (&record.key, &record.value, value) {
         (_, None, Some(_)) => Err(Failure::usage("a null value is a tombstone").help("select Tombstone to write one")),
         (None, None, None) => Err(Failure::usage("a tombstone needs a key")),
-        _ => Ok((producer, record)),
+        _ => match producer.require_key(&record) {
+            Ok(()) => Ok((producer, record)),
+            Err(error) => Err(Failure::findings("the record needs a key; nothing was written").because(&error)),
+        },
     }
 }

@@ -9,9 +9,9 @@ use records::validation::ValidationError;
 use records::{NewRecord, Place, Writer, moment};
 use serde::Serialize;
 use serde_json::{Value, json};
-use topology::ir::Side;
+use topology::ir::{Payload, Side};
 
-use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
+use crate::context::{ClusterContext, Encoders, FORBIDDEN_NULL, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
 
@@ -36,7 +36,7 @@ pub struct TopicProducer<'a> {
     context: &'a ClusterContext,
     options: ProduceOptions<'a>,
     keys: Encoders,
-    values: Encoders,
+    pub(super) values: Encoders,
 }
 
 /// A record before encoding.
@@ -84,10 +84,20 @@ impl<'a> TopicProducer<'a> {
         self.keys.require_exact_numbers(text).and(self.values.require_exact_numbers(text))?;
         let record: Value =
             serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))?;
-        if record.get("unreadable").is_some() {
+        if record.get("key").is_none() && record.get("value").is_none() {
+            return Err(ValidationError::new(
+                "expected an object with `key` and `value`; omit `--records` for values alone",
+            ));
+        }
+        // A null loses nothing in JSON, and this topic may allow it.
+        let is_lost = |part: &Value| part["reason"] != FORBIDDEN_NULL;
+        if record
+            .get("unreadable")
+            .is_some_and(|parts| parts.as_object().is_none_or(|parts| parts.values().any(is_lost)))
+        {
             return Err(ValidationError::at("unreadable", "an unreadable record cannot be produced again"));
         }
-        let timestamp = record["timestamp"].as_str().and_then(moment::parse);
+        let timestamp = timestamp_of(&record).or_else(|error| self.options.timestamp.map(Some).ok_or(error))?;
         let headers =
             read_headers(&record["headers"]).map_err(|error| ValidationError::new(format!("headers: {error}")))?;
         // Without its type, a value would be written as the first type that has the same fields.
@@ -127,12 +137,30 @@ impl<'a> TopicProducer<'a> {
         })
     }
 
+    /// Fails for a record without a key if its topic declares one.
+    pub fn require_key(&self, record: &NewRecord) -> Result<(), ValidationError> {
+        let topic = self.options.topic;
+        let is_keyed = self.context.declared(topic).is_some_and(|topic| topic.key.value != Payload::Nothing);
+        if is_keyed && record.key.is_none() {
+            return Err(ValidationError::new(format!(
+                "it has no key, but `{topic}` declares one, so services would treat it as a poison record"
+            )));
+        }
+        Ok(())
+    }
+
     /// Describes how services would mishandle these records.
     pub fn warnings(&self, records: &[NewRecord]) -> Vec<String> {
         let (topic, mut warnings) = (self.options.topic, Vec::new());
         let allows_null = self.context.declared(topic).is_none_or(|topic| topic.tombstones);
         if !allows_null && records.iter().any(|record| record.value.is_none()) {
             warnings.push(format!("`{topic}` is not compacted, so services treat a null value as a poison record"));
+        }
+        for subject in self.keys.unapplied().iter().chain(self.values.unapplied()) {
+            warnings.push(format!(
+                "subject `{subject}` does not have the manifest's schema, so its latest version is used; `topology apply` \
+                 registers the schema"
+            ));
         }
         if let Some(aggregate) = self.context.aggregate_of(topic) {
             warnings.push(format!(
@@ -154,7 +182,11 @@ impl<'a> TopicProducer<'a> {
         written.map_err(|error| {
             let total = records.len();
             let failure = Failure::world(format!("{count} of {total} records were written; the next one was rejected"));
-            failure.because(&error).help(if error.is_invalid_record() {
+            let is_compacted = self.context.declared(self.options.topic).is_some_and(|topic| topic.tombstones);
+            let lacks_key = records.get(count).is_some_and(|record| record.key.is_none());
+            failure.because(&error).help(if error.is_invalid_record() && is_compacted && lacks_key {
+                "a compacted topic accepts only records with a key"
+            } else if error.is_invalid_record() {
                 "the brokers validate this topic against its schemas (`validate` in the manifest); pass \
                  `--registry-url` so that the records are encoded with them"
             } else {
@@ -162,6 +194,17 @@ impl<'a> TopicProducer<'a> {
             })
         })
     }
+}
+
+/// The timestamp of a complete record, which is a string or milliseconds since the epoch.
+fn timestamp_of(record: &Value) -> Result<Option<i64>, ValidationError> {
+    let written = &record["timestamp"];
+    let timestamp = written.as_str().and_then(moment::parse).or_else(|| written.as_i64());
+    if timestamp.is_none() && !written.is_null() {
+        let reason = format!("expected a time such as `2026-03-01T09:30:00Z`, found {written}");
+        return Err(ValidationError::at("timestamp", reason));
+    }
+    Ok(timestamp)
 }
 
 fn id_of(value: &Value) -> Option<&Value> {

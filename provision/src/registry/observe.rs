@@ -16,6 +16,7 @@ use crate::desired::{Desired, DesiredSubject, Subject};
 use crate::error::{Error, Reason};
 use crate::observed::{Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered, Verdict};
 
+mod declared;
 mod external;
 
 /// How many requests read side by side.

@@ -1,6 +1,6 @@
 //! `topic produce`: writes records, after validating all of them.
 
-use operate::topic::{Draft, ProduceOptions, TopicProducer};
+use operate::topic::{Draft, Input, InputKind, ProduceOptions, TopicProducer};
 use records::validation::ValidationError;
 use serde_json::json;
 
@@ -17,8 +17,18 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let options = ProduceOptions { topic, partition: args.partition, key, timestamp: args.timestamp, headers };
     let producer = TopicProducer::new(&context, options)?;
     let drafts = drafts(args, &producer)?;
-    let records = drafts.iter().map(|(number, draft)| producer.encode(draft).map_err(rejected(args, *number)));
+    let records = drafts.iter().map(|(position, draft)| producer.encode(draft).map_err(rejected(args, *position)));
     let records: Vec<_> = records.collect::<Result<_, _>>()?;
+    for ((position, _), record) in drafts.iter().zip(&records).filter(|_| !args.allow_null_key) {
+        let remedy = if args.records {
+            "give each record a `key`"
+        } else {
+            "pass `--key KEY`, or `--records` for a key in each record"
+        };
+        producer.require_key(record).map_err(|error| {
+            rejected(args, *position)(error).help(format!("{remedy}; `--allow-null-key` writes it without one"))
+        })?;
+    }
     for warning in producer.warnings(&records) {
         terminal.say(&format!("warning: {warning}"));
     }
@@ -37,29 +47,37 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
     Ok(ExitStatus::Clean)
 }
 
-/// All records to produce, each with the number of its argument, line or sample.
-fn drafts(args: &ProduceArgs, producer: &TopicProducer<'_>) -> Result<Vec<(usize, Draft)>, Failure> {
+/// Where a record is in the input: the number of its argument, line or sample, and its position in an array there.
+type Position = (usize, Option<usize>);
+
+/// All records to produce.
+fn drafts(args: &ProduceArgs, producer: &TopicProducer<'_>) -> Result<Vec<(Position, Draft)>, Failure> {
     if let Some(count) = args.sample {
-        return Ok((1..).zip(producer.samples(count, args.seed)?).collect());
+        return Ok((1..).map(|number| (number, None)).zip(producer.samples(count, args.seed)?).collect());
     }
     if args.tombstone {
-        return Ok(vec![(1, producer.parse_value(None).map_err(rejected(args, 1))?)]);
+        return Ok(vec![((1, None), producer.parse_value(None).map_err(rejected(args, (1, None)))?)]);
     }
-    let parse = |(number, text): (usize, &str)| {
-        let draft = if args.records { producer.parse_record(text) } else { producer.parse_value(Some(text)) };
-        Ok((number, draft.map_err(rejected(args, number))?))
+    let kind = if args.records { InputKind::Records } else { InputKind::Values };
+    let parse = |Input { line, element, text }: Input<'_>| {
+        let draft = if args.records { producer.parse_record(&text) } else { producer.parse_value(Some(&text)) };
+        Ok(((line, element), draft.map_err(rejected(args, (line, element)))?))
     };
     if !args.values.is_empty() {
-        return (1..).zip(args.values.iter().map(String::as_str)).map(parse).collect();
+        let inputs = (1..).zip(&args.values).flat_map(|(line, text)| {
+            producer.split_array(text, kind).into_iter().map(move |input| Input { line, ..input })
+        });
+        return inputs.map(parse).collect();
     }
     let (name, bytes) = read_input(args.file.as_deref())?;
     let text =
         String::from_utf8(bytes).map_err(|error| Failure::usage(format!("{name} is not UTF-8")).because(&error))?;
-    (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).map(parse).collect()
+    let inputs = producer.split(&text, kind).map_err(|(line, error)| rejected(args, (line, None))(error))?;
+    inputs.into_iter().map(parse).collect()
 }
 
 /// Converts a validation error to a failure that names the input of the record.
-fn rejected(args: &ProduceArgs, number: usize) -> impl FnOnce(ValidationError) -> Failure {
+fn rejected(args: &ProduceArgs, (number, element): Position) -> impl FnOnce(ValidationError) -> Failure {
     move |error| {
         let input = match (&args.file, args.values.len(), args.sample) {
             (Some(file), ..) => format!("line {number} of `{}`", file.display()),
@@ -68,7 +86,8 @@ fn rejected(args: &ProduceArgs, number: usize) -> impl FnOnce(ValidationError) -
             (None, _, None) => format!("value {number}"),
             (None, _, Some(_)) => format!("sample {number}"),
         };
-        Failure::findings(format!("{input} is not a valid record for `{}`; nothing was written", args.topic))
+        let element = element.map(|element| format!("element {element} of the array in ")).unwrap_or_default();
+        Failure::findings(format!("{element}{input} is not a valid record for `{}`; nothing was written", args.topic))
             .because(&error)
     }
 }

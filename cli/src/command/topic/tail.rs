@@ -33,7 +33,8 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     match summary {
         Ok(ScanSummary { read, matched: 0, missing_fields }) if args.filter.is_some() => {
             let fields: String = missing_fields.iter().map(|field| format!("; no record has `{field}`")).collect();
-            scope.terminal.say(&format!("none of the {read} records matches the filter{fields}"));
+            let records = counted(read, "record");
+            scope.terminal.say(&format!("no record matches the filter ({records} read){fields}"));
         }
         // Ctrl-C is the normal way to stop.
         Err(failure) if !failure.is_interrupt() => return Err(failure),

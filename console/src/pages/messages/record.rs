@@ -156,7 +156,9 @@ fn part(record: &Value, side: &str) -> Markup {
                 }
             }
             @if unreadable["tried"].is_null() { p { (reason) } }
-            p { "In base64: " code { (json::clipped(unreadable["bytes"].as_str().unwrap_or_default())) } }
+            @if let Some(bytes) = unreadable["bytes"].as_str().filter(|bytes| !bytes.is_empty()) {
+                p { "In base64: " code { (json::clipped(bytes)) } }
+            }
         } @else if side == "value" && is_omitted(record) {
             p .muted { "The value is too large for this page. Open or download the record to see it." }
         } @else {

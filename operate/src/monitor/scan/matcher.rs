@@ -61,9 +61,12 @@ impl Matcher {
         let lacks_schema = record.value.as_deref().and_then(Frame::of).is_some()
             && document.get("value_schema").is_none()
             && decoder.registry_problem().is_some();
+        // A forbidden null hides nothing from the filter.
+        let is_hidden =
+            |side: &str, bytes: &Option<Vec<u8>>| bytes.is_some() && document["unreadable"].get(side).is_some();
         Ok(if filter.admits(&document) {
             Match::Yes
-        } else if lacks_schema || document.get("unreadable").is_some() {
+        } else if lacks_schema || is_hidden("key", &record.key) || is_hidden("value", &record.value) {
             Match::Undecodable
         } else {
             Match::No
