@@ -3,6 +3,7 @@
 use codegen::crates::service_crates;
 use launch::proc::identity::RunId;
 use operate::program::ServiceProgram;
+use operate::settings::require_flow_settings;
 use topology::Topology;
 use topology::ir::{Environment, Service};
 
@@ -22,13 +23,15 @@ pub(crate) struct Executables<'p> {
 }
 
 impl<'p> Executables<'p> {
-    /// Generates the code and builds every service.
-    pub(crate) fn build(project: &'p Project, scope: &Scope) -> Result<Self, Failure> {
+    /// Generates the code and builds every service, unless one of those that are `needed` lacks a setting.
+    pub(crate) fn build(project: &'p Project, needed: &[&Service], scope: &Scope) -> Result<Self, Failure> {
         let topology = project.checked(scope.terminal)?;
+        let environment = project::environment(topology, &scope.global)?;
+        needed.iter().try_for_each(|service| require_flow_settings(service, environment))?;
         generation::report(&generation::write(project, topology)?, scope.terminal);
         let run = RunId::new().map_err(|error| Failure::world("cannot start a build").because(&error))?;
         let built = interrupt::block_on(cargo::build(project, topology, Profile::Dev, &run, scope.terminal))?;
-        Ok(Self { project, topology, environment: project::environment(topology, &scope.global)?, run, built })
+        Ok(Self { project, topology, environment, run, built })
     }
 
     /// The executable of a service.
@@ -42,7 +45,6 @@ impl<'p> Executables<'p> {
                 service.name
             ))
         })?;
-        let program = ServiceProgram { executable, root: &project.root, topology, service, environment, run };
-        program.require_settings().map(|()| program)
+        Ok(ServiceProgram { executable, root: &project.root, topology, service, environment, run })
     }
 }

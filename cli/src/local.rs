@@ -5,7 +5,7 @@
 //! * [`embedded`]: the embedded cluster as one of them.
 //! * [`console`]: the console as another.
 //! * [`services`]: the built services as process specifications.
-//! * [`commands`]: the programs and variables of services with `command`.
+//! * [`commands`]: the programs and variables of services with `command`; `schemas`: a digest of their schemas.
 //! * [`stand_ins`]: local substitutes for external topics.
 //! * [`lines`]: what the processes write, on this terminal.
 //! * [`running`]: what another `up` of this project runs now; [`names`]: selecting its processes by name.
@@ -19,6 +19,7 @@ pub(crate) mod names;
 pub(crate) mod plan;
 pub(crate) mod progress;
 pub(crate) mod running;
+mod schemas;
 pub(crate) mod services;
 pub(crate) mod stand_ins;
 

@@ -46,8 +46,8 @@ impl Verdict {
     /// For people.
     pub(crate) fn words(self) -> &'static str {
         match self {
-            Self::KeepsUp => "keeps up",
-            Self::FallsBehind => "falls behind",
+            Self::KeepsUp => "healthy",
+            Self::FallsBehind => "falling behind",
             Self::Stalled => "stalled",
             Self::Stopped => "stopped",
             Self::Rewound => "rewound",

@@ -30,7 +30,7 @@ fn shortened(line: &str) -> String {
 }
 
 /// One variable of a process's environment, if it may be read.
-pub(crate) fn environment_variable(pid: u32, name: &str) -> Option<String> {
+pub fn environment_variable(pid: u32, name: &str) -> Option<String> {
     host::current().environment_variable(pid, name)
 }
 

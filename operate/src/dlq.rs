@@ -12,6 +12,7 @@ use records::read::Range;
 use records::{Partitions, Place, Reader, Record, moment};
 use serde::Serialize;
 use serde_json::{Map, Value};
+use topology::ir::Service;
 
 use crate::context::{ClusterContext, Decoded, Owner, VALUE_TYPE};
 use crate::failure::Failure;
@@ -20,6 +21,8 @@ use crate::interrupt;
 pub use self::replay::{DlqReplay, DlqReplayOptions};
 
 const ENABLE_HELP: &str = "set `on_error: { then: dead_letter }` on a service to dead-letter the records that fail";
+const OWN_HANDLING_HELP: &str = "a service with `command`, or an external one, handles failed records in its own code; if it \
+                                 writes them to a topic, read that with `topology topic tail`";
 
 /// The dead-letter topic of a consumer group, up to the log end at the time it was opened.
 #[derive(Debug)]
@@ -73,7 +76,14 @@ impl<'c> DeadLetterQueue<'c> {
     pub fn open(context: &'c ClusterContext, name: &str) -> Result<Self, Failure> {
         let owner = context.owner(name)?;
         let topic = owner.dead_letter_topic();
+        let is_generated = context.service_of(&owner).is_none_or(is_generated);
         Self::find(context, owner)?.ok_or_else(|| {
+            if !is_generated {
+                return Failure::usage(format!(
+                    "`{name}` has no dead-letter queue, because it is not a generated service"
+                ))
+                .help(OWN_HANDLING_HELP);
+            }
             Failure::usage(format!("`{name}` has no dead-letter queue: topic `{topic}` does not exist"))
                 .help(ENABLE_HELP)
         })
@@ -82,7 +92,11 @@ impl<'c> DeadLetterQueue<'c> {
     /// Opens the queues of all services, and fails if there is none.
     pub fn open_all(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
         let queues = Some(Self::existing(context)?).filter(|queues| !queues.is_empty());
-        queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(ENABLE_HELP))
+        let owners = context.owners();
+        let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
+        let can_enable = services.is_empty() || services.into_iter().any(is_generated);
+        let help = if can_enable { ENABLE_HELP } else { OWN_HANDLING_HELP };
+        queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(help))
     }
 
     pub(crate) fn existing(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
@@ -185,6 +199,10 @@ impl<'c> DeadLetterQueue<'c> {
             content: Map::new(),
         }
     }
+}
+
+fn is_generated(service: &Service) -> bool {
+    service.command().is_none() && !service.is_external()
 }
 
 fn needs_state(stateless_inputs: Option<&BTreeSet<String>>, letter: &Letter) -> bool {

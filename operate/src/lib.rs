@@ -4,7 +4,7 @@
 //! * [`failure`]: why an operation failed; [`event`]: its progress; [`interrupt`]: signal handling.
 //! * [`context`]: the connection to a cluster, with what the manifest declares about its topics and consumer groups.
 //! * [`local`]: the processes of `topology up`; [`instance`]: the HTTP API of a running service;
-//!   [`program`]: running a service's executable outside its consumer group.
+//!   [`program`]: running a service's executable outside its consumer group; [`settings`]: checking its settings.
 //! * [`pause`]: stopping a consumer group for the duration of a change.
 //! * [`topic`]: reading and writing records; [`processor`]: internal topics, watermarks and state resets.
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
@@ -22,6 +22,7 @@ pub mod context;
 pub mod local;
 pub mod instance;
 pub mod program;
+pub mod settings;
 pub mod pause;
 pub mod topic;
 pub mod processor;

@@ -15,11 +15,12 @@ use launch::proc::identity::RunId;
 use provision::Connection;
 use serde_json::json;
 use topology::Topology;
-use topology::ir::{Environment, EnvironmentSetting, Service};
+use topology::ir::{Environment, Service};
 
 use self::error_output::ErrorOutput;
 use crate::failure::Failure;
 use crate::local::known_settings;
+use crate::settings::require_flow_settings;
 
 /// The built executable of a service.
 #[derive(Clone, Copy, Debug)]
@@ -42,16 +43,7 @@ impl ServiceProgram<'_> {
     /// Fails if the flow uses settings and one refers to an unset variable. Its default would give other results than
     /// the running instances have.
     pub fn require_settings(&self) -> Result<(), Failure> {
-        let name = self.service.name.as_str();
-        let settings = self.environment.settings.iter().filter(|setting| setting.service == name);
-        for EnvironmentSetting { setting, value, .. } in settings.filter(|_| self.service.flow_reads_settings()) {
-            value.fill(|variable| std::env::var(variable).ok()).map_err(|missing| {
-                let variable = missing.name;
-                Failure::usage(format!("setting `{setting}` of `{name}` refers to `{variable}`, which is not set"))
-                    .help(format!("set `{variable}` to the value that the service runs with; its results depend on it"))
-            })?;
-        }
-        Ok(())
+        require_flow_settings(self.service, self.environment)
     }
 
     /// A process in the project directory, with the service's settings.

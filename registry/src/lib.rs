@@ -390,7 +390,7 @@ fn announce(config: &Config, address: SocketAddr, users: Option<&Users>) {
     let users_count = users.map_or(0, Users::count);
     tracing::info!(
         %address, encrypted, users = users_count, read_only = config.http.read_only,
-        bootstrap_servers = %config.bootstrap_servers, topic = %config.topic, "registry listens"
+        bootstrap_servers = %config.bootstrap_servers, topic = %config.topic, "the schema registry is listening"
     );
     if address.ip().is_loopback() {
         return;

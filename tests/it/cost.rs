@@ -81,3 +81,12 @@ fn a_change_has_a_price_beside_a_revision() {
     let text = run(folder.path(), &["cost", "--diff", "HEAD"]).expect_code(0).stdout;
     assert!(text.split_once("DIFFERENCE").is_some_and(|(_, table)| table.contains("+$")), "{text}");
 }
+
+#[test]
+fn the_help_for_missing_traffic_names_an_own_topic_and_its_file() {
+    let team = "topics:\n  contracts: { external: true, value: string }\n  readings: { value: string }\n";
+    let manifest = "topology: costs\nversion: 1\ninclude: [team.yaml]\n";
+    let project = crate::folder::folder(&[("topology.yaml", manifest), ("team.yaml", team)]);
+    let said = crate::transcript(project.path(), &["cost"]);
+    assert!(said.contains("`readings` on line 3 of team.yaml"), "{said}");
+}

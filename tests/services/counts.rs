@@ -91,7 +91,7 @@ pub(crate) fn counts_come_through_kills_on_the_embedded_cluster() {
     make_topics(&cluster);
     write_rates(&cluster);
     let (_, said) = survive("the embedded cluster", &mut cluster, ("counter", 3), 12, kill_one);
-    assert!(said.contains(" keys from snapshots and "), "no instance has found the state of another: {said}");
+    assert!(said.contains(" keys) and "), "no instance has found the state of another: {said}");
 }
 
 /// Answers are lost and coordinators forget in the middle of transactions, in an order that `TOPOLOGY_TEST_SEED` decides.

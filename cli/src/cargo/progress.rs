@@ -73,8 +73,10 @@ impl Progress {
         self.told = Instant::now();
         let (State { done, total, current }, seconds) = (&self.state, self.began.elapsed().as_secs());
         let text = match (total, &self.latest) {
-            (0, Some(latest)) => format!("nothing yet after {seconds} s; cargo reports: {latest}"),
-            (0, None) => format!("nothing yet after {seconds} s; cargo has not started compiling"),
+            (0, Some(latest)) => {
+                format!("the services: no crate has started to compile after {seconds} s; cargo reports: {latest}")
+            }
+            (0, None) => format!("the services: no crate has started to compile after {seconds} s"),
             _ => format!("{done} of {total} crates built in {seconds} s, now {current}"),
         };
         self.log(&text);

@@ -125,13 +125,14 @@ fn prices(file: Option<&Path>, terminal: Terminal) -> Result<Prices, Failure> {
 }
 
 fn without_traffic(project: &Project, topology: &Topology) -> Failure {
-    let Some(topic) = topology.topics.first() else {
-        return Failure::findings("the manifest has no topics, so there is nothing to estimate");
+    let Some(topic) = topology.managed_topics().next() else {
+        let own = if topology.topics.is_empty() { "topics" } else { "topics other than external ones" };
+        return Failure::findings(format!("the manifest has no {own}, so there is nothing to estimate"));
     };
     let line = project.sources.line_column(topic.declared).line;
-    let manifest = project.manifest.display();
+    let file = project.sources.get(topic.declared.file).path();
     Failure::findings("no topic declares `traffic`, so the cost cannot be estimated").help(format!(
-        "add it to your topics, for example to `{}` on line {line} of {manifest}:\n\
+        "add it to your topics, for example to `{}` on line {line} of {file}:\n\
          traffic: {{ rate: 100/s, size: 300B }}",
         topic.name
     ))

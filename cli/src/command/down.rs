@@ -18,7 +18,7 @@ pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let terminal = scope.terminal;
     running::check_environment(&project, &scope.global)?;
     let purged = if args.purge { Some(environment(&project, scope)?) } else { None };
-    interrupt::block_on(stop(&project, terminal))?;
+    interrupt::block_on(stop(&project, args, terminal))?;
     if let Some(name) = purged {
         let folder = running::folder(&project).environment(&name);
         folder.purge().map_err(|error| failed("the data could not be removed", &error))?;
@@ -37,7 +37,7 @@ fn environment(project: &Project, scope: &Scope) -> Result<String, Failure> {
     Ok(project::environment(topology, &scope.global)?.name.to_string())
 }
 
-async fn stop(project: &Project, terminal: Terminal) -> Result<(), Failure> {
+async fn stop(project: &Project, args: &DownArgs, terminal: Terminal) -> Result<(), Failure> {
     let folder = running::folder(project);
     let cannot = |error: launch::Error| failed("the environment could not be stopped", &error);
     if let Some(client) = control::connect(&folder).await.map_err(cannot)? {
@@ -51,7 +51,7 @@ async fn stop(project: &Project, terminal: Terminal) -> Result<(), Failure> {
             _ => {}
         };
         client.stop(Urgency::Graceful, on_event).await.map_err(cannot)?;
-        terminal.step("Stopped", "everything; the data is preserved");
+        terminal.step("Stopped", if args.purge { "all processes" } else { "all processes; the data is preserved" });
         return Ok(());
     }
     let progress = |line: &str| terminal.say(line);

@@ -19,7 +19,7 @@ pub(crate) fn run(args: &HistoryArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let (project, topology) = session.checked(terminal)?;
     let service = session::aggregate(topology, &args.aggregate)?;
     let query = HistoryQuery::new(&session.context, service, &args.id, args.at, args.limit as usize)?;
-    let (executables, mut progress) = (Executables::build(project, scope)?, ProgressLine::new(terminal));
+    let (executables, mut progress) = (Executables::build(project, &[service], scope)?, ProgressLine::new(terminal));
     let report = query.run(&executables.program(service)?, |current| progress.update(current))?;
     if args.format == Format::Human && report.events.is_empty() {
         let until = if args.at.is_some() { " up to that point" } else { "" };

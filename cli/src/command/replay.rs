@@ -51,7 +51,7 @@ fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Fa
             return Ok(());
         }
     }
-    let executables = Executables::build(project, scope)?;
+    let executables = Executables::build(project, &[rebuild.service], scope)?;
     let (program, mut progress) = (executables.program(rebuild.service)?, ProgressLine::new(terminal));
     let report = rebuild.run(&program, options, |current| progress.update(current))?;
     print(&report, rebuild_text, args.moving.format, terminal);

@@ -111,7 +111,7 @@ fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
     for group in groups {
         let head = |topic: String, committed: String, lag: Option<u64>| {
             let lag = or_dash(lag.map(|lag| lag.to_string()));
-            let verdict = || verdicts.get(&group.group).map(|told| told.verdict.replace('-', " "));
+            let verdict = || verdicts.get(&group.group).map(|told| told.words().to_owned());
             let remark = group.problem.clone().or_else(verdict).unwrap_or_default();
             vec![group.group.clone(), group.state.clone(), group.members.to_string(), topic, committed, lag, remark]
         };

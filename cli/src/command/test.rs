@@ -33,7 +33,8 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         scope.terminal.findings(&project.sources, &invalid);
         return Err(Failure::findings("some test values do not match their topics; nothing was run"));
     }
-    let executables = Executables::build(&project, scope)?;
+    let tested: Vec<_> = selected.iter().map(|(service, _)| *service).collect();
+    let executables = Executables::build(&project, &tested, scope)?;
     let (mut runner, mut results) = (TestRunner::new(topology)?, Vec::new());
     for (service, test) in selected {
         let result = runner.run(&ServiceProgram { topology, ..executables.program(service)? }, test)?;

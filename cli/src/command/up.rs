@@ -14,6 +14,7 @@ use std::time::Duration;
 use launch::ProcessSpec;
 use launch::control;
 use launch::ports::{Mode, PortPlan};
+use operate::settings::require_values;
 use provision::plan::Notice;
 use provision::{Connection, Passwords, Plan, Purpose};
 use topology::Topology;
@@ -75,6 +76,8 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let instances = services::instances(topology);
     let environment = project::environment(topology, &scope.global)?;
     let settings = services::settings(topology, environment)?;
+    running::check_links(&project)?;
+    require_settings(&project, topology, environment)?;
     commands::check(&project, topology, scope.terminal)?;
     let wait = args.wait.then(|| args.timeout.unwrap_or(WAIT_TIMEOUT));
     let job = Job {
@@ -95,6 +98,19 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
         return interrupt::runtime()?.block_on(Box::pin(detach::run(job, wait)));
     }
     interrupt::runtime()?.block_on(bring_up(job))
+}
+
+/// Fails if a generated service would not start with its settings. Services inherit the variables of the first `up`.
+fn require_settings(project: &Project, topology: &Topology, environment: &Environment) -> Result<(), Failure> {
+    let Some(state) = running::state(project)? else {
+        return require_values(topology.generated_services(), environment, &connect::lookup);
+    };
+    let inherited = |name: &str| launch::proc::environment_variable(state.supervisor.pid, name);
+    require_values(topology.generated_services(), environment, &inherited).map_err(|failure| {
+        let help =
+            format!("{}; a variable takes effect only after `topology down`", failure.remedy().unwrap_or_default());
+        failure.help(help)
+    })
 }
 
 async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
@@ -212,7 +228,7 @@ impl Job<'_> {
     async fn apply(&self, planned: &Planned) -> Result<(), Failure> {
         let Planned { connection, plan, desired } = planned;
         if plan.steps.is_empty() {
-            self.terminal.step("Applied", "nothing: topics and schemas already match the manifest");
+            self.terminal.step("Unchanged", "topics and schemas, which already match the manifest");
             return Ok(());
         }
         let run = Some((

@@ -38,9 +38,7 @@ impl Lines {
                         self.line(&name, &line);
                     }
                 }
-                Event::State { name, old, new, detail, lines } => {
-                    self.state(&name, old, new, detail.as_deref(), &lines);
-                }
+                Event::State { name, old, new, detail, .. } => self.state(&name, old, new, detail.as_deref()),
                 // Told every second; worth a line only when it changes.
                 Event::WaitingFor { names } if names != waiting => {
                     self.terminal.step("Waiting for", &names.join(", "));
@@ -63,14 +61,11 @@ impl Lines {
         }
     }
 
-    fn state(&self, name: &str, old: Phase, new: Phase, detail: Option<&str>, lines: &[String]) {
+    fn state(&self, name: &str, old: Phase, new: Phase, detail: Option<&str>) {
         let detail = detail.map(|detail| format!(": {detail}")).unwrap_or_default();
         match new {
             Phase::CrashLooping => {
-                self.terminal.report(&format!("{name} is crash-looping and will not be restarted{detail}"));
-                for line in lines {
-                    self.line(name, line);
-                }
+                self.terminal.report(&format!("{name} is in a crash loop{detail}; see `topology logs {name}`"));
             }
             Phase::Ready if old != Phase::Ready => self.terminal.step("Ready", name),
             Phase::Waiting if old != Phase::Waiting => {

@@ -16,6 +16,7 @@ use topology::name::ServiceName;
 use crate::cargo::Built;
 use crate::failure::Failure;
 use crate::local::commands;
+use crate::local::schemas::SchemaDigests;
 
 /// A process of a service: `billing`, or `billing-2` of several instances.
 #[derive(Clone, Debug)]
@@ -26,6 +27,8 @@ pub(crate) struct Instance {
     program: Program,
     number: u32,
     is_producer: bool,
+    /// A digest of the schemas of its topics. A generated executable contains them, but a `command` does not change with them.
+    schemas: u64,
 }
 
 /// What an instance runs.
@@ -64,10 +67,11 @@ pub(crate) fn instances(topology: &Topology) -> Vec<Instance> {
         ServiceKind::Processor(_) => 1,
         ServiceKind::Producer(_) => 2,
     });
-    services.into_iter().flat_map(|(service, program)| of_service(service, program)).collect()
+    let digests = SchemaDigests::new(topology);
+    services.into_iter().flat_map(|(service, program)| of_service(service, program, digests.of(service))).collect()
 }
 
-fn of_service(service: &Service, program: Program) -> impl Iterator<Item = Instance> {
+fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterator<Item = Instance> {
     let (name, count) = (&service.name, service.instances.get());
     (1..=count).map(move |number| Instance {
         name: if count == 1 { name.to_string() } else { format!("{name}-{number}") },
@@ -75,6 +79,7 @@ fn of_service(service: &Service, program: Program) -> impl Iterator<Item = Insta
         program: program.clone(),
         number,
         is_producer: service.reading().is_none(),
+        schemas,
     })
 }
 
@@ -150,6 +155,9 @@ fn spec(
         spec.depends_on.extend_from_slice(readers);
     }
     spec.fingerprint = fingerprint(&spec)?;
+    if matches!(instance.program, Program::Command(_)) {
+        spec.fingerprint += &format!("-{:016x}", instance.schemas);
+    }
     Ok(spec)
 }
 
@@ -188,7 +196,8 @@ fn make_own(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
 pub(crate) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
     let mut spec = ProcessSpec { name, ..of.clone() };
     make_own(&mut spec, number, port.zip(probed_path(of)));
-    spec.fingerprint = fingerprint(&spec)?;
+    let schemas = of.fingerprint.find('-').map_or("", |start| &of.fingerprint[start..]);
+    spec.fingerprint = fingerprint(&spec)? + schemas;
     Ok(spec)
 }
 

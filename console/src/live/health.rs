@@ -110,8 +110,7 @@ fn lag(entry: &mut NodeOverlay, status: &GroupStatus, seen: &Seen) {
     if status.problem.is_some() && entry.health <= Health::Healthy {
         report(entry, Health::Unknown, "lag unknown");
     } else if health > entry.health.max(Health::Healthy) {
-        let words = if verdict == Verdict::FallsBehind { "falling behind" } else { verdict.words() };
-        report(entry, health, words);
+        report(entry, health, verdict.words());
         if let Some(age) = seen.history(&status.group).age() {
             let bound = if age.is_at_least { "over " } else { "" };
             entry.footnote = format!("time lag {bound}{}", units::duration(age.milliseconds / 1000 * 1000));

@@ -179,6 +179,7 @@ impl Runner {
             record.started_at = Some(now_millis());
             record.exit_status = None;
         });
+        self.sink.restart();
         let pumps = Pumps::start(&mut child, &self.sink, &self.shared.events);
         self.set(Phase::Starting, None);
         let ready_since = OnceLock::new();

@@ -105,7 +105,7 @@ async fn a_crash_loop_ends_with_the_last_lines() {
             _ => None,
         })
         .await;
-    assert_eq!(lines.len(), 10);
+    assert_eq!(lines.len(), 2, "only the last attempt is shown: {lines:?}");
 }
 
 #[tokio::test]

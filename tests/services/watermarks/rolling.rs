@@ -132,7 +132,9 @@ impl Group {
         let service = self.instances[instance].as_ref().expect("it runs");
         poll::until("state is restored from snapshots and changelogs", 60, || {
             let log = service.said();
-            let mut changelog_records = log.split(" keys from snapshots and ").skip(1);
+            // The released version has the second wording.
+            let wordings = [" keys) and ", " keys from snapshots and "];
+            let mut changelog_records = wordings.iter().flat_map(|wording| log.split(*wording).skip(1));
             if changelog_records.any(|count| !count.starts_with("0 ")) { Ok(()) } else { Err(log) }
         });
     }

@@ -23,7 +23,7 @@ pub(crate) fn run(args: &AggregatesRebuildArgs, scope: &Scope) -> Result<ExitSta
         &session.context,
         service,
         options,
-        || executables.insert(Executables::build(project, scope)?).program(service),
+        || executables.insert(Executables::build(project, &[service], scope)?).program(service),
         |current| progress.update(current),
     )?;
     let (aggregates, events) = (counted(totals.aggregates, "aggregate"), counted(totals.events, "event"));

@@ -20,8 +20,9 @@ const MAX_SHOWN: usize = 20;
 pub(crate) fn run(args: &AggregatesVerifyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let (session, terminal) = (Session::open_for_aggregate(scope, &args.endpoints, &args.aggregate)?, scope.terminal);
     let (project, topology) = session.checked(terminal)?;
-    let (executables, mut progress) = (Executables::build(project, scope)?, ProgressLine::new(terminal));
-    let program = executables.program(session::aggregate(topology, &args.aggregate)?)?;
+    let service = session::aggregate(topology, &args.aggregate)?;
+    let (executables, mut progress) = (Executables::build(project, &[service], scope)?, ProgressLine::new(terminal));
+    let program = executables.program(service)?;
     let report = aggregates::verify(&session.context, &program, |current| progress.update(current))?;
     let (ReplayTotals { events, aggregates }, count) = (report.totals, report.differences.len());
     if args.format == Format::Human && count == 0 {

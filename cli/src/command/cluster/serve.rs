@@ -34,7 +34,7 @@ pub(super) fn run(args: ClusterServeArgs) -> Result<ExitStatus, Failure> {
         for note in &record.notes {
             tracing::warn!("{note}");
         }
-        tracing::info!(brokers = record.addresses.join(","), "the cluster listens");
+        tracing::info!(brokers = record.addresses.join(","), "the cluster is listening");
     })?;
     tracing::info!(reason, "the cluster has stopped");
     Ok(ExitStatus::Clean)

@@ -25,6 +25,17 @@ pub(super) struct GroupVerdict {
     pub(super) behind_ms: u64,
 }
 
+impl GroupVerdict {
+    /// The status as the console's pages name it.
+    pub(super) fn words(&self) -> &str {
+        match self.verdict.as_str() {
+            "keeps-up" => "healthy",
+            "falls-behind" => "falling behind",
+            other => other,
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct Document {
     groups: Vec<GroupVerdict>,

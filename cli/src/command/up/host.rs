@@ -53,8 +53,11 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
     }
     stop(&supervisor, &mut signals).await;
     lines.abort();
-    if outcome.is_ok() {
-        terminal.step("Stopped", "everything; the data is preserved");
+    match outcome {
+        Ok(Some(_)) => terminal.step("Stopped", "all processes; the data is preserved"),
+        // `down` may go on to purge the data.
+        Ok(None) => terminal.step("Stopped", "all processes"),
+        Err(_) => {}
     }
     outcome.map(|_| ExitStatus::Clean)
 }
@@ -89,7 +92,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     let ((infrastructure, planned), built) = tokio::try_join!(start, build)?;
     let apply_began = Instant::now();
     job.apply(&planned).await?;
-    terminal.step("Topics", &format!("and schemas applied in {}", seconds(apply_began.elapsed())));
+    terminal.step("Topics", &format!("and schemas ready in {}", seconds(apply_began.elapsed())));
 
     let services_began = Instant::now();
     let specs = job.services(&built, &infrastructure, &ports)?;

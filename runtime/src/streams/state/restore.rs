@@ -391,7 +391,7 @@ impl Reading {
         if found + read > 0 || self.origin.is_some() {
             let (partition, took) = (partition_state.partition(), began.elapsed());
             let mut before = self.origin.map(|origin| format!("{origin} and ")).unwrap_or_default();
-            before.extend((found > 0).then(|| format!("{found} keys from snapshots and ")));
+            before.extend((found > 0).then(|| format!("snapshots ({found} keys) and ")));
             tracing::info!(partition, "restored state from {before}{read} changelog records in {took:?}");
         }
         Ok(Ok(self.restored))

@@ -1,0 +1,43 @@
+//! Digests the schemas of a service's topics, so that `up` restarts a service with `command` when one changes.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
+use topology::Topology;
+use topology::ir::{Service, Side};
+
+/// The digest of each subject, including the subjects that it references.
+pub(super) struct SchemaDigests<'t> {
+    topology: &'t Topology,
+    subjects: BTreeMap<String, u64>,
+}
+
+impl<'t> SchemaDigests<'t> {
+    pub(super) fn new(topology: &'t Topology) -> Self {
+        let mut subjects = BTreeMap::new();
+        // A subject follows those that it references.
+        for subject in topology.subjects().into_iter().chain(topology.external_subjects()) {
+            let mut hasher = DefaultHasher::new();
+            subject.text.hash(&mut hasher);
+            for (_, referenced) in &subject.references {
+                subjects.get(referenced).hash(&mut hasher);
+            }
+            subjects.insert(subject.name, hasher.finish());
+        }
+        Self { topology, subjects }
+    }
+
+    /// The digest of the schemas of all topics that a service reads or writes.
+    pub(super) fn of(&self, service: &Service) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        for topic in service.reads().chain(service.writes()).map(|topic| &self.topology[topic.value]) {
+            for side in [Side::Key, Side::Value] {
+                for (schema, _) in self.topology.named(topic, side) {
+                    let subject = self.topology.subject_name(topic, side, schema);
+                    subject.and_then(|subject| self.subjects.get(&subject)).hash(&mut hasher);
+                }
+            }
+        }
+        hasher.finish()
+    }
+}
