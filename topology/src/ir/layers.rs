@@ -12,7 +12,9 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use serde::Serialize;
 
-use super::{Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload};
+use super::{
+    Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload,
+};
 use crate::name::PrincipalName;
 use crate::source::Spanned;
 

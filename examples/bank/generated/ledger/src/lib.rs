@@ -53,7 +53,7 @@ pub fn processor() -> Processor {
                 .input(topics::ACCOUNT_EVENTS, flow::stage_events),
         )
         .replay_scope(&["balances"], &[])
-        .holds_back(&[])
+        .holds_back(&[("balances", "the rows of stage `balances`")])
         .stages(&["events", "balances", "out"])
         .sink(topics::BALANCES)
 }

@@ -81,7 +81,12 @@ pub fn processor() -> Processor {
         })
         .max_producer_delay(Duration::from_secs(30))
         .replay_scope(&["note-words"], &[])
-        .holds_back(&[("revenue-per-minute", "a final window")])
+        .holds_back(
+            &[
+                ("note-words", "the rows of stage `counts`"),
+                ("revenue-per-minute", "a final window (stage `minutes`)"),
+            ],
+        )
         .stages(
             &[
                 "payments",

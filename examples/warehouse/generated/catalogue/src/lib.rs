@@ -57,7 +57,7 @@ pub fn processor() -> Processor {
                 .input(state::STAGE_OFFERS_ANSWERS, flow::stage_offers_answers),
         )
         .replay_scope(&["offers"], &[])
-        .holds_back(&[])
+        .holds_back(&[("offers", "the rows of stage `offers`")])
         .stages(&["articles", "listed", "suppliers", "offers", "out"])
         .sink(topics::OFFERS)
         .repartition(state::STAGE_OFFERS_QUESTIONS)

@@ -53,7 +53,15 @@ pub fn processor() -> Processor {
                 .input(topics::DELIVERIES, flow::stage_deliveries),
         )
         .replay_scope(&["moves", "owed", "repricings"], &[])
-        .holds_back(&[])
+        .holds_back(
+            &[
+                ("moves", "the rows of stage `moves`"),
+                ("owed", "the rows of stage `latest`"),
+                ("owed", "the rows of stage `prices`"),
+                ("repricings", "the rows of stage `repricings`"),
+                ("warehouse-dispatch-latest-changelog", "the rows of stage `moves`"),
+            ],
+        )
         .stages(
             &[
                 "sales",

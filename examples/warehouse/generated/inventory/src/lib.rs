@@ -87,7 +87,15 @@ pub fn processor() -> Processor {
         })
         .standby()
         .replay_scope(&["stock", "places", "orders"], &[])
-        .holds_back(&[("orders", "stage `settled`"), ("reminders", "a `process`")])
+        .holds_back(
+            &[
+                ("orders", "stage `settled`"),
+                ("orders", "the rows of stage `stock`"),
+                ("places", "the rows of re-keyed stage `shelves`"),
+                ("reminders", "a `process` (stage `overdue`)"),
+                ("stock", "the rows of stage `stock`"),
+            ],
+        )
         .stages(
             &[
                 "shelves",

@@ -75,7 +75,7 @@ impl stream::State for ShelvesState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-inventory-shelves-changelog",
-                r#"{"stage":"shelves","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"retractions of stock":{"kind":"retractions","stage":"stock","digests":["d47b49deb7cf83a3"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"],["stock","d47b49deb7cf83a3"]],"properties":{"the type of `com.example.warehouse.Shelf.pieces`":"integer"}},"topic":{"kind":"topic","stage":"shelves","digests":["shelves"]}}}"#,
+                r#"{"stage":"shelves","properties":{"its key type":"String","its operation":"table schema"},"dependencies":{"keys in places":{"kind":"deletions","stage":"places","digests":["e546d0f6bda9c57c"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"]]},"retractions of stock":{"kind":"retractions","stage":"stock","digests":["d47b49deb7cf83a3"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"],["stock","d47b49deb7cf83a3"]],"properties":{"the type of `com.example.warehouse.Shelf.pieces`":"integer"}},"topic":{"kind":"topic","stage":"shelves","digests":["shelves"]}}}"#,
             ),
         ])
     }

@@ -136,11 +136,11 @@ pub fn processor(handler: impl Shipping) -> Processor {
         .replay_scope(&[], &[])
         .holds_back(
             &[
-                ("days", "a final window"),
+                ("days", "a final window (stage `loads`)"),
                 ("days", "stage `seldom`"),
-                ("loads", "a final window"),
-                ("warehouse-shipping-days-changelog", "a final window"),
-                ("warehouse-shipping-seldom-changelog", "a final window"),
+                ("loads", "a final window (stage `loads`)"),
+                ("warehouse-shipping-days-changelog", "a final window (stage `loads`)"),
+                ("warehouse-shipping-seldom-changelog", "a final window (stage `loads`)"),
             ],
         )
         .stages(

@@ -69,7 +69,7 @@ pub fn processor() -> Processor {
                 "`articles` is a global table: lookups use its current rows, not the historical ones",
             ],
         )
-        .holds_back(&[])
+        .holds_back(&[("demand", "the rows of stage `usual`")])
         .stages(
             &[
                 "prices",
