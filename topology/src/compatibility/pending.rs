@@ -4,12 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use codec::offset_metadata::PendingResults;
+use codec::offset_metadata::{PendingResults, rows_of};
 
-use super::identity::{predecessor, row_holders, topic_names};
+use super::identity::{predecessor, row_holders, topic_names, undeleted_rows};
 use super::state::STATE_CHANGED;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, TopicId, Topology};
+use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Start, TopicId, Topology};
 use crate::source::Spanned;
 
 impl Topology {
@@ -75,18 +75,39 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     new.processors().filter_map(finding).chain(taken_over).collect()
 }
 
-/// The finding for a removed processor whose sink an existing one writes now. A new processor would process all records again.
+/// The finding for a removed processor whose sink another one writes now.
+///
+/// A new group that starts at the earliest offsets computes the pending results again, but deletes only the rows that it has written.
 fn taken_over(
     (new, old): (&Topology, &Topology),
     (earlier, before): (&Service, &Processor),
     with_new_writer: &BTreeSet<String>,
 ) -> Option<Diagnostic> {
     let recorded = old.pending_results(earlier, before).holders;
-    new.processors().filter(|(_, processor)| predecessor(old, processor).is_some()).find_map(|(service, processor)| {
-        let mut own = PendingResults { holders: BTreeSet::new(), ..new.pending_results(service, processor) };
+    new.processors().find_map(|(service, processor)| {
+        let mut own = new.pending_results(service, processor);
         own.outputs.retain(|topic| with_new_writer.contains(topic));
-        let reason = own.stranded_among(recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str())))?;
-        let message = format!("removing processor `{}` would lose results: {reason}", earlier.name);
+        let holders = recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()));
+        let mut holders: Vec<(&str, &str)> = holders.filter(|(topic, _)| own.outputs.contains(*topic)).collect();
+        let is_new = predecessor(old, processor).is_none();
+        if is_new && processor.reading.start == Start::Earliest {
+            holders.retain(|(_, holder)| holder.starts_with(&rows_of("")));
+        } else {
+            own.holders.clear();
+        }
+        if holders.is_empty() {
+            return None;
+        }
+        let reason =
+            own.stranded_among(holders.into_iter()).or_else(|| undeleted_rows((new, service), (old, earlier)))?;
+        let message = if is_new {
+            format!(
+                "processor `{}` replaces group `{}` and would lose results: {reason}",
+                service.name, before.reading.group
+            )
+        } else {
+            format!("removing processor `{}` would lose results: {reason}", earlier.name)
+        };
         let help = format!(
             "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}`, run `topology apply`, and {}",
             own.remedy()

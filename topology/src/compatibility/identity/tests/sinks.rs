@@ -124,6 +124,29 @@ fn lint_finds_a_sink_that_outlives_its_processor() {
 }
 
 #[test]
+fn a_new_group_does_not_hide_an_edit_that_leaves_rows_or_pending_results() {
+    let errors = |old: &str, new: &str, start: &str| {
+        let regrouped = format!("{new}    group: fresh\n    start: {start}\n");
+        findings(&loaded(&regrouped), &loaded(old), &[Severity::Error])
+    };
+    let filtered = flow("f: { from: a, filter: event > 1 }", "rows");
+    let held = flow("s: { to_stream: a }\nheld: { from: s, suppress: 1m }", "events");
+    assert_eq!(errors(&filtered, &filtered, "earliest"), [""; 0]);
+    assert_eq!(errors(&held, &flow("s: { to_stream: a }", "events"), "earliest"), [""; 0]);
+    for (found, cause) in [
+        (errors(&filtered, &filtered.replace("> 1", "> 5"), "earliest"), "stage `f` or its input has changed"),
+        (errors(&filtered, &filtered.replace("from: a", "from: b"), "earliest"), "the rows of stage `a` would stay"),
+        (errors(&filtered, &filtered.replace("table: a", "table: spare"), "earliest"), "the rows of another topic"),
+        (errors(&held, &held, "latest"), "stage `held` has held back"),
+    ] {
+        assert!(
+            matches!(&found[..], [error] if error.contains("replaces group") && error.contains(cause)),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
 fn a_map_can_change_before_a_key_that_does_not_read_it() {
     let with = |map: &str| {
         loaded(&flow(
