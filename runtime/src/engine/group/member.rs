@@ -1,54 +1,48 @@
-//! The polling thread, which owns the consumer: it handles rebalances, starts and stops tasks, and commits offsets.
+//! The state of a group member, and the tasks that it starts and stops when its partitions change.
+//!
+//! * `polling`: the thread that owns the consumer.
+//! * `commits`: the offsets that this thread commits.
+//! * `status`: what it reports in the readiness and the metrics.
+
+mod polling;
+mod commits;
+mod status;
 
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
-use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use auth::kafka::Authenticated;
-use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::runtime;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::Semaphore;
 use topology_codec::offset_metadata::PendingResults;
 
+use self::commits::commit_final;
 use super::assignment::{self, Assignment, Owned};
 use super::checkpointer::Checkpointer;
 use super::co_partitioning::CoPartitioning;
-use super::fetch_watch::FetchWatch;
 use super::handle::GroupHandle;
-use super::purge::Purge;
 use super::recreated::{RecreationWatch, TopicIdentity};
-use super::start;
-use crate::client::config;
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
-use crate::engine::transactions::{ProcessedOffset, Transactions};
+use crate::engine::transactions::Transactions;
 use crate::engine::worker::TaskContext;
-use crate::librdkafka::{GroupMetadata, PartitionQueue, TopicId, TopicIds};
+use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::service::group_protocol::GroupProtocol;
 use crate::service::metrics::Metrics;
-use crate::service::readiness::{Need, Readiness, Stuck};
+use crate::service::readiness::Readiness;
 use crate::service::settings::OnGap;
-use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
+use crate::service::{Service, Shutdown, ShutdownDeadline};
 
-/// The maximum time that the thread blocks in one poll.
-const POLL_TIMEOUT: Duration = Duration::from_millis(100);
-/// How often the tasks' offsets are stored in the client, which commits them every second.
-const STORE_INTERVAL: Duration = Duration::from_millis(100);
-/// How often committed offsets are committed again. Brokers expire offsets some days after their last commit (7 by
-/// default), some even while the group is active, and an idle partition has no other commits.
-const RENEW_INTERVAL: Duration = Duration::from_hours(1);
-/// How often end offsets are requested for partitions whose fetching is suspended.
-const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
-/// How long a client may take to close.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) use polling::run;
+
 /// The timeout of a request that blocks the polling thread.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -84,168 +78,6 @@ pub(crate) struct GroupHooks {
 
 /// The consumer client of a member.
 pub(crate) type Client = BaseConsumer<Member>;
-
-/// Joins the group and processes records until the service shuts down.
-pub(crate) async fn run(
-    service: &Service,
-    membership: Membership,
-    mut routes: Vec<Arc<dyn Route>>,
-) -> Result<(), ServiceError> {
-    let Membership { group, start, .. } = membership;
-    let names = |routes: &[Arc<dyn Route>]| routes.iter().map(|route| route.schemas().topic).collect();
-    let sources: Vec<&'static str> = names(&routes);
-    if let Some(failure_router) = &membership.failure_router {
-        routes.extend(failure_router.routes(&routes));
-    }
-    let topics: Vec<&'static str> = names(&routes);
-    let mut config = config::consumer_config(service, group);
-    let co_partitioning = CoPartitioning::of(&routes);
-    if !co_partitioning.is_empty() {
-        config = config::reading_together(config, service);
-    }
-    if !co_partitioning.is_empty() || routes.iter().any(|route| route.needs_ends()) {
-        // Merging partitions, watermarks and the idle timeout all need to know when a partition is at its end.
-        config.set("enable.partition.eof", "true");
-    }
-    let leading_topics: Vec<&'static str> =
-        topics.iter().copied().filter(|topic| !co_partitioning.has(topic)).collect();
-    let (transactions, handle) = (membership.transactions.clone(), Arc::clone(&membership.hooks.handle));
-    if transactions.is_some() {
-        config.set("enable.auto.commit", "false");
-    }
-    let member = Member { co_partitioning, ..Member::new(service, membership, routes) };
-    let client = Arc::new(config.create_with_context::<_, Client>(member).map_err(ServiceError::client)?);
-    client.context().client.set(Arc::downgrade(&client)).expect("this is the only place that sets it");
-    if let Some(transactions) = transactions {
-        transactions.of(GroupHandle(Arc::downgrade(&client)));
-    }
-    handle.set(GroupHandle(Arc::downgrade(&client))).ok();
-    let asked = Arc::clone(&client);
-    let state = move |topic: &str| {
-        let state = config::topic_state(asked.client(), topic);
-        // Nothing else polls the client yet, and the reason for a failed login is among its events.
-        let deadline = Instant::now() + POLL_TIMEOUT;
-        while state != config::TopicState::Exists && Instant::now() < deadline {
-            asked.poll(POLL_TIMEOUT);
-        }
-        state
-    };
-    config::await_topics(service, topics.clone(), state).await?;
-    start::position(service, &client, start, &sources).await?;
-    service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
-    service.readiness().started();
-    let (ending, is_static) = (service.ending().clone(), config.get("group.instance.id").is_some());
-    let (ended, end) = oneshot::channel();
-    let polling = move || {
-        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &ending);
-        // This thread leaves the group before it reports to the service.
-        if is_static {
-            close(client)
-        } else {
-            leave(client)
-        }
-        ended.send(outcome).ok();
-    };
-    thread::Builder::new().name("consumer".to_owned()).spawn(polling).map_err(ServiceError::Threads)?;
-    end.await.unwrap_or_else(|_| Err(ServiceError::Fatal { reason: "the polling thread panicked".to_owned() }))
-}
-
-/// Leaves the group immediately. A stuck handler holds a reference to the client, which would otherwise leave only when
-/// it is dropped.
-fn leave(client: Arc<Authenticated<Client>>) {
-    let Err(held) = Arc::try_unwrap(client) else { return };
-    held.unsubscribe();
-    let deadline = Instant::now() + REQUEST_TIMEOUT;
-    while held.assignment().is_ok_and(|owned| owned.count() > 0) && Instant::now() < deadline {
-        held.poll(POLL_TIMEOUT);
-    }
-    close(held);
-}
-
-/// Drops the client on another thread, because closing waits for the brokers without a timeout and must not block the
-/// shutdown. A static member keeps its membership.
-fn close(client: Arc<Authenticated<Client>>) {
-    let (closed_sender, closed_receiver) = channel::<()>();
-    let closing = move || {
-        drop(client);
-        drop(closed_sender);
-    };
-    if thread::Builder::new().name("closing".to_owned()).spawn(closing).is_ok() {
-        closed_receiver.recv_timeout(CLOSE_TIMEOUT).ok();
-    }
-}
-
-/// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
-fn poll_until_shutdown(
-    client: &Client,
-    leading_topics: &[&str],
-    topics: &[&str],
-    ending: &Shutdown,
-) -> Result<(), ServiceError> {
-    if ending.is_set() {
-        return Ok(());
-    }
-    client.subscribe(leading_topics).map_err(ServiceError::client)?;
-    let member = Arc::clone(client.context());
-    let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
-    let mut purge = Purge::new(client.client());
-    let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
-    while !ending.is_set() {
-        // Polling returns no records, because each partition has its own queue.
-        if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
-            member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
-        }
-        // A rebalance may have refused the committed offsets, whose metadata nothing may replace then.
-        if ending.is_set() {
-            break;
-        }
-        if stored.elapsed() >= STORE_INTERVAL {
-            stored = Instant::now();
-            member.store_progress(client);
-            member.announce(client);
-            member.commit_log_starts(client);
-            member.report_stuck();
-            recreation_watch
-                .take(&member.readiness)
-                .into_iter()
-                .for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
-        }
-        if counted.elapsed() >= END_OFFSETS_INTERVAL {
-            counted = Instant::now();
-            member.update_suspended_lag(client);
-            member.report_empty_assignment(client);
-            fetches.check(client);
-            // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
-            member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
-        }
-        purge.request(|| member.internal_topic_offsets());
-        purge.report(&member.metrics, &member.readiness);
-        if renewed.elapsed() >= RENEW_INTERVAL {
-            renewed = Instant::now();
-            member.renew(client);
-        }
-    }
-    member.revoke_all(client);
-    Ok(())
-}
-
-/// Makes the final commit for revoked partitions. Blocks.
-///
-/// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
-/// offset would undo this commit.
-fn commit_final(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
-    client.store_offsets(progress)?;
-    client.commit(progress, CommitMode::Sync)
-}
-
-/// Keeps the client from committing the offset that is stored for a partition.
-fn discard_stored_offset(client: &Client, topic: &str, partition: i32) {
-    let mut without_offset = TopicPartitionList::new();
-    without_offset.add_partition(topic, partition);
-    if let Err(error) = client.store_offsets(&without_offset) {
-        tracing::debug!(topic, partition, "cannot discard the stored offset: {error}");
-    }
-}
 
 /// A partition of the member's client.
 struct OwnedPartition {
@@ -442,149 +274,6 @@ impl Member {
         }
     }
 
-    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was
-    /// last polled, and an offset of the old topic would skip records of the new one.
-    fn last_offsets(&self, client: &Client, partitions: &[(&'static str, i32, Owned)]) -> TopicPartitionList {
-        let mut offsets = TopicPartitionList::new();
-        if partitions.is_empty() || client.assignment_lost() {
-            return offsets;
-        }
-        let ids = TopicIds::fetch(client.client(), &self.routes.keys().copied().collect::<Vec<_>>(), REQUEST_TIMEOUT);
-        for (topic, partition, owned) in partitions {
-            match ids.get(*topic) {
-                Some(Some(id)) => owned.partition_state.topic.observe(*id),
-                // The topic is deleted, and can exist again by the time a commit arrives.
-                Some(None) => {
-                    discard_stored_offset(client, topic, *partition);
-                    continue;
-                }
-                None => {}
-            }
-            let uncommitted = owned.partition_state.next().filter(|_| self.transactions.is_none());
-            if let Some(offset) = if owned.partition_state.topic.is_outdated() { Some(0) } else { uncommitted } {
-                assignment::add_offset(&mut offsets, topic, *partition, offset);
-            }
-        }
-        offsets
-    }
-
-    /// Stores the tasks' offsets in the client, which auto-commits them and retries failed commits. An explicit
-    /// asynchronous commit would fail silently, because librdkafka reports only its own commits to the callback.
-    fn store_progress(&self, client: &Client) {
-        if self.transactions.is_some() {
-            return;
-        }
-        let (progress, moved_backwards) = {
-            let mut assignment = self.assignment();
-            (assignment.take_progress(), assignment.take_moved_backwards())
-        };
-        if progress.count() > 0
-            && let Err(error) = client.store_offsets(&progress)
-        {
-            self.assignment().forget_stored(&progress);
-            tracing::debug!(group = self.group, "cannot store offsets: {error}");
-        }
-        // If it fails, the client's next statistics show the higher offset again.
-        self.commit_in_background(client, &moved_backwards);
-    }
-
-    /// The committed offsets of the topics that no other service reads.
-    fn internal_topic_offsets(&self) -> Vec<(&'static str, i32, i64)> {
-        let assignment = self.assignment();
-        let own = assignment.iter().filter(|(topic, ..)| self.own_topics.contains(topic));
-        own.filter_map(|(topic, partition, owned)| Some((topic, partition, owned.partition_state.next()?))).collect()
-    }
-
-    /// Commits the committed offsets again, so that they do not expire.
-    fn renew(&self, client: &Client) {
-        let Some(transactions) = &self.transactions else {
-            let positions = self.assignment().positions();
-            return self.commit_in_background(client, &positions);
-        };
-        for (topic, _, owned) in self.assignment().iter() {
-            // A partition with records in flight commits soon anyway, and in order.
-            if let Some(end) =
-                owned.partition_state.next().or(owned.committed).filter(|_| owned.partition_state.is_idle())
-            {
-                transactions.renew(ProcessedOffset {
-                    partition_state: Arc::clone(&owned.partition_state),
-                    topic,
-                    end,
-                    has_moved: false,
-                });
-            }
-        }
-    }
-
-    /// Commits this instance's offset metadata for assigned partitions that have had no record to commit it with.
-    fn announce(&self, client: &Client) {
-        let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_offset_metadata())
-        else {
-            return;
-        };
-        let unannounced = self.assignment().unannounced();
-        if unannounced.count() == 0 {
-            return;
-        }
-        let committed = match client.committed_offsets(unannounced, REQUEST_TIMEOUT) {
-            Ok(committed) => committed,
-            Err(error) => {
-                tracing::debug!(group = self.group, "cannot fetch committed offsets: {error}");
-                return;
-            }
-        };
-        for (topic, partition, owned) in self.assignment().iter_mut() {
-            // An offset that could not be fetched is requested again. It must not be mistaken for one that was never
-            // committed.
-            let found = committed.find_partition(topic, partition).filter(|found| found.error().is_ok());
-            let Some(found) = found else { continue };
-            owned.is_announced = true;
-            // A partition without a committed offset has no state. But the first command for an aggregate can arrive at
-            // any instance.
-            let first = (self.has_callers && owned.partition_state.is_idle()).then_some(owned.first);
-            let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
-            // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
-            if let Some(end) = found.max(owned.committed).or(first) {
-                transactions.renew(ProcessedOffset {
-                    partition_state: Arc::clone(&owned.partition_state),
-                    topic,
-                    end,
-                    has_moved: false,
-                });
-            }
-        }
-    }
-
-    /// Commits the log start offset of partitions that have no offset, and whose records have all expired. Without a committed
-    /// offset, tools such as KEDA count every record that was ever written as lag.
-    fn commit_log_starts(&self, client: &Client) {
-        // The offsets of a stateful processor must match its checkpoints.
-        if self.checkpointer.is_some() {
-            return;
-        }
-        let mut starts = TopicPartitionList::new();
-        for (topic, partition, owned) in self.assignment().iter_mut() {
-            let partition_state = &owned.partition_state;
-            let is_unread = owned.lacks_offset && partition_state.is_idle() && partition_state.next().is_none();
-            if !is_unread || owned.first == 0 || owned.first != owned.end {
-                continue;
-            }
-            if let Some(transactions) = &self.transactions {
-                let partition_state = Arc::clone(partition_state);
-                transactions.renew(ProcessedOffset { partition_state, topic, end: owned.first, has_moved: false });
-                owned.committed = Some(owned.first);
-            } else {
-                assignment::add_offset(&mut starts, topic, partition, owned.first);
-            }
-            owned.lacks_offset = false;
-        }
-        if starts.count() > 0
-            && let Err(error) = client.store_offsets(&starts)
-        {
-            tracing::debug!(group = self.group, "cannot store offsets: {error}");
-        }
-    }
-
     /// Records a topic's id, and makes its tasks restart from the beginning if the topic was recreated.
     fn observe(&self, topic: &str, id: TopicId, asked: i64) {
         let Some(identity) = self.identities.get(topic) else { return };
@@ -601,70 +290,6 @@ impl Member {
                 owned.waker.notify_one();
             }
         }
-    }
-
-    fn commit_in_background(&self, client: &Client, offsets: &TopicPartitionList) {
-        if offsets.count() > 0
-            && let Err(error) = client.commit(offsets, CommitMode::Async)
-        {
-            tracing::debug!(group = self.group, "cannot commit offsets: {error}");
-        }
-    }
-
-    /// Updates the readiness of a member without partitions, which gets no rebalance under the consumer protocol.
-    fn report_empty_assignment(&self, client: &Client) {
-        if self.protocol == GroupProtocol::Classic || self.assignment().iter().next().is_some() {
-            return;
-        }
-        if GroupMetadata::of(client).is_some_and(|metadata| metadata.has_joined()) {
-            self.readiness.met(Need::Group);
-        } else {
-            self.readiness.waits(Need::Group, format!("joining group `{}`", self.group));
-        }
-    }
-
-    /// Reports stuck handlers: once in the log, and in `/ready` for as long as they are stuck.
-    fn report_stuck(&self) {
-        let Some(limit) = self.stuck_after else { return };
-        let stuck = self.assignment().stuck(limit);
-        let before = self.readiness.set_stuck(stuck.clone());
-        for one in stuck.iter().filter(|one| !before.contains(one)) {
-            tracing::warn!(group = self.group, "{one}; later records are blocked (TOPOLOGY_STUCK_AFTER)");
-        }
-        for one in before.iter().filter(|one| !stuck.contains(one)) {
-            let Stuck { topic, partition, offset, since } = *one;
-            let seconds = since.elapsed().as_secs();
-            tracing::info!(group = self.group, topic, partition, offset, "the handler returned after {seconds} s");
-        }
-    }
-
-    /// Updates the lag of partitions whose fetching is suspended because their prefetch queue is full.
-    fn update_suspended_lag(&self, client: &Client) {
-        let full = self.assignment().full_ends();
-        if full.count() == 0 {
-            return;
-        }
-        let ends = match client.offsets_for_times(full, REQUEST_TIMEOUT) {
-            Ok(ends) => ends,
-            Err(error) => {
-                tracing::debug!(group = self.group, "cannot fetch end offsets: {error}");
-                return;
-            }
-        };
-        for (topic, partition, owned) in self.assignment().iter() {
-            if let Some(Offset::Offset(end)) = ends.find_partition(topic, partition).map(|found| found.offset()) {
-                self.metrics.set_lag(topic, partition, owned.lag(end), owned.partition_state.behind());
-            }
-        }
-    }
-
-    /// Handles an error from polling. Errors are transient unless the client has failed fatally.
-    fn handle_poll_error(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
-        if let Some((code, reason)) = client.client().fatal_error() {
-            return Err(ServiceError::Fatal { reason: self.protocol.explain(code, reason) });
-        }
-        config::note_client_error(error, &error.to_string(), &self.readiness);
-        Ok(())
     }
 
     pub(super) fn log_assignment_error(&self, what: &str, outcome: KafkaResult<()>) {

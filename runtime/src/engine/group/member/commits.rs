@@ -1,0 +1,187 @@
+//! Decides which offsets a member commits outside of its tasks' transactions, and stores, renews and commits them.
+
+use std::sync::Arc;
+
+use rdkafka::consumer::{CommitMode, Consumer as _};
+use rdkafka::error::KafkaResult;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use super::{Client, Member, REQUEST_TIMEOUT};
+use crate::engine::group::assignment::{self, Owned};
+use crate::engine::transactions::ProcessedOffset;
+use crate::librdkafka::TopicIds;
+
+impl Member {
+    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was
+    /// last polled, and an offset of the old topic would skip records of the new one.
+    pub(super) fn last_offsets(
+        &self,
+        client: &Client,
+        partitions: &[(&'static str, i32, Owned)],
+    ) -> TopicPartitionList {
+        let mut offsets = TopicPartitionList::new();
+        if partitions.is_empty() || client.assignment_lost() {
+            return offsets;
+        }
+        let ids = TopicIds::fetch(client.client(), &self.routes.keys().copied().collect::<Vec<_>>(), REQUEST_TIMEOUT);
+        for (topic, partition, owned) in partitions {
+            match ids.get(*topic) {
+                Some(Some(id)) => owned.partition_state.topic.observe(*id),
+                // The topic is deleted, and can exist again by the time a commit arrives.
+                Some(None) => {
+                    discard_stored_offset(client, topic, *partition);
+                    continue;
+                }
+                None => {}
+            }
+            let uncommitted = owned.partition_state.next().filter(|_| self.transactions.is_none());
+            if let Some(offset) = if owned.partition_state.topic.is_outdated() { Some(0) } else { uncommitted } {
+                assignment::add_offset(&mut offsets, topic, *partition, offset);
+            }
+        }
+        offsets
+    }
+
+    /// Stores the tasks' offsets in the client, which auto-commits them and retries failed commits. An explicit
+    /// asynchronous commit would fail silently, because librdkafka reports only its own commits to the callback.
+    pub(super) fn store_progress(&self, client: &Client) {
+        if self.transactions.is_some() {
+            return;
+        }
+        let (progress, moved_backwards) = {
+            let mut assignment = self.assignment();
+            (assignment.take_progress(), assignment.take_moved_backwards())
+        };
+        if progress.count() > 0
+            && let Err(error) = client.store_offsets(&progress)
+        {
+            self.assignment().forget_stored(&progress);
+            tracing::debug!(group = self.group, "cannot store offsets: {error}");
+        }
+        // If it fails, the client's next statistics show the higher offset again.
+        self.commit_in_background(client, &moved_backwards);
+    }
+
+    /// The committed offsets of the topics that no other service reads.
+    pub(super) fn internal_topic_offsets(&self) -> Vec<(&'static str, i32, i64)> {
+        let assignment = self.assignment();
+        let own = assignment.iter().filter(|(topic, ..)| self.own_topics.contains(topic));
+        own.filter_map(|(topic, partition, owned)| Some((topic, partition, owned.partition_state.next()?))).collect()
+    }
+
+    /// Commits the committed offsets again, so that they do not expire.
+    pub(super) fn renew(&self, client: &Client) {
+        let Some(transactions) = &self.transactions else {
+            let positions = self.assignment().positions();
+            return self.commit_in_background(client, &positions);
+        };
+        for (topic, _, owned) in self.assignment().iter() {
+            // A partition with records in flight commits soon anyway, and in order.
+            if let Some(end) =
+                owned.partition_state.next().or(owned.committed).filter(|_| owned.partition_state.is_idle())
+            {
+                transactions.renew(ProcessedOffset {
+                    partition_state: Arc::clone(&owned.partition_state),
+                    topic,
+                    end,
+                    has_moved: false,
+                });
+            }
+        }
+    }
+
+    /// Commits this instance's offset metadata for assigned partitions that have had no record to commit it with.
+    pub(super) fn announce(&self, client: &Client) {
+        let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_offset_metadata())
+        else {
+            return;
+        };
+        let unannounced = self.assignment().unannounced();
+        if unannounced.count() == 0 {
+            return;
+        }
+        let committed = match client.committed_offsets(unannounced, REQUEST_TIMEOUT) {
+            Ok(committed) => committed,
+            Err(error) => {
+                tracing::debug!(group = self.group, "cannot fetch committed offsets: {error}");
+                return;
+            }
+        };
+        for (topic, partition, owned) in self.assignment().iter_mut() {
+            // An offset that could not be fetched is requested again. It must not be mistaken for one that was never
+            // committed.
+            let found = committed.find_partition(topic, partition).filter(|found| found.error().is_ok());
+            let Some(found) = found else { continue };
+            owned.is_announced = true;
+            // A partition without a committed offset has no state. But the first command for an aggregate can arrive at
+            // any instance.
+            let first = (self.has_callers && owned.partition_state.is_idle()).then_some(owned.first);
+            let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
+            // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
+            if let Some(end) = found.max(owned.committed).or(first) {
+                transactions.renew(ProcessedOffset {
+                    partition_state: Arc::clone(&owned.partition_state),
+                    topic,
+                    end,
+                    has_moved: false,
+                });
+            }
+        }
+    }
+
+    /// Commits the log start offset of partitions that have no offset, and whose records have all expired. Without a committed
+    /// offset, tools such as KEDA count every record that was ever written as lag.
+    pub(super) fn commit_log_starts(&self, client: &Client) {
+        // The offsets of a stateful processor must match its checkpoints.
+        if self.checkpointer.is_some() {
+            return;
+        }
+        let mut starts = TopicPartitionList::new();
+        for (topic, partition, owned) in self.assignment().iter_mut() {
+            let partition_state = &owned.partition_state;
+            let is_unread = owned.lacks_offset && partition_state.is_idle() && partition_state.next().is_none();
+            if !is_unread || owned.first == 0 || owned.first != owned.end {
+                continue;
+            }
+            if let Some(transactions) = &self.transactions {
+                let partition_state = Arc::clone(partition_state);
+                transactions.renew(ProcessedOffset { partition_state, topic, end: owned.first, has_moved: false });
+                owned.committed = Some(owned.first);
+            } else {
+                assignment::add_offset(&mut starts, topic, partition, owned.first);
+            }
+            owned.lacks_offset = false;
+        }
+        if starts.count() > 0
+            && let Err(error) = client.store_offsets(&starts)
+        {
+            tracing::debug!(group = self.group, "cannot store offsets: {error}");
+        }
+    }
+
+    fn commit_in_background(&self, client: &Client, offsets: &TopicPartitionList) {
+        if offsets.count() > 0
+            && let Err(error) = client.commit(offsets, CommitMode::Async)
+        {
+            tracing::debug!(group = self.group, "cannot commit offsets: {error}");
+        }
+    }
+}
+
+/// Makes the final commit for revoked partitions. Blocks.
+///
+/// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
+/// offset would undo this commit.
+pub(super) fn commit_final(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
+    client.store_offsets(progress)?;
+    client.commit(progress, CommitMode::Sync)
+}
+
+/// Keeps the client from committing the offset that is stored for a partition.
+fn discard_stored_offset(client: &Client, topic: &str, partition: i32) {
+    let mut without_offset = TopicPartitionList::new();
+    without_offset.add_partition(topic, partition);
+    if let Err(error) = client.store_offsets(&without_offset) {
+        tracing::debug!(topic, partition, "cannot discard the stored offset: {error}");
+    }
+}

@@ -1,0 +1,190 @@
+//! The polling thread, which owns the consumer: it joins the group, polls until the service shuts down, and leaves.
+
+use std::sync::Arc;
+use std::sync::mpsc::channel;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use auth::kafka::Authenticated;
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::KafkaError;
+use tokio::sync::oneshot;
+
+use super::{Client, Member, Membership, REQUEST_TIMEOUT};
+use crate::client::config;
+use crate::engine::Route;
+use crate::engine::group::co_partitioning::CoPartitioning;
+use crate::engine::group::fetch_watch::FetchWatch;
+use crate::engine::group::handle::GroupHandle;
+use crate::engine::group::purge::Purge;
+use crate::engine::group::recreated::RecreationWatch;
+use crate::engine::group::start;
+use crate::service::readiness::Need;
+use crate::service::{Service, ServiceError, Shutdown};
+
+/// The maximum time that the thread blocks in one poll.
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
+/// How often the tasks' offsets are stored in the client, which commits them every second.
+const STORE_INTERVAL: Duration = Duration::from_millis(100);
+/// How often committed offsets are committed again. Brokers expire offsets some days after their last commit (7 by
+/// default), some even while the group is active, and an idle partition has no other commits.
+const RENEW_INTERVAL: Duration = Duration::from_hours(1);
+/// How often end offsets are requested for partitions whose fetching is suspended.
+const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a client may take to close.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Joins the group and processes records until the service shuts down.
+pub(crate) async fn run(
+    service: &Service,
+    membership: Membership,
+    mut routes: Vec<Arc<dyn Route>>,
+) -> Result<(), ServiceError> {
+    let Membership { group, start, .. } = membership;
+    let names = |routes: &[Arc<dyn Route>]| routes.iter().map(|route| route.schemas().topic).collect();
+    let sources: Vec<&'static str> = names(&routes);
+    if let Some(failure_router) = &membership.failure_router {
+        routes.extend(failure_router.routes(&routes));
+    }
+    let topics: Vec<&'static str> = names(&routes);
+    let mut config = config::consumer_config(service, group);
+    let co_partitioning = CoPartitioning::of(&routes);
+    if !co_partitioning.is_empty() {
+        config = config::reading_together(config, service);
+    }
+    if !co_partitioning.is_empty() || routes.iter().any(|route| route.needs_ends()) {
+        // Merging partitions, watermarks and the idle timeout all need to know when a partition is at its end.
+        config.set("enable.partition.eof", "true");
+    }
+    let leading_topics: Vec<&'static str> =
+        topics.iter().copied().filter(|topic| !co_partitioning.has(topic)).collect();
+    let (transactions, handle) = (membership.transactions.clone(), Arc::clone(&membership.hooks.handle));
+    if transactions.is_some() {
+        config.set("enable.auto.commit", "false");
+    }
+    let member = Member { co_partitioning, ..Member::new(service, membership, routes) };
+    let client = Arc::new(config.create_with_context::<_, Client>(member).map_err(ServiceError::client)?);
+    client.context().client.set(Arc::downgrade(&client)).expect("this is the only place that sets it");
+    if let Some(transactions) = transactions {
+        transactions.of(GroupHandle(Arc::downgrade(&client)));
+    }
+    handle.set(GroupHandle(Arc::downgrade(&client))).ok();
+    let asked = Arc::clone(&client);
+    let state = move |topic: &str| {
+        let state = config::topic_state(asked.client(), topic);
+        // Nothing else polls the client yet, and the reason for a failed login is among its events.
+        let deadline = Instant::now() + POLL_TIMEOUT;
+        while state != config::TopicState::Exists && Instant::now() < deadline {
+            asked.poll(POLL_TIMEOUT);
+        }
+        state
+    };
+    config::await_topics(service, topics.clone(), state).await?;
+    start::position(service, &client, start, &sources).await?;
+    service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
+    service.readiness().started();
+    let (ending, is_static) = (service.ending().clone(), config.get("group.instance.id").is_some());
+    let (ended, end) = oneshot::channel();
+    let polling = move || {
+        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &ending);
+        // This thread leaves the group before it reports to the service.
+        if is_static {
+            close(client)
+        } else {
+            leave(client)
+        }
+        ended.send(outcome).ok();
+    };
+    thread::Builder::new().name("consumer".to_owned()).spawn(polling).map_err(ServiceError::Threads)?;
+    end.await.unwrap_or_else(|_| Err(ServiceError::Fatal { reason: "the polling thread panicked".to_owned() }))
+}
+
+/// Leaves the group immediately. A stuck handler holds a reference to the client, which would otherwise leave only when
+/// it is dropped.
+fn leave(client: Arc<Authenticated<Client>>) {
+    let Err(held) = Arc::try_unwrap(client) else { return };
+    held.unsubscribe();
+    let deadline = Instant::now() + REQUEST_TIMEOUT;
+    while held.assignment().is_ok_and(|owned| owned.count() > 0) && Instant::now() < deadline {
+        held.poll(POLL_TIMEOUT);
+    }
+    close(held);
+}
+
+/// Drops the client on another thread, because closing waits for the brokers without a timeout and must not block the
+/// shutdown. A static member keeps its membership.
+fn close(client: Arc<Authenticated<Client>>) {
+    let (closed_sender, closed_receiver) = channel::<()>();
+    let closing = move || {
+        drop(client);
+        drop(closed_sender);
+    };
+    if thread::Builder::new().name("closing".to_owned()).spawn(closing).is_ok() {
+        closed_receiver.recv_timeout(CLOSE_TIMEOUT).ok();
+    }
+}
+
+/// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
+fn poll_until_shutdown(
+    client: &Client,
+    leading_topics: &[&str],
+    topics: &[&str],
+    ending: &Shutdown,
+) -> Result<(), ServiceError> {
+    if ending.is_set() {
+        return Ok(());
+    }
+    client.subscribe(leading_topics).map_err(ServiceError::client)?;
+    let member = Arc::clone(client.context());
+    let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
+    let mut purge = Purge::new(client.client());
+    let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
+    while !ending.is_set() {
+        // Polling returns no records, because each partition has its own queue.
+        if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
+            member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
+        }
+        // A rebalance may have refused the committed offsets, whose metadata nothing may replace then.
+        if ending.is_set() {
+            break;
+        }
+        if stored.elapsed() >= STORE_INTERVAL {
+            stored = Instant::now();
+            member.store_progress(client);
+            member.announce(client);
+            member.commit_log_starts(client);
+            member.report_stuck();
+            recreation_watch
+                .take(&member.readiness)
+                .into_iter()
+                .for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
+        }
+        if counted.elapsed() >= END_OFFSETS_INTERVAL {
+            counted = Instant::now();
+            member.update_suspended_lag(client);
+            member.report_empty_assignment(client);
+            fetches.check(client);
+            // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
+            member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
+        }
+        purge.request(|| member.internal_topic_offsets());
+        purge.report(&member.metrics, &member.readiness);
+        if renewed.elapsed() >= RENEW_INTERVAL {
+            renewed = Instant::now();
+            member.renew(client);
+        }
+    }
+    member.revoke_all(client);
+    Ok(())
+}
+
+impl Member {
+    /// Handles an error from polling. Errors are transient unless the client has failed fatally.
+    fn handle_poll_error(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
+        if let Some((code, reason)) = client.client().fatal_error() {
+            return Err(ServiceError::Fatal { reason: self.protocol.explain(code, reason) });
+        }
+        config::note_client_error(error, &error.to_string(), &self.readiness);
+        Ok(())
+    }
+}
