@@ -4,9 +4,15 @@
 //! or the rows that it has yet to update and delete. The offsets outlast every stage. `lint --against`, `plan` and the service, even a
 //! stateless one, all decide with [`PendingResults::stranded`] whether a flow can continue from them.
 //!
-//! The metadata has three parts: the address of the instance, the ids of the changelogs, and the list that this module writes.
+//! The metadata has four parts: the address of the instance, the ids of the changelogs, the list that this module writes, and the ids of
+//! `retired` changelogs.
+
+mod retired;
 
 use std::collections::BTreeSet;
+
+use retired::RETIRED_LABEL;
+pub use retired::{RetiredChangelogs, changelog_id};
 
 /// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
 pub const CHANGELOGS_LABEL: &str = " changelogs1=";
@@ -18,7 +24,7 @@ const FORMAT_1_LABEL: &str = " pending1=";
 const ROWS: &str = "the rows of ";
 /// Ends a list that is incomplete.
 const TRUNCATED: &str = "...";
-/// Brokers accept 4096 bytes by default, and the address needs the rest.
+/// Brokers accept 4096 bytes by default, and the address and the retired changelogs need the rest.
 const MAX_LENGTH: usize = 3500;
 
 /// Where a flow holds back results, and what it reads and writes.
@@ -64,6 +70,7 @@ impl PendingResults {
         if !self.inputs.contains(topic) {
             return None;
         }
+        let metadata = metadata.split_once(RETIRED_LABEL).map_or(metadata, |(other_parts, _)| other_parts);
         let parts = metadata.split_once(PENDING_LABEL).or_else(|| metadata.split_once(FORMAT_1_LABEL));
         let (ids, list) = parts.unwrap_or((metadata, TRUNCATED));
         let listed = list.split(',').filter_map(|entry| entry.split_once(':')).filter(|_| !self.is_unknown);
@@ -102,11 +109,15 @@ impl PendingResults {
     }
 
     fn lacks_changelog(&self, metadata: &str) -> bool {
-        let ids = metadata.split_once(CHANGELOGS_LABEL).map_or("", |(_, ids)| ids);
-        let mut names =
-            (0..ids.len() / 16).filter_map(|at| u32::from_str_radix(ids.get(at * 16..at * 16 + 8)?, 16).ok());
-        names.any(|name| self.outputs.iter().all(|output| hash(output.as_bytes()) != name))
+        let is_own = |id: u64| self.outputs.iter().any(|output| u64::from(hash(output.as_bytes())) == id >> 32);
+        !ids_after(CHANGELOGS_LABEL, metadata).all(is_own)
     }
+}
+
+/// The [changelog ids](changelog_id) that follow a label.
+pub fn ids_after<'m>(label: &str, metadata: &'m str) -> impl Iterator<Item = u64> + use<'m> {
+    let ids = metadata.split_once(label).and_then(|(_, rest)| rest.split(' ').next()).unwrap_or_default();
+    (0..ids.len() / 16).filter_map(|at| u64::from_str_radix(ids.get(at * 16..(at + 1) * 16)?, 16).ok())
 }
 
 /// The description of a store whose rows a compacted topic or a table has.

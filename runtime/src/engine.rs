@@ -8,6 +8,7 @@
 //! * [`queue`], [`raw`], [`partition_state`]: the input of a task and its progress. [`watermark`]: watermarks as record
 //!   headers.
 //! * [`output`], [`transactions`]: what a task writes, and how that is committed with its offsets.
+//!   [`offset_metadata`]: what is committed with each offset.
 //! * [`failure`], [`failure_router`]: why a record failed, and its way to a retry topic or the dead-letter topic.
 //! * [`enrich`], [`mod@header`]: what a flow can ask about a record. [`reply`]: senders that wait for the outcome of a
 //!   record.
@@ -23,6 +24,7 @@ pub(crate) mod header;
 mod key_parallelism;
 mod latency;
 pub(crate) mod offline;
+pub(crate) mod offset_metadata;
 pub(crate) mod output;
 pub(crate) mod partition_state;
 pub mod policy;

@@ -282,6 +282,35 @@ processors: { counter: { group: counters, flow: { orders: { source: orders }, ou
     stateless.end_well();
 }
 
+pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
+    const OUTDATED: &str = "lacks the records that were processed while the flow did not have its stage";
+    let cluster = admin::cluster();
+    let counter = Counter::stopped(&cluster);
+    let process = |role: &str| {
+        let service = counter.start(role);
+        admin::write(&cluster, "orders", 0, &["0"]);
+        poll::until("the order is processed", 60, || {
+            let is_done = is_committed(&cluster, "orders") && is_committed(&cluster, BY_CUSTOMER.name());
+            is_done.then_some(()).ok_or_else(|| service.said())
+        });
+        service.end_well();
+    };
+    let mut orders = 1;
+    for edits in [&["stateless counter", "stateless counter"][..], &["stateless counter once"]] {
+        process("declaring counter");
+        edits.iter().for_each(|role| process(role));
+        expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
+        counter.replay();
+        process("counter");
+        orders += 2 + i64::try_from(edits.len()).expect("they are few");
+        let (_, count) = admin::committed_pairs(&cluster, "counts")
+            .into_iter()
+            .rfind(|(key, _)| key == b"customer-0")
+            .expect("it has a count");
+        assert_eq!(i64::from_be_bytes(count.try_into().expect("a count has eight bytes")) / 1000, orders);
+    }
+}
+
 pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
     let cluster = admin::cluster();
     for topic in ["account-commands", "account-events"] {

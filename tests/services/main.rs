@@ -252,6 +252,10 @@ const CLAIMS: &[Claim] = &[
         checkpoints::a_flow_that_loses_its_only_store_stops_until_a_reset,
     ),
     (
+        "checkpoints::a_stage_that_returns_does_not_continue_with_its_old_state",
+        checkpoints::a_stage_that_returns_does_not_continue_with_its_old_state,
+    ),
+    (
         "checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog",
         checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog,
     ),

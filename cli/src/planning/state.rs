@@ -74,7 +74,7 @@ pub(super) async fn outdated(
     let topics = observed.topics.keys().map(String::as_str);
     let changelogs: Vec<&str> =
         topics.filter(|topic| topic.ends_with("-changelog") && may_have_records(topic)).collect();
-    notices.extend(Box::pin(pending::stranded(topology, &changelogs, connection)).await);
+    notices.extend(Box::pin(pending::stranded(topology, (observed, &changelogs), connection)).await);
     notices.extend(denied);
     notices
 }

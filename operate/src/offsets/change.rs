@@ -1,5 +1,6 @@
 //! Validates new offsets, commits them while the group is inactive, and reports the change.
 
+use codec::offset_metadata::RetiredChangelogs;
 use records::Partitions;
 use records::partitions::PartitionId;
 use records::positions::Commit;
@@ -81,19 +82,29 @@ pub(crate) fn change(
     while_inactive(context, &group, options, || {
         let group = context.group(name)?;
         let offsets = plan(&group)?;
-        let write = if context.is_stateful(&group) { Partitions::commit_with_metadata } else { Partitions::commit };
-        commit_with(write, context, &group, &changed(&group, &offsets))?;
+        let metadata = if context.is_stateful(&group) { str::to_owned } else { retired_changelogs };
+        commit_with(metadata, context, &group, &changed(&group, &offsets))?;
         Ok(OffsetChange::new(&group, &offsets, options))
     })
 }
 
-/// Commits offsets without metadata, which detaches them from any earlier changelog.
+/// Commits offsets that are detached from every earlier changelog. Those that were not recreated can no longer be used.
 pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
-    commit_with(Partitions::commit, context, group, offsets)
+    let retire_all = |earlier: &str| {
+        let mut retired = RetiredChangelogs::default();
+        retired.add(earlier, []);
+        retired.to_metadata("")
+    };
+    commit_with(retire_all, context, group, offsets)
+}
+
+/// The only part of the metadata that a stateless service has.
+fn retired_changelogs(earlier: &str) -> String {
+    RetiredChangelogs::of(earlier).to_metadata("")
 }
 
 fn commit_with(
-    write: fn(&Partitions, &Offsets) -> Result<Commit, records::Error>,
+    metadata: fn(&str) -> String,
     context: &ClusterContext,
     group: &Group,
     offsets: &Offsets,
@@ -101,7 +112,7 @@ fn commit_with(
     if offsets.is_empty() {
         return Ok(());
     }
-    match write(&Partitions::connect(&context.cluster, Some(group.id()))?, offsets)? {
+    match Partitions::connect(&context.cluster, Some(group.id()))?.commit_replacing_metadata(offsets, metadata)? {
         Commit::Done => Ok(()),
         Commit::Refused => Err(Failure::world(format!("a consumer joined group `{}` before the commit", group.id()))
             .help("stop it and run the command again; nothing was changed")),

@@ -15,6 +15,15 @@ use crate::partitions::{PartitionId, Partitions};
 impl Partitions {
     /// Like [`commit`](Self::commit), but retains the metadata that is committed for each partition.
     pub fn commit_with_metadata(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
+        self.commit_replacing_metadata(offsets, str::to_owned)
+    }
+
+    /// Like [`commit`](Self::commit), with metadata that is derived from what is committed for each partition.
+    pub fn commit_replacing_metadata(
+        &self,
+        offsets: &BTreeMap<PartitionId, i64>,
+        replace: fn(&str) -> String,
+    ) -> Result<Commit, Error> {
         let failed = |error| self.listener.error("commit the offsets", error);
         let mut asked = TopicPartitionList::with_capacity(offsets.len());
         for (topic, partition) in offsets.keys() {
@@ -27,7 +36,7 @@ impl Partitions {
             element.set_offset(Offset::Offset(*offset)).map_err(failed)?;
             if let Some(before) = committed.find_partition(topic, *partition) {
                 before.error().map_err(failed)?;
-                element.set_metadata(before.metadata());
+                element.set_metadata(replace(before.metadata()));
             }
         }
         match self.client.commit(&list, CommitMode::Sync) {

@@ -17,6 +17,7 @@ use super::enrich::{EnrichConfig, Enrichment};
 use super::failure_router::{FailureRouter, FailureTopics};
 use super::flow_settings::FlowSettings;
 use super::group::{self, GroupHooks, Membership};
+use super::offset_metadata::OffsetMetadata;
 use super::output::Output;
 use super::policy::{OnError, Start};
 use super::transactions::Transactions;
@@ -230,7 +231,9 @@ impl<R: Clone> Application<R> {
         metadata: &str,
         service: &Service,
     ) -> Result<Membership, ServiceError> {
-        let begin = |producer| block_in_place(|| Transactions::begin(producer, service.ending(), metadata));
+        let offset_metadata = Arc::new(OffsetMetadata::new(metadata));
+        let begin =
+            |producer| block_in_place(|| Transactions::begin(producer, service.ending(), Arc::clone(&offset_metadata)));
         let failure_router = |producer| FailureRouter::new(self.failure_topics, producer, self.info.name);
         Ok(Membership {
             group: self.group,
@@ -242,6 +245,7 @@ impl<R: Clone> Application<R> {
             failure_router: producer.cloned().and_then(failure_router),
             own_topics: self.own_topics.clone(),
             pending: self.pending_results(),
+            offset_metadata,
             hooks: GroupHooks::default(),
         })
     }

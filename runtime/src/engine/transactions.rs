@@ -35,6 +35,7 @@ use crate::client::producer::Producer;
 use crate::client::producer::acks::AckTracker;
 use crate::client::producer::probe::Prober;
 use crate::client::producer::transactor::Transactor;
+use crate::engine::offset_metadata::OffsetMetadata;
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
 use commit_loop::Committing;
@@ -58,8 +59,6 @@ pub(crate) struct Transactions {
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
     /// Locked from the last check of partition ownership until the coordinator has the offsets.
     sending_offsets: Arc<Mutex<()>>,
-    /// The metadata that is committed with every offset.
-    offset_metadata: Arc<str>,
     pub(crate) memory: PendingMemory,
 }
 
@@ -71,7 +70,11 @@ impl fmt::Debug for Transactions {
 
 impl Transactions {
     /// Ends the transactions of any earlier process, then starts the commit thread for `producer`. Blocks.
-    pub(crate) fn begin(producer: &Producer, ending: &Shutdown, offset_metadata: &str) -> Result<Self, ServiceError> {
+    pub(crate) fn begin(
+        producer: &Producer,
+        ending: &Shutdown,
+        offset_metadata: Arc<OffsetMetadata>,
+    ) -> Result<Self, ServiceError> {
         let (new, committing) = Self::open(producer, ending, offset_metadata)?;
         thread::Builder::new()
             .name("transactions".to_owned())
@@ -84,7 +87,7 @@ impl Transactions {
     pub(crate) fn open(
         producer: &Producer,
         ending: &Shutdown,
-        offset_metadata: &str,
+        offset_metadata: Arc<OffsetMetadata>,
     ) -> Result<(Self, Committing), ServiceError> {
         let (requests, taken) = channel();
         let requests = Arc::new(requests);
@@ -96,11 +99,11 @@ impl Transactions {
             }
         };
         producer.shared.client.limits().prober.set(Prober(Box::new(probe))).ok();
-        let (group, offset_metadata): (_, Arc<str>) = (Arc::default(), offset_metadata.into());
+        let group = Arc::default();
         let mut committing = Committing {
             producer: producer.clone(),
             group: Arc::clone(&group),
-            offset_metadata: Arc::clone(&offset_metadata),
+            offset_metadata,
             requests: taken,
             sending_offsets: Arc::default(),
             ending: ending.clone(),
@@ -116,12 +119,7 @@ impl Transactions {
         }
         let sending_offsets = Arc::clone(&committing.sending_offsets);
         let (producer, memory) = (producer.clone(), PendingMemory::default());
-        Ok((Self { producer, requests, group, sending_offsets, offset_metadata, memory }, committing))
-    }
-
-    /// Whether offsets are committed with metadata.
-    pub(crate) fn has_offset_metadata(&self) -> bool {
-        !self.offset_metadata.is_empty()
+        Ok((Self { producer, requests, group, sending_offsets, memory }, committing))
     }
 
     /// Blocks until no offsets of lost partitions are being sent to the group coordinator.

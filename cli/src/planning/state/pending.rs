@@ -1,14 +1,19 @@
 //! Checks the flow of each processor against the metadata of its committed offsets, as the service does when it gets a partition.
 
+use codec::offset_metadata::{RetiredChangelogs, changelog_id};
 use provision::plan::{Change, Notice, Problem};
-use provision::{Connection, Plan};
+use provision::{Connection, Observed, Plan};
 use topology::Topology;
 use topology::compatibility::allows_stranded_results;
 
-/// A notice for each processor that would strand results. Offsets that this principal cannot read are left to the service.
+/// A notice for each processor that would strand results, or use a retired changelog. Offsets that this principal cannot read are left to the service.
 ///
 /// Only groups with one of `changelogs` are asked for, because a cluster creates its offsets topic at the first such request.
-pub(super) async fn stranded(topology: &Topology, changelogs: &[&str], connection: &Connection) -> Vec<Notice> {
+pub(super) async fn stranded(
+    topology: &Topology,
+    (observed, changelogs): (&Observed, &[&str]),
+    connection: &Connection,
+) -> Vec<Notice> {
     let groups = topology.processors().map(|(_, processor)| processor.reading.group.as_str());
     let groups: Vec<&str> = groups.filter(|group| changelogs.iter().any(|topic| topic.starts_with(group))).collect();
     if groups.is_empty() {
@@ -24,10 +29,17 @@ pub(super) async fn stranded(topology: &Topology, changelogs: &[&str], connectio
             let renamed = sources.find(|topic| topic.was.as_ref().is_some_and(|was| was.value.as_str() == name));
             renamed.is_some_and(|renamed| offsets.iter().any(|(topic, _)| topic == renamed.name.as_str()))
         };
+        let outdated = |topic: &str, metadata: &str| {
+            let retired = own.inputs.contains(topic).then(|| RetiredChangelogs::of(metadata))?;
+            own.outputs.iter().find_map(|name| {
+                let id = u128::from_str_radix(observed.topics.get(name.as_str())?.id.as_deref()?, 16).ok()?;
+                retired.outdated(name, changelog_id(name, id.to_be_bytes()))
+            })
+        };
         let reason = offsets
             .iter()
             .filter(|(topic, _)| !is_superseded(topic))
-            .find_map(|(topic, metadata)| own.stranded(topic, metadata))?;
+            .find_map(|(topic, metadata)| own.stranded(topic, metadata).or_else(|| outdated(topic, metadata)))?;
         Some(Notice::ResultsStranded { remedy: own.remedy(), processor: own.service, reason })
     });
     notices.collect()

@@ -15,6 +15,9 @@ pub(crate) trait Checkpointer: Debug + Send + Sync {
     /// processor has read before. The outer error is retryable. Blocks.
     fn verify(&self) -> KafkaResult<Result<Vec<&'static str>, ServiceError>>;
 
+    /// Checks that the state reflects the offsets of newly assigned partitions, which another flow may have committed.
+    fn check_assigned(&self, offsets: &[GroupOffset]) -> Result<(), ServiceError>;
+
     /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints. Blocks.
     fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()>;
 
@@ -28,7 +31,7 @@ pub(crate) struct GroupOffset {
     pub(crate) topic: String,
     pub(crate) partition: i32,
     pub(crate) offset: Option<i64>,
-    /// Empty unless a stateful processor has committed the offset.
+    /// Empty unless a processor that has, or has had, state has committed the offset.
     pub(crate) metadata: String,
 }
 

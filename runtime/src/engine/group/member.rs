@@ -21,7 +21,6 @@ use tokio::runtime;
 use tokio::sync::Semaphore;
 use topology_codec::offset_metadata::PendingResults;
 
-use self::commits::commit_final;
 use super::assignment::{self, Assignment, Owned};
 use super::checkpointer::Checkpointer;
 use super::co_partitioning::CoPartitioning;
@@ -29,6 +28,7 @@ use super::handle::GroupHandle;
 use super::recreated::{RecreationWatch, TopicIdentity};
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
+use crate::engine::offset_metadata::OffsetMetadata;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
@@ -62,6 +62,7 @@ pub(crate) struct Membership {
     pub(crate) own_topics: Vec<&'static str>,
     /// What the metadata of the committed offsets is checked against.
     pub(crate) pending: PendingResults,
+    pub(crate) offset_metadata: Arc<OffsetMetadata>,
     pub(crate) hooks: GroupHooks,
 }
 
@@ -104,6 +105,7 @@ pub(crate) struct Member {
     pub(super) transactions: Option<Arc<Transactions>>,
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
     pub(super) pending: PendingResults,
+    pub(super) offset_metadata: Arc<OffsetMetadata>,
     on_gap: OnGap,
     protocol: GroupProtocol,
     pub(super) ending: Shutdown,
@@ -156,6 +158,7 @@ impl Member {
             transactions,
             checkpointer: membership.hooks.checkpointer,
             pending: membership.pending,
+            offset_metadata: membership.offset_metadata,
             on_gap: service.settings().on_gap(),
             protocol: GroupProtocol::of(service.settings()),
             ending: service.ending().clone(),
@@ -264,7 +267,7 @@ impl Member {
         if client.assignment_lost() {
             tracing::warn!(group = self.group, "partitions were lost; uncommitted records will be redelivered");
         } else if progress.count() > 0
-            && let Err(error) = commit_final(client, &progress)
+            && let Err(error) = self.commit_final(client, &progress)
         {
             self.metrics.commit_failed();
             tracing::warn!(

@@ -7,7 +7,8 @@
 //! group coordinator is unavailable.
 //!
 //! Every member needs the offsets to detect a gap before the first record. A stateful processor also recovers missing
-//! ones. Their metadata shows whether an earlier flow has held back results that this one would never emit.
+//! ones. Their metadata shows whether an earlier flow has held back results that this one would never emit, and which
+//! changelogs this one leaves behind.
 
 use std::thread;
 use std::time::Duration;
@@ -58,7 +59,7 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
             Ok(()) => offsets.push(GroupOffset::of(&reported)),
         }
     }
-    let Member { pending, ending, checkpointer, .. } = &**client.context();
+    let Member { pending, ending, checkpointer, offset_metadata, .. } = &**client.context();
     if let Some(reason) = offsets.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata)) {
         // The tasks of a service that is ending start halted, so nothing replaces the metadata.
         ending.fail(ServiceError::Record {
@@ -66,7 +67,13 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
             help: format!("roll back to the previous flow, or {}", pending.remedy()),
         });
     } else if let Some(checkpointer) = checkpointer {
-        checkpointer.recover(&mut offsets)?;
+        match checkpointer.check_assigned(&offsets) {
+            Ok(()) => checkpointer.recover(&mut offsets)?,
+            Err(error) => ending.fail(error),
+        }
+    }
+    for offset in offsets.iter().filter(|offset| pending.inputs.contains(&offset.topic)) {
+        offset_metadata.continue_from(&offset.metadata, pending);
     }
     for GroupOffset { topic, partition, offset, .. } in offsets {
         partitions.set_partition_offset(&topic, partition, offset.map_or(Offset::Beginning, Offset::Offset))?;

@@ -15,6 +15,7 @@ use crate::client::producer::acks::AckBatch;
 use crate::client::producer::limits::Refusal;
 use crate::client::producer::probe::Probe;
 use crate::client::producer::transactor::Transactor;
+use crate::engine::offset_metadata::OffsetMetadata;
 use crate::librdkafka::TransactionError;
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
@@ -32,7 +33,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 pub(crate) struct Committing {
     pub(super) producer: Producer,
     pub(super) group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
-    pub(super) offset_metadata: Arc<str>,
+    pub(super) offset_metadata: Arc<OffsetMetadata>,
     pub(super) requests: Receiver<Request>,
     pub(super) sending_offsets: Arc<Mutex<()>>,
     pub(super) ending: Shutdown,
@@ -247,7 +248,7 @@ impl Committing {
         if written.iter().any(PendingCommit::is_lost) {
             return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
         }
-        self.with_retries(|| self.writer().send_offsets(&offsets, &self.offset_metadata, &group, CALL_TIMEOUT))?;
+        self.with_retries(|| self.writer().send_offsets(&offsets, &self.offset_metadata.text(), &group, CALL_TIMEOUT))?;
         drop(sending);
         self.attempted = commits;
         self.with_retries(|| self.writer().commit(CALL_TIMEOUT))?;

@@ -83,7 +83,7 @@ impl Committing {
         writer
             .begin()
             .and_then(|()| {
-                self.with_retries(|| writer.send_offsets(&offsets, &self.offset_metadata, &group, CALL_TIMEOUT))
+                self.with_retries(|| writer.send_offsets(&offsets, &self.offset_metadata.text(), &group, CALL_TIMEOUT))
             })
             .ok();
         self.with_retries(|| writer.abort(CALL_TIMEOUT)).ok();

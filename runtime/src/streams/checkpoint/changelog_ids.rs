@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use topology_codec::offset_metadata::{CHANGELOGS_LABEL, hash};
+use topology_codec::offset_metadata::{CHANGELOGS_LABEL, RetiredChangelogs, changelog_id, hash, ids_after};
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use crate::librdkafka::TopicId;
@@ -13,25 +13,22 @@ use crate::librdkafka::TopicId;
 /// Brokers accept 4096 bytes of metadata by default.
 const MAX_IN_METADATA: usize = 200;
 
-/// For each changelog, a hash of its name in the upper half and a hash of its topic id in the lower half.
+/// The [`changelog_id`] of each changelog.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ChangelogIds(Vec<u64>);
 
 impl ChangelogIds {
     pub(super) fn of(changelogs: impl Iterator<Item = (&'static str, TopicId)>) -> Self {
         let entry = |(name, (most, least)): (&str, TopicId)| {
-            let id = hash(&[most.to_be_bytes(), least.to_be_bytes()].concat());
-            u64::from(hash(name.as_bytes())) << 32 | u64::from(id)
+            changelog_id(name, (i128::from(most) << 64 | i128::from(least.cast_unsigned())).to_be_bytes())
         };
         Self(changelogs.map(entry).collect())
     }
 
     /// Separates the metadata of an offset into the address of the instance and the changelogs.
     pub(crate) fn split(metadata: &str) -> (&str, Self) {
-        let (address, list) = metadata.split_once(CHANGELOGS_LABEL).unwrap_or((metadata, ""));
-        let list = list.split(' ').next().unwrap_or_default();
-        let entries = (0..list.len() / 16).map(|index| list.get(index * 16..(index + 1) * 16));
-        (address, Self(entries.filter_map(|entry| u64::from_str_radix(entry?, 16).ok()).collect()))
+        let address = metadata.split_once(CHANGELOGS_LABEL).map_or(metadata, |(address, _)| address);
+        (address, Self(ids_after(CHANGELOGS_LABEL, metadata).collect()))
     }
 
     /// What follows the address in the metadata of an offset.
@@ -56,6 +53,11 @@ impl ChangelogIds {
     /// Whether a changelog has another topic id in `later`.
     pub(super) fn is_recreated_in(&self, later: &Self, changelog: &str) -> bool {
         self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| before != after)
+    }
+
+    /// Why a changelog cannot be used with an offset that has this metadata; `None` if it can.
+    pub(super) fn outdated(&self, changelog: &str, metadata: &str) -> Option<String> {
+        RetiredChangelogs::of(metadata).outdated(changelog, self.entry(changelog)?)
     }
 
     fn entry(&self, changelog: &str) -> Option<u64> {

@@ -137,6 +137,10 @@ impl Checkpointer for CheckpointGuard {
         self.recovery.verify(&self.flow.changelogs)
     }
 
+    fn check_assigned(&self, offsets: &[GroupOffset]) -> Result<(), ServiceError> {
+        self.recovery.check_retired(&self.flow.changelogs, offsets)
+    }
+
     fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
         self.recovery.recover(offsets)
     }

@@ -54,6 +54,17 @@ impl Repair {
         }
     }
 
+    pub(super) fn outdated_state(self, reason: &str) -> ServiceError {
+        let service = self.service;
+        ServiceError::Record {
+            record: format!("{reason}: continuing with that state would give wrong results"),
+            help: format!(
+                "`topology replay {service}` rebuilds the state from the source topics. To start the stage with empty state, give it \
+                 another name"
+            ),
+        }
+    }
+
     pub(super) fn lost_offsets(self, topics: &[&str]) -> ServiceError {
         let Self { service, is_aggregate } = self;
         let rebuild = if is_aggregate {

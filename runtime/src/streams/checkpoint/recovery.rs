@@ -90,6 +90,9 @@ impl Recovery {
         if let Some(changelog) = offsets.iter().find_map(|offset| recreated(&ChangelogIds::split(&offset.metadata).1)) {
             return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
         }
+        if let Err(error) = self.check_retired(ids, &offsets) {
+            return Ok(Err(error));
+        }
         for found in self.find(&offsets)? {
             // A repair writes the same offset again, beside the checkpoints from before it.
             let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
@@ -110,6 +113,13 @@ impl Recovery {
         });
         let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
         Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
+    }
+
+    /// Checks that no flow without one of these changelogs has committed any of the offsets.
+    pub(super) fn check_retired(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> Result<(), ServiceError> {
+        let Layout { changelogs, repair, .. } = &self.layout;
+        let outdated = |offset: &GroupOffset| changelogs.iter().find_map(|name| ids.outdated(name, &offset.metadata));
+        offsets.iter().find_map(outdated).map_or(Ok(()), |reason| Err(repair.outdated_state(&reason)))
     }
 
     /// Whether a checkpoint shows that the offsets of a topic are in the changelogs, for every partition that was read.

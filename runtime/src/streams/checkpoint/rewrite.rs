@@ -10,6 +10,7 @@ use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSumma
 use super::recovery::Recovery;
 use super::task::loss;
 use crate::client::producer::{Broadcast, BroadcastContent};
+use crate::engine::offset_metadata::OffsetMetadata;
 
 /// The changelogs of a processor at one moment.
 #[derive(Debug)]
@@ -77,8 +78,13 @@ impl<'r> Rewrite<'r> {
     }
 
     /// The metadata of the offsets that are committed with the records.
-    pub(crate) fn metadata(&self) -> String {
-        self.recovery.layout.pending.to_metadata(&self.flow.changelogs.to_metadata())
+    pub(crate) fn metadata(&self) -> KafkaResult<String> {
+        let Recovery { layout, probe, .. } = self.recovery;
+        let metadata = OffsetMetadata::new(&layout.pending.to_metadata(&self.flow.changelogs.to_metadata()));
+        for offset in probe.committed(&layout.inputs)? {
+            metadata.continue_from(&offset.metadata, &layout.pending);
+        }
+        Ok(metadata.text())
     }
 
     fn store_record(&self, place: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {

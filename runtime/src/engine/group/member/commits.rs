@@ -53,7 +53,7 @@ impl Member {
             (assignment.take_progress(), assignment.take_moved_backwards())
         };
         if progress.count() > 0
-            && let Err(error) = client.store_offsets(&progress)
+            && let Err(error) = self.store(client, &progress)
         {
             self.assignment().forget_stored(&progress);
             tracing::debug!(group = self.group, "cannot store offsets: {error}");
@@ -92,8 +92,7 @@ impl Member {
 
     /// Commits this instance's offset metadata for assigned partitions that have had no record to commit it with.
     pub(super) fn announce(&self, client: &Client) {
-        let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_offset_metadata())
-        else {
+        let Some(transactions) = self.transactions.as_ref().filter(|_| self.offset_metadata.has_own_part()) else {
             return;
         };
         let unannounced = self.assignment().unannounced();
@@ -153,28 +152,42 @@ impl Member {
             owned.lacks_offset = false;
         }
         if starts.count() > 0
-            && let Err(error) = client.store_offsets(&starts)
+            && let Err(error) = self.store(client, &starts)
         {
             tracing::debug!(group = self.group, "cannot store offsets: {error}");
         }
     }
 
     fn commit_in_background(&self, client: &Client, offsets: &TopicPartitionList) {
+        self.set_metadata(offsets);
         if offsets.count() > 0
             && let Err(error) = client.commit(offsets, CommitMode::Async)
         {
             tracing::debug!(group = self.group, "cannot commit offsets: {error}");
         }
     }
-}
 
-/// Makes the final commit for revoked partitions. Blocks.
-///
-/// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
-/// offset would undo this commit.
-pub(super) fn commit_final(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
-    client.store_offsets(progress)?;
-    client.commit(progress, CommitMode::Sync)
+    /// Makes the final commit for revoked partitions. Blocks.
+    ///
+    /// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
+    /// offset would undo this commit.
+    pub(super) fn commit_final(&self, client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
+        self.store(client, progress)?;
+        client.commit(progress, CommitMode::Sync)
+    }
+
+    /// Stores offsets for the client to commit. The list has the metadata afterwards.
+    fn store(&self, client: &Client, offsets: &TopicPartitionList) -> KafkaResult<()> {
+        self.set_metadata(offsets);
+        client.store_offsets(offsets)
+    }
+
+    fn set_metadata(&self, offsets: &TopicPartitionList) {
+        let metadata = self.offset_metadata.text();
+        if !metadata.is_empty() {
+            offsets.elements().iter_mut().for_each(|element| element.set_metadata(&metadata));
+        }
+    }
 }
 
 /// Keeps the client from committing the offset that is stored for a partition.

@@ -146,8 +146,8 @@ impl Instance {
         let membership =
             Membership { member: format!("{group}-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
         let membership = Arc::new(membership);
-        let (transactions, committing) =
-            Transactions::open(&parts.application.producer, &ending, "").expect("an epoch can always begin");
+        let (transactions, committing) = Transactions::open(&parts.application.producer, &ending, Arc::default())
+            .expect("an epoch can always begin");
         transactions.of(Arc::clone(&membership));
         let own = Arc::clone(&process);
         let committing = thread::spawn(move || {

@@ -1,0 +1,105 @@
+//! The changelogs that a processor has left behind.
+//!
+//! Once a flow has committed an offset without a store, the changelog of that store lacks records. Every later commit repeats its id,
+//! so that a stage which returns under the same name, for example in a rollback, does not continue with that state. A recreated
+//! changelog has another id, and a replay removes the ids of the changelogs that it has rebuilt.
+
+use std::fmt::Write as _;
+
+use super::{CHANGELOGS_LABEL, hash, ids_after};
+
+/// Precedes the ids, at the end of the metadata. The number is the version of the format.
+pub(super) const RETIRED_LABEL: &str = " retired1=";
+/// How many of the latest ids fit beside the other parts.
+const MAX_IDS: usize = 16;
+
+/// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and that of its topic id in the lower half.
+pub fn changelog_id(name: &str, topic_id: [u8; 16]) -> u64 {
+    u64::from(hash(name.as_bytes())) << 32 | u64::from(hash(&topic_id))
+}
+
+/// The ids of changelogs whose state does not reflect the committed offsets, latest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RetiredChangelogs(Vec<u64>);
+
+impl RetiredChangelogs {
+    /// Those that this metadata names as retired.
+    pub fn of(metadata: &str) -> Self {
+        Self(ids_after(RETIRED_LABEL, metadata).collect())
+    }
+
+    /// Adds those that a flow with the changelogs `own` leaves behind when it continues from an offset with this metadata.
+    pub fn add<'o>(&mut self, metadata: &str, own: impl IntoIterator<Item = &'o str>) {
+        let own: Vec<u64> = own.into_iter().map(|name| hash(name.as_bytes()).into()).collect();
+        for id in ids_after(CHANGELOGS_LABEL, metadata).chain(ids_after(RETIRED_LABEL, metadata)) {
+            // Brokers before Kafka 2.8 have no topic ids, so nothing would tell a recreated changelog from the retired one.
+            let has_topic_id = id & 0xffff_ffff != u64::from(hash(&[0; 16]));
+            if has_topic_id && !own.contains(&(id >> 32)) && !self.0.contains(&id) && self.0.len() < MAX_IDS {
+                self.0.push(id);
+            }
+        }
+    }
+
+    /// Appends them to the other parts of the metadata.
+    pub fn to_metadata(&self, other_parts: &str) -> String {
+        let mut metadata = other_parts.to_owned();
+        if !self.0.is_empty() {
+            // The label ends the address of the instance, which a stateless processor does not have.
+            metadata.push_str(if other_parts.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
+            metadata.push_str(RETIRED_LABEL);
+            for id in &self.0 {
+                // Writing to a String cannot fail.
+                write!(metadata, "{id:016x}").ok();
+            }
+        }
+        metadata
+    }
+
+    /// Why a flow cannot use the changelog of this name and [id](changelog_id); `None` if it can.
+    pub fn outdated(&self, changelog: &str, id: u64) -> Option<String> {
+        self.0.contains(&id).then(|| {
+            format!(
+                "changelog `{changelog}` lacks the records that were processed while the flow did not have its stage"
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::offset_metadata::PendingResults;
+
+    const TOPIC_ID: [u8; 16] = [7; 16];
+
+    fn listing(changelogs: &[(&str, [u8; 16])]) -> String {
+        let ids: Vec<_> = changelogs.iter().map(|(name, id)| format!("{:016x}", changelog_id(name, *id))).collect();
+        format!("host -{CHANGELOGS_LABEL}{} pending2=", ids.concat())
+    }
+
+    fn committed_after(metadata: &str, own: &[&str], other_parts: &str) -> String {
+        let mut retired = RetiredChangelogs::default();
+        retired.add(metadata, own.iter().copied());
+        retired.to_metadata(other_parts)
+    }
+
+    #[test]
+    fn format_1_follows_a_changelog_through_later_flows() {
+        let (both, one) = (listing(&[("a", TOPIC_ID), ("b", TOPIC_ID)]), listing(&[("b", TOPIC_ID)]));
+        assert_eq!(committed_after(&both, &["a", "b"], &both), both);
+        let without_a = committed_after(&both, &["b"], &one);
+        assert_eq!(without_a, format!("{one} retired1=e40c292c{:08x}", hash(&TOPIC_ID)));
+        let stateless = committed_after(&committed_after(&without_a, &[], ""), &[], "");
+        let is_outdated = |name, id| RetiredChangelogs::of(&stateless).outdated(name, changelog_id(name, id)).is_some();
+        assert!(is_outdated("a", TOPIC_ID) && is_outdated("b", TOPIC_ID));
+        assert!(!is_outdated("a", [8; 16]) && !is_outdated("c", TOPIC_ID));
+        assert_eq!(committed_after(&stateless, &["a", "b"], &both), both);
+        let flow = PendingResults { inputs: ["orders".to_owned()].into(), ..PendingResults::default() };
+        assert_eq!(flow.stranded("orders", &stateless), None);
+    }
+
+    #[test]
+    fn a_changelog_without_a_topic_id_is_not_retired() {
+        assert_eq!(committed_after(&listing(&[("a", [0; 16])]), &[], ""), "");
+    }
+}

@@ -1,0 +1,37 @@
+//! The metadata that a member commits with every offset.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs};
+
+/// A part that the service sets at startup, and the retired changelogs, which the offsets of its partitions reveal.
+#[derive(Debug, Default)]
+pub(crate) struct OffsetMetadata {
+    /// Empty unless the service is a stateful processor.
+    own: String,
+    retired: Mutex<RetiredChangelogs>,
+}
+
+impl OffsetMetadata {
+    pub(crate) fn new(own: &str) -> Self {
+        Self { own: own.to_owned(), retired: Mutex::default() }
+    }
+
+    /// Whether it describes this instance.
+    pub(crate) fn has_own_part(&self) -> bool {
+        !self.own.is_empty()
+    }
+
+    /// Records the changelogs that `flow` leaves behind when it continues from an offset with the metadata `earlier`.
+    pub(crate) fn continue_from(&self, earlier: &str, flow: &PendingResults) {
+        self.retired().add(earlier, flow.outputs.iter().map(String::as_str));
+    }
+
+    pub(crate) fn text(&self) -> String {
+        self.retired().to_metadata(&self.own)
+    }
+
+    fn retired(&self) -> MutexGuard<'_, RetiredChangelogs> {
+        self.retired.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
