@@ -8,6 +8,7 @@ use ureq::Agent;
 
 use super::gateway::Command;
 use crate::service::token::HttpTokens;
+use crate::streams::query::routes::parameters::sender_prefix;
 
 /// The timeout of the request. The owner's own timeout for the reply is slightly shorter.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
@@ -23,7 +24,7 @@ pub(crate) fn post(address: &str, command: &Command, tokens: &HttpTokens) -> Res
     let mut request =
         Agent::from(config.build()).post(format!("http://{address}/commands")).content_type(RECORD_CONTENT_TYPE);
     request = request.query("here", BASE64.encode(&command.key));
-    request = request.query("id", &command.id);
+    request = request.query("id", &command.id).query_pairs(sender_prefix());
     request = request.query_pairs(command.version.map(|version| ("version", version.to_string())));
     #[cfg(feature = "opentelemetry")]
     for (name, value) in crate::service::telemetry::propagation::TraceHeaders::of(&command.trace).iter() {

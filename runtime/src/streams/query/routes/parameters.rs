@@ -8,6 +8,7 @@ use axum::http::Uri;
 use topology_codec::TimestampMillis;
 
 use super::{HERE, HttpError};
+use crate::schema::prefix::PREFIX;
 use crate::service::settings::duration;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::{Keys, QueryFilter, Rows};
@@ -15,6 +16,14 @@ use crate::streams::query::{Keys, QueryFilter, Rows};
 /// The default number of keys in a response.
 const DEFAULT_LIMIT: usize = 20;
 const MAX_LIMIT: usize = 10_000;
+
+/// The parameter in which an instance passes the prefix of its environment. Earlier releases have no prefix, and refuse it.
+const SENDER_PREFIX: &str = "sender_prefix";
+
+/// The parameter that this process adds to a request with [`HERE`], if it has a prefix. Its value needs no escaping.
+pub(crate) fn sender_prefix() -> Option<(&'static str, &'static str)> {
+    (!PREFIX.is_empty()).then(|| (SENDER_PREFIX, PREFIX.as_str()))
+}
 
 /// Parameters by their names.
 pub(crate) struct Parameters(BTreeMap<String, String>);
@@ -25,7 +34,7 @@ impl Parameters {
         for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let [name, value] = [name, value].map(decoded);
-            if !known.contains(&name.as_str()) {
+            if name != SENDER_PREFIX && !known.contains(&name.as_str()) {
                 let error = format!("unknown parameter `{name}`");
                 let known = known.iter().filter(|name| **name != HERE).copied().collect::<Vec<_>>().join(", ");
                 return Err(HttpError::bad_request(
@@ -39,7 +48,18 @@ impl Parameters {
             }
             parameters.insert(name, value);
         }
-        Ok(Self(parameters))
+        let parameters = Self(parameters);
+        parameters.check_sender(PREFIX.as_str())?;
+        Ok(parameters)
+    }
+
+    /// Refuses a request from an instance with another prefix. Addresses are cached and stored, and the same service of another
+    /// environment can have taken one over.
+    fn check_sender(&self, own: &str) -> Result<(), HttpError> {
+        if self.get(HERE).is_none() || self.get(SENDER_PREFIX).unwrap_or_default() == own {
+            return Ok(());
+        }
+        Err(HttpError::unavailable("the address of the owning instance now belongs to another environment"))
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
@@ -130,6 +150,20 @@ fn decoded(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_forwarded_request_must_come_from_the_same_environment() {
+        let parse = |uri: &'static str| Parameters::of(&Uri::from_static(uri), &["key", HERE]);
+        let status = parse("/commands?here=YQ&sender_prefix=dev.").err().map(|error| error.status.as_u16());
+        assert_eq!(status, Some(503));
+        assert!(parse("/commands?here=YQ").unwrap().check_sender("dev.").is_err());
+        assert!(parse("/commands?key=a").unwrap().check_sender("dev.").is_ok());
+        let forwarded =
+            [(HERE, "YQ"), (SENDER_PREFIX, "dev.")].map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let forwarded = Parameters(forwarded.into());
+        assert!(forwarded.check_sender("dev.").is_ok());
+        assert!(forwarded.check_sender("dev.eu.").is_err());
+    }
 
     #[test]
     fn decodes_escapes_and_leaves_malformed_ones() {

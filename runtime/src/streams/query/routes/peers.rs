@@ -10,6 +10,7 @@ use axum::http::StatusCode;
 use serde_json::Value;
 use ureq::Agent;
 
+use super::parameters::sender_prefix;
 use super::results::QueryResults;
 use super::{HttpError, QueryServer, RETRY_HELP, StateRequest};
 use crate::engine::group::handle::GroupHandle;
@@ -131,7 +132,8 @@ impl QueryServer {
         let unreachable = |error: ureq::Error| format!("its last known owner at {address} does not respond ({error})");
         let config =
             Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
-        let request = Agent::from(config.build()).get(format!("http://{address}{path}"));
+        let sender = sender_prefix().map_or_else(String::new, |(name, value)| format!("&{name}={value}"));
+        let request = Agent::from(config.build()).get(format!("http://{address}{path}{sender}"));
         let mut answer = self.tokens.authorize(request).call().map_err(unreachable)?;
         let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(unreachable)?;
         if answer.status().as_u16() == StatusCode::OK.as_u16() {
