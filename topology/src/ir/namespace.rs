@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::{Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
 use crate::access::{Pattern, Resource, Right};
-use crate::name::NamePrefix;
+use crate::name::{NamePrefix, TopicName};
 use crate::source::{Location, Spanned};
 
 /// The prefix of an environment, and the declarations that do not exist in it.
@@ -66,8 +66,7 @@ impl Topology {
             return Vec::new();
         }
         let topics = self.existing_topics().filter(|topic| !topic.is_prefixed);
-        let names = topics.flat_map(|topic| [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value)));
-        let names: Vec<String> = names.map(ToString::to_string).collect();
+        let names: Vec<String> = topics.flat_map(names_of).map(ToString::to_string).collect();
         let unprefixed = (!names.is_empty()).then(|| (Namespace::UNPREFIXED_VARIABLE, names.join(",")));
         [(Namespace::PREFIX_VARIABLE, self.prefix().to_owned())].into_iter().chain(unprefixed).collect()
     }
@@ -75,19 +74,33 @@ impl Topology {
     /// The topic that a user means by a name. A declared or internal topic gets its prefix, because without it the name may be
     /// another environment's. Any other name is used as it is.
     pub fn topic_on_cluster(&self, name: &str) -> String {
-        let declared = self.as_declared();
-        if let Some(index) = declared.topics.iter().position(|topic| topic.name.as_str() == name) {
-            return self.topics[index].name.to_string();
-        }
-        let is_internal = |service| Self::internal_topic_names(service).iter().any(|own| own == name);
-        let needs_prefix = !self.prefix().is_empty() && declared.services.iter().any(is_internal);
-        format!("{}{name}", if needs_prefix { self.prefix() } else { "" })
+        self.known_topic(name).unwrap_or_else(|| name.to_owned())
     }
 
     /// The same for a consumer group.
     pub fn group_on_cluster(&self, id: &str) -> String {
-        let is_declared = self.as_declared().services.iter().filter_map(Service::group).any(|own| own.as_str() == id);
-        format!("{}{id}", if is_declared { self.prefix() } else { "" })
+        self.known_group(id).unwrap_or_else(|| id.to_owned())
+    }
+
+    /// The name on the cluster of a declared, renamed or internal topic.
+    fn known_topic(&self, name: &str) -> Option<String> {
+        let declared = self.as_declared();
+        let mut names = declared.topics.iter().flat_map(names_of).zip(self.topics.iter().flat_map(names_of));
+        if let Some((_, own)) = names.find(|(known, _)| known.as_str() == name) {
+            return Some(own.to_string());
+        }
+        let is_internal = |service| Self::internal_topic_names(service).iter().any(|own| own == name);
+        declared.services.iter().any(is_internal).then(|| format!("{}{name}", self.prefix()))
+    }
+
+    /// The same for the group of a service or of its outbox.
+    fn known_group(&self, id: &str) -> Option<String> {
+        let declared = self.as_declared();
+        let has_it = |service: &Service| match service.group() {
+            Some(group) => group.as_str() == id,
+            None => declared.outbox_name(service) == id,
+        };
+        declared.services.iter().any(has_it).then(|| format!("{}{id}", self.prefix()))
     }
 
     /// The names of a service's retry, dead-letter and internal topics; some may be too long for one.
@@ -175,4 +188,9 @@ impl Topology {
             }
         }
     }
+}
+
+/// The name of a topic, and that of its `was`.
+fn names_of(topic: &Topic) -> impl Iterator<Item = &TopicName> {
+    [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
 }

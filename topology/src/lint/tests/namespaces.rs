@@ -53,6 +53,11 @@ fn every_acl_is_within_the_prefix_and_selecting_again_leaves_no_trace() {
     assert!(topology.subjects().iter().all(|subject| subject.name.starts_with("dev.")));
     let variables: Vec<String> = topology.prefix_variables().into_iter().map(|(_, value)| value).collect();
     assert_eq!(variables, ["dev.", "rates"]);
+    assert_eq!(
+        ["sales", "rates", "other"].map(|name| topology.topic_on_cluster(name)),
+        ["dev.sales", "rates", "other"]
+    );
+    assert_eq!(topology.group_on_cluster("shop-web.outbox"), "dev.shop-web.outbox");
     topology.select(Some("prod"));
     assert_eq!(access::declared(&topology), declared);
 }
