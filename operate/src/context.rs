@@ -78,6 +78,18 @@ impl ClusterContext {
         self.topology().map_or_else(|| name.to_owned(), |topology| topology.topic_on_cluster(name))
     }
 
+    /// Fails if a name on the cluster is that of a topic of another environment.
+    pub fn require_own_topic(&self, name: &str) -> Result<(), Failure> {
+        let own = self.topology().and_then(|topology| topology.own_topic_for(name));
+        own.map_or(Ok(()), |own| Err(other_environment("topic", name, &own)))
+    }
+
+    /// The same for a consumer group.
+    pub fn require_own_group(&self, id: &str) -> Result<(), Failure> {
+        let own = self.topology().and_then(|topology| topology.own_group_for(id));
+        own.map_or(Ok(()), |own| Err(other_environment("group", id, &own)))
+    }
+
     /// The declaration of a topic in the manifest.
     pub fn declared(&self, topic: &str) -> Option<&ir::Topic> {
         self.topology()?.topics.iter().find(|declared| declared.name.as_str() == topic)
@@ -144,6 +156,11 @@ impl ClusterContext {
             None => failure.help("check the name; `topology plan` lists the topics that are missing"),
         })
     }
+}
+
+fn other_environment(noun: &str, name: &str, own: &str) -> Failure {
+    Failure::usage(format!("{noun} `{name}` belongs to another environment; that of the selected one is `{own}`"))
+        .help("select the other environment with `--env`; nothing was changed")
 }
 
 /// The failure for a partition number that a topic of `count` partitions does not have.

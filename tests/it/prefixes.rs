@@ -270,3 +270,34 @@ fn services_and_exports_get_the_names_of_their_environment() {
     run(&["generate", "--env", "dev"]);
     assert!(folder.path().join("services/probe/src/main.rs").exists());
 }
+
+/// `staging` has no prefix, and the prefix of `eu` begins with that of `dev`.
+const THREE: &str = "topology: shop
+version: 1
+defaults: { topics: { replication_factor: 1, partitions: 1 } }
+environments:
+  staging: { cluster: &cluster { provider: external, bootstrap_servers: '${BROKERS}', brokers: 1 } }
+  dev: { cluster: *cluster, prefix: dev., topics: { rates: { prefixed: false } } }
+  eu: { cluster: *cluster, prefix: dev.eu. }
+topics:
+  orders: { key: string, value: string }
+  rates: { key: string, value: string, retention: 30d }
+consumers:
+  billing: { topics: [orders, rates], on_error: { retries: 0, then: dead_letter } }
+";
+
+#[test]
+fn offsets_are_not_imported_into_another_environment() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env eu");
+    shared.run("offsets reset billing --to earliest --env eu");
+    let exported = shared.run("offsets export --env eu");
+    fs::write(folder.path().join("eu.json"), exported).expect("the folder is writable");
+    shared.run("offsets import --file eu.json --env eu");
+    for environment in ["staging", "dev"] {
+        let refusal =
+            shared.attempt(&format!("offsets import --file eu.json --env {environment}")).expect_code(2).stderr;
+        assert!(refusal.contains("group `dev.eu.shop-billing` belongs to another environment"), "{refusal}");
+    }
+}

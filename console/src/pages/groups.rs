@@ -90,10 +90,8 @@ pub(super) fn owner<'a>(topology: Option<&'a Topology>, group: &str) -> Option<&
 
 /// The button that resets a group's offsets. It names the service if there is one, which can then be restarted.
 pub(super) fn reset_link(view: &View, topology: Option<&Topology>, group: &str) -> Markup {
-    ui::action_link(
-        view,
-        "Reset offsets",
-        "move",
-        owner(topology, group).map_or(group, |service| service.name.as_str()),
-    )
+    // The name of a service can be the id of its group in an environment without a prefix.
+    let is_unambiguous = |name: &&str| topology.is_some_and(|topology| topology.own_group_for(name).is_none());
+    let service = owner(topology, group).map(|service| service.name.as_str()).filter(is_unambiguous);
+    ui::action_link(view, "Reset offsets", "move", service.unwrap_or(group))
 }

@@ -59,6 +59,9 @@ impl OffsetBackup {
         options: ChangeOptions<'_>,
         mut each: impl FnMut(OffsetChange),
     ) -> Result<(), Failure> {
+        if name.is_none() {
+            self.groups.keys().try_for_each(|group| context.require_own_group(group))?;
+        }
         let owners = context.owners();
         let owner = |group: &String| owners.iter().find(|owner| owner.group.as_str() == group);
         let names: Vec<&str> = match name {

@@ -82,6 +82,22 @@ impl Topology {
         self.known_group(id).unwrap_or_else(|| id.to_owned())
     }
 
+    /// The selected environment's name for a topic, if `name` is the one that the topic has under another prefix, or without one.
+    pub fn own_topic_for(&self, name: &str) -> Option<String> {
+        self.own_name_for(name, Self::known_topic)
+    }
+
+    /// The same for a consumer group.
+    pub fn own_group_for(&self, id: &str) -> Option<String> {
+        self.own_name_for(id, Self::known_group)
+    }
+
+    fn own_name_for(&self, name: &str, known: fn(&Self, &str) -> Option<String>) -> Option<String> {
+        let prefixes = self.environments.iter().map(|environment| environment.overrides.namespace.prefix()).chain([""]);
+        let own: Vec<String> = prefixes.filter_map(|prefix| known(self, name.strip_prefix(prefix)?)).collect();
+        own.first().filter(|_| own.iter().all(|one| one != name)).cloned()
+    }
+
     /// The name on the cluster of a declared, renamed or internal topic.
     fn known_topic(&self, name: &str) -> Option<String> {
         let declared = self.as_declared();

@@ -69,14 +69,14 @@ impl Actor for Backend {
     }
 
     fn preview_record(&self, request: &ProduceRequest) -> Result<ProducePreview, String> {
-        self.reload_for_action()?;
+        self.check_produce(request)?;
         let preview = monitor::preview_record(&self.loaded().session.context, request);
         let (record, warnings) = preview.map_err(|failure| failure.sentence())?;
         Ok(ProducePreview { record, warnings, command: command_line(&self.produce_arguments(request)) })
     }
 
     fn produce(&self, request: &ProduceRequest) -> Result<(i32, i64), String> {
-        self.reload_for_action()?;
+        self.check_produce(request)?;
         let _running = self.actions.read();
         monitor::produce_record(&self.loaded().session.context, request).map_err(|failure| failure.sentence())
     }
@@ -86,6 +86,12 @@ impl Backend {
     /// The guards of an action must not rely on an outdated manifest.
     fn reload_for_action(&self) -> Result<(), String> {
         self.reload().map_err(|failure| format!("cannot use the manifest: {}", failure.sentence()))
+    }
+
+    /// The console lists the topics of all environments on the cluster, and writes only to those of its own.
+    fn check_produce(&self, request: &ProduceRequest) -> Result<(), String> {
+        self.reload_for_action()?;
+        self.loaded().session.context.require_own_topic(&request.topic).map_err(|failure| failure.sentence())
     }
 
     /// Runs an action, and returns its events followed by its report or its failure.
@@ -103,6 +109,7 @@ impl Backend {
         let context = &loaded.session.context;
         let (operation, topic) = match action {
             Action::Move { group, to } => {
+                context.require_own_group(group)?;
                 let options = ChangeOptions { dry_run, restart: true, observer: transcript };
                 let change = offsets::reset(context, group, Selection::default(), parse("position", to)?, options)?;
                 return Ok(reports::offset_change(&change));
@@ -127,6 +134,7 @@ impl Backend {
                 (ReplicaOperation::Reassign { brokers: brokers.collect::<Result<_, _>>()?, throttle }, topic)
             }
         };
+        topic.iter().try_for_each(|name| context.require_own_topic(name))?;
         self.change_replicas(&operation, topic.as_ref(), mode, transcript)
     }
 

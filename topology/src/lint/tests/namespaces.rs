@@ -58,6 +58,9 @@ fn every_acl_is_within_the_prefix_and_selecting_again_leaves_no_trace() {
         ["dev.sales", "rates", "other"]
     );
     assert_eq!(topology.group_on_cluster("shop-web.outbox"), "dev.shop-web.outbox");
+    let own = ["orders", "dev.orders", "rates", "other"].map(|name| topology.own_topic_for(name));
+    assert_eq!(own, [Some("dev.orders".to_owned()), None, None, None]);
+    assert_eq!(["logs", "dev.logs"].map(|id| topology.own_group_for(id)), [Some("dev.logs".to_owned()), None]);
     topology.select(Some("prod"));
     assert_eq!(access::declared(&topology), declared);
 }
