@@ -301,3 +301,12 @@ fn offsets_are_not_imported_into_another_environment() {
         assert!(refusal.contains("group `dev.eu.shop-billing` belongs to another environment"), "{refusal}");
     }
 }
+
+#[test]
+fn a_dead_letter_is_selected_by_the_declared_name_of_its_topic() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env dev");
+    let missing = shared.attempt("dlq show billing orders:0:7 --env dev").expect_code(2).stderr;
+    assert!(missing.contains("no dead letter for record dev.orders:0:7"), "{missing}");
+}

@@ -1,7 +1,8 @@
 //! `dlq`: lists, shows, replays and purges dead letters.
 
-use operate::context::VALUE_TYPE;
+use operate::context::{ClusterContext, VALUE_TYPE};
 use operate::dlq::{DeadLetter, DeadLetterQueue, DlqFilter, DlqReplayOptions};
+use records::Place;
 use serde_json::json;
 
 use crate::args::{Chosen, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs, Format};
@@ -32,8 +33,9 @@ fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
     };
     let mut table = Table::new(&["SERVICE", "RECORD", "FAILED AT", "KIND", "ATTEMPTS", "REPLAYED", "ERROR"]);
     let (mut count, mut pending) = (0, 0);
+    let chosen = on_cluster(&context, &args.chosen);
     for queue in &queues {
-        queue.list(filter(&args.chosen), |letter| {
+        queue.list(filter(&chosen), |letter| {
             count += 1;
             pending += usize::from(!letter.replayed);
             match args.format {
@@ -51,15 +53,15 @@ fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
 
 fn show(args: &DlqShowArgs, scope: &Scope) -> Result<(), Failure> {
     let (context, name) = (Session::open(scope, &args.endpoints)?.context, &args.service);
-    let mut is_empty = true;
-    DeadLetterQueue::open(&context, name)?.show(filter(&args.chosen), |letter| {
+    let (chosen, mut is_empty) = (on_cluster(&context, &args.chosen), true);
+    DeadLetterQueue::open(&context, name)?.show(filter(&chosen), |letter| {
         is_empty = false;
         scope.terminal.result(&match args.format {
             Format::Human => details(&letter),
             Format::Json => format!("{}\n", json!(letter)),
         });
     })?;
-    match args.chosen.records.first() {
+    match chosen.records.first() {
         Some(record) if is_empty => Err(Failure::usage(format!("`{name}` has no dead letter for record {record}"))
             .help(format!("`topology dlq list {name}` lists its dead letters"))),
         _ => Ok(()),
@@ -68,7 +70,8 @@ fn show(args: &DlqShowArgs, scope: &Scope) -> Result<(), Failure> {
 
 fn replay(args: &DlqReplayArgs, scope: &Scope) -> Result<(), Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
-    let options = DlqReplayOptions { filter: filter(&args.chosen), again: args.again, dry_run: args.dry_run };
+    let chosen = on_cluster(&context, &args.chosen);
+    let options = DlqReplayOptions { filter: filter(&chosen), again: args.again, dry_run: args.dry_run };
     let report = DeadLetterQueue::open(&context, &args.service)?.replay(options, &scope.terminal)?;
     scope.terminal.result(&reports::dlq_replay(&report));
     Ok(())
@@ -94,6 +97,12 @@ fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
         terminal.say("nothing was deleted");
     }
     Ok(())
+}
+
+/// The selection, with the names that its topics have on the cluster.
+fn on_cluster(context: &ClusterContext, args: &Chosen) -> Chosen {
+    let place = |record: &Place| Place { topic: context.topic_named(&record.topic), ..*record };
+    Chosen { records: args.records.iter().map(place).collect(), kind: args.kind.clone() }
 }
 
 fn filter(args: &Chosen) -> DlqFilter<'_> {
