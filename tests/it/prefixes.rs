@@ -310,3 +310,14 @@ fn a_dead_letter_is_selected_by_the_declared_name_of_its_topic() {
     let missing = shared.attempt("dlq show billing orders:0:7 --env dev").expect_code(2).stderr;
     assert!(missing.contains("no dead letter for record dev.orders:0:7"), "{missing}");
 }
+
+#[test]
+fn a_plan_names_the_environment_with_which_it_shares_a_topic() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env dev");
+    shared.run("apply --yes --env staging");
+    project::edit(&folder.path().join("topology.yaml"), "retention: 30d", "retention: 1h");
+    let risks = shared.risks("--env dev");
+    assert!(risks.contains("also changes for environment `staging` on the same cluster"), "{risks}");
+}

@@ -14,6 +14,8 @@ pub struct DesiredEnvironment {
     pub(crate) prefix: String,
     /// The environments that have the same prefix, including this one.
     pub(crate) peers: BTreeSet<String>,
+    /// The environments that have another prefix, each after the name under which it owns resources.
+    pub(crate) others: BTreeSet<(String, String)>,
     /// Whether several of those have an external cluster, which may be the same.
     pub(crate) may_share: bool,
 }
@@ -23,7 +25,10 @@ impl DesiredEnvironment {
     pub fn of(topology: &Topology, environment: &Environment) -> Self {
         let prefix = environment.overrides.namespace.prefix();
         let peers = topology.environments.iter().filter(|other| other.overrides.namespace.prefix() == prefix);
+        let others = topology.environments.iter().map(|other| (other.overrides.namespace.prefix(), &other.name));
+        let others = others.filter(|(other, _)| *other != prefix);
         Self {
+            others: others.map(|(other, name)| (format!("{other}{}", topology.name.value), name.to_string())).collect(),
             name: environment.name.to_string(),
             topology: topology.name.value.to_string(),
             prefix: prefix.to_owned(),

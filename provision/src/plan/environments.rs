@@ -29,6 +29,15 @@ impl View<'_> {
                     own.name
                 ));
             }
+            // A user, a quota or a topic with `prefixed: false` has one name under all prefixes.
+            let claim = self.ours(&claimed).filter(|_| !matches!(step.change, Change::HandOver(_)));
+            let sharing = own.others.iter().filter(|(owner, _)| claim.is_some_and(|it| it.needed_by.contains(owner)));
+            let sharing: Vec<String> = sharing.map(|(_, name)| format!("`{name}`")).collect();
+            if !sharing.is_empty() {
+                let names = sharing.join(" or ");
+                step.risks
+                    .push(format!("This has no prefix, and also changes for environment {names} on the same cluster."));
+            }
             let Change::CreateTopic(created) = &step.change else { continue };
             let Some((old, claim)) =
                 created.topic.as_str().strip_prefix(&own.prefix).and_then(|name| earlier.get(name))
