@@ -321,3 +321,13 @@ fn a_plan_names_the_environment_with_which_it_shares_a_topic() {
     let risks = shared.risks("--env dev");
     assert!(risks.contains("also changes for environment `staging` on the same cluster"), "{risks}");
 }
+
+#[test]
+fn an_import_does_not_add_the_prefix_again() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env dev");
+    shared.run("import copy --manifest topology.yaml --env dev");
+    let manifest = fs::read_to_string(folder.path().join("copy/topology.yaml")).expect("the manifest is written");
+    assert!(manifest.contains("dev.orders") && !manifest.contains("prefix:"), "{manifest}");
+}

@@ -97,6 +97,10 @@ fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Optio
         // A local cluster is started by its own project; to the new project it is external.
         return Ok((connection, None));
     }
+    if !topology.prefix().is_empty() {
+        // The imported names are those on the cluster, and a copy of the environment would add its prefix to them again.
+        return Ok((connection, None));
+    }
     let text = project::read_file(&project.root.join(&project.manifest));
     let text = text.map_err(|error| Failure::usage("the manifest could not be read").because(&error))?;
     Ok((connection, environments(&String::from_utf8_lossy(&text))))
