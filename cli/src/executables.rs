@@ -37,7 +37,7 @@ impl<'p> Executables<'p> {
     /// The executable of a service.
     pub(crate) fn program<'a>(&'a self, service: &'a Service) -> Result<ServiceProgram<'a>, Failure> {
         let Self { project, topology, environment, run, built } = self;
-        let crates = service_crates(topology).into_iter().find(|crates| crates.service == service.name);
+        let crates = service_crates(topology.as_declared()).into_iter().find(|crates| crates.service == service.name);
         let binary = crates.map(|crates| crates.binary).unwrap_or_default();
         let executable = built.executables.get(&binary).ok_or_else(|| {
             Failure::findings(format!("the workspace builds no executable `{binary}`")).help(format!(

@@ -150,7 +150,7 @@ impl ClusterContext {
         let topics = self.client.topics().unwrap_or_default();
         Err(match nearest(topic, &topics) {
             Some(near) => failure.help(format!("did you mean `{near}`?")),
-            None if self.declared(topic).is_some() => {
+            None if self.declared(topic).is_some_and(|declared| declared.exists) => {
                 failure.help("the manifest declares it; run `topology apply` to create it")
             }
             None => failure.help("check the name; `topology plan` lists the topics that are missing"),

@@ -331,3 +331,13 @@ fn an_import_does_not_add_the_prefix_again() {
     let manifest = fs::read_to_string(folder.path().join("copy/topology.yaml")).expect("the manifest is written");
     assert!(manifest.contains("dev.orders") && !manifest.contains("prefix:"), "{manifest}");
 }
+
+#[test]
+fn a_query_finds_a_processor_that_the_first_environment_lacks() {
+    let processor = "processors:
+  count: { environments: [dev], flow: { orders: { source: orders }, counts: { from: orders, aggregate: count(), into: long } } }
+";
+    let folder = project::manifest(&format!("{THREE}{processor}"));
+    let stderr = binary::run(folder.path(), &["query", "count"]).expect_code(3).stderr;
+    assert!(stderr.contains("no local environment is running"), "{stderr}");
+}

@@ -41,7 +41,7 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
     let project = Project::load(&scope.global)?;
     running::check_environment(&project, &scope.global)?;
     if let Some(topology) = &project.topology
-        && !session::processor(topology, name)?.processor().is_some_and(Processor::has_state)
+        && !session::processor(topology.as_declared(), name)?.processor().is_some_and(Processor::has_state)
     {
         return Err(Failure::usage(format!("`{name}` is stateless, so it has no state to query"))
             .help("only stateful stages, such as aggregations, tables and joins, can be queried"));

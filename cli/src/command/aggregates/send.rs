@@ -52,7 +52,7 @@ fn supervised(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failur
     let project = Project::load(&scope.global)?;
     running::check_environment(&project, &scope.global)?;
     if let Some(topology) = &project.topology {
-        session::aggregate(topology, &args.aggregate)?;
+        session::aggregate(topology.as_declared(), &args.aggregate)?;
     }
     let state = running::state(&project)?;
     state.and_then(|state| local::addresses(&state, &args.aggregate).into_iter().next()).ok_or_else(|| {
