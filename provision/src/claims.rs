@@ -65,7 +65,7 @@ pub struct Claim {
     /// The other manifests that declare the resource. One of them becomes its owner when this manifest releases it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needed_by: BTreeSet<String>,
-    /// Those of them that declare it `protected`, so that it is protected as soon as they own it.
+    /// Who last applied it as `protected`: other manifests by their names, and each environment as `MANIFEST/ENVIRONMENT`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub protected_by: BTreeSet<String>,
     /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.

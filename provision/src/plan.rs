@@ -32,6 +32,7 @@
 //! * `claims`: removed resources, and those of other manifests; `handover`: adopting and releasing resources.
 //! * `external`: verifies the topics of other teams; `teams`: who depends on which topic.
 //! * `sharing`: resources that several manifests declare; `origin`: manifests that share a name.
+//! * `environments`: environments that share a cluster; `protection`: who protects a topic.
 //! * `repairs`: repairs ownership records after an interrupted run.
 //! * `progress`: services that would lose their committed offsets; `interrupted`: unfinished runs.
 //! * `reversal`: the inverse of each kind of change; `undo`: the steps that revert a run.
@@ -76,6 +77,7 @@ mod teams;
 mod sharing;
 mod origin;
 mod environments;
+mod protection;
 mod repairs;
 mod handover;
 mod progress;

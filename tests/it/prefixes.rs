@@ -341,3 +341,44 @@ fn a_query_finds_a_processor_that_the_first_environment_lacks() {
     let stderr = binary::run(folder.path(), &["query", "count"]).expect_code(3).stderr;
     assert!(stderr.contains("no local environment is running"), "{stderr}");
 }
+
+#[test]
+fn only_the_environment_that_protects_a_topic_lifts_the_protection() {
+    // With a prefix, `dev` owns the topic and `prod` only declares it. Without one, they are the same owner.
+    for (prefix, sharing) in [("prefix: dev.", ", topics: { ledger: { prefixed: false } }"), ("", "")] {
+        let manifest = |dev: &str, prod: &str, topics: &str| {
+            format!(
+                "topology: shop
+version: 1
+defaults: {{ topics: {{ replication_factor: 1 }} }}
+environments:
+  dev: {{ cluster: &cluster {{ provider: external, bootstrap_servers: '${{BROKERS}}', brokers: 1 }}, {prefix}{dev} }}
+  prod: {{ cluster: *cluster, {prod} }}
+topics: {{ notes: {{ value: string }}, {topics} }}
+"
+            )
+        };
+        let ledger = "ledger: { value: string }";
+        let protected = manifest(sharing, "topics: { ledger: { protected: true } }", ledger);
+        let unprotected = manifest(sharing, "", ledger);
+        let removed = manifest("", "", "");
+        let folder = project::manifest(&protected);
+        let shared = Shared::new(folder.path());
+        let declare = |text: &str| fs::write(folder.path().join("topology.yaml"), text).expect("it is writable");
+        shared.run("apply --yes --env dev");
+        shared.run("apply --yes --env prod");
+        declare(&unprotected);
+        shared.run("apply --yes --env dev");
+        declare(&removed);
+        shared.run("apply --yes --env prod");
+        let refusal = shared.attempt("apply --yes --env dev --delete").expect_code(1).stdout;
+        assert!(refusal.contains("it is protected") && refusal.contains("environment `prod` of"), "{refusal}");
+
+        declare(&unprotected);
+        shared.run("apply --yes --env prod");
+        declare(&removed);
+        shared.run("apply --yes --env prod");
+        shared.run("apply --yes --env dev --delete");
+        assert!(!shared.topics().contains("ledger"));
+    }
+}

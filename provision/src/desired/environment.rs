@@ -36,4 +36,9 @@ impl DesiredEnvironment {
             peers: peers.map(|peer| peer.name.to_string()).collect(),
         }
     }
+
+    /// Whether the manifest has another environment of this name.
+    pub(crate) fn has_other(&self, name: &str) -> bool {
+        name != self.name && (self.peers.contains(name) || self.others.iter().any(|(_, other)| other == name))
+    }
 }

@@ -12,7 +12,7 @@ use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSc
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
 use super::origin::{Lineage, name_shared};
-use super::{quotas, renames, users};
+use super::{protection, quotas, renames, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
@@ -174,10 +174,10 @@ impl View<'_> {
     fn protect(&self, findings: &mut Findings) {
         let present = self.desired.topics.keys().filter(|name| self.observed.topics.contains_key(name.as_str()));
         for name in present {
-            let protected = self.claimant.protected.contains(name.as_str());
-            let claim = self.ours(&Claimed::Topic(name.to_string()));
-            if claim.is_some_and(|claim| claim.protected != protected) {
-                findings.steps.push(protection(name, protected));
+            let Some(claim) = self.ours(&Claimed::Topic(name.to_string())) else { continue };
+            let protected = self.claimant.protected.contains(name.as_str()) || self.is_protected_by_peer(claim);
+            if claim.protected != protected {
+                findings.steps.push(protect_topic(name, protected));
             }
         }
     }
@@ -283,8 +283,10 @@ impl View<'_> {
         for (name, claim) in topics {
             let seen = self.claims.uses.get(*name).cloned().unwrap_or_default();
             let loss = seen.loss();
-            if claim.protected || self.claimant.protected.contains(*name) {
-                findings.problems.push(protected(name));
+            // A topic that is handed over keeps its protections.
+            let is_protected_by_other = claim.needed_by.is_empty() && !claim.protected_by.is_empty();
+            if claim.protected || is_protected_by_other || self.claimant.protected.contains(*name) {
+                findings.problems.push(protection::refusal(name, claim));
             } else if !claim.needed_by.is_empty() {
                 // `hand_on` turns this step into a change of owner, so nothing in the topic is at stake.
                 findings.steps.push(delete_topic(name, 0, None));
@@ -309,9 +311,10 @@ impl View<'_> {
 
     /// What is to be remembered of these steps.
     pub(super) fn planned(&self, steps: &[Step]) -> Vec<PlannedClaim> {
-        let recorded = |planned: PlannedClaim| PlannedClaim {
-            after: planned.after.map(|claim| self.with_environment(&planned.claimed, claim)),
-            ..planned
+        let recorded = |planned: PlannedClaim| {
+            let after = planned.after.map(|claim| self.with_environment(&planned.claimed, claim));
+            let after = after.map(|claim| self.with_declared_protection(&planned.claimed, claim));
+            PlannedClaim { after, ..planned }
         };
         steps.iter().filter_map(|step| self.planned_of(step)).map(recorded).collect()
     }
@@ -334,7 +337,9 @@ impl View<'_> {
                 let is_protected = protected_by.remove(manifest);
                 let claim =
                     Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), protected_by, ..new() };
-                let Some(ours) = ours else { return self.as_it_is(&claimed, claim) };
+                let Some(ours) = ours else {
+                    return self.with_previous_protection(&claimed, self.as_it_is(&claimed, claim));
+                };
                 // This manifest no longer declares it, so the claim is the only record of its settings.
                 let origin = claim.origin.filter(|_| *manifest == self.claimant.manifest);
                 let Claim { manifest, needed_by, protected_by, .. } = claim;
@@ -431,7 +436,7 @@ pub(super) fn step(change: Change) -> Step {
     }
 }
 
-fn protection(topic: &TopicName, protected: bool) -> Step {
+fn protect_topic(topic: &TopicName, protected: bool) -> Step {
     Step {
         id: format!("topic/{topic}/protection"),
         reason: if protected { "it is declared `protected`" } else { "it is no longer declared `protected`" }.into(),
@@ -492,16 +497,6 @@ fn quoted(claimed: &Claimed) -> String {
         Claimed::Right(right) => format!("`{right}`"),
         Claimed::User(name) => format!("user `{name}`"),
         Claimed::Quota(clients) => format!("the quota of {clients}"),
-    }
-}
-
-fn protected(name: &str) -> Problem {
-    Problem {
-        about: format!("topic/{name}"),
-        what: format!("topic `{name}` cannot be deleted: it is protected"),
-        why: "It was declared with `protected: true`, which prevents deletion.".into(),
-        help: "declare it without `protected` and apply that first".into(),
-        details: Vec::new(),
     }
 }
 

@@ -78,23 +78,27 @@ impl View<'_> {
         Claim { environments: recorded.chain([&own.name]).cloned().collect(), ..claim }
     }
 
-    /// Adds this environment to the claims on declared resources that need no step.
+    /// Adds this environment and its protection to the claims on declared resources that need no step.
     pub(super) fn record_environment(&self, findings: &mut Findings) {
         let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
-        let changed = findings.steps.iter().map(|step| step.change.subject_matter());
-        let changed: BTreeSet<Claimed> = changed.chain(findings.mended.iter().map(|it| it.claimed.clone())).collect();
-        for (claimed, claim) in self.claimed {
-            let is_missing =
-                !claim.environments.contains(&own.name) && (own.may_share || !claim.environments.is_empty());
-            if is_missing
+        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();
+        let repairs = std::mem::take(&mut findings.mended).into_iter();
+        let mut repairs: BTreeMap<Claimed, Option<Claim>> = repairs.map(|it| (it.claimed, it.after)).collect();
+        for (claimed, stored) in self.claimed {
+            let is_tracked = own.may_share || !stored.environments.is_empty();
+            if (is_tracked || !stored.protected_by.is_empty())
                 && self.ours(claimed).is_some()
                 && claimed.is_declared(self.desired)
                 && !changed.contains(claimed)
             {
-                let mut claim = claim.clone();
+                let mut claim = repairs.get(claimed).and_then(Option::as_ref).unwrap_or(stored).clone();
                 claim.environments.insert(own.name.clone());
-                findings.mended.push(ClaimRepair { claimed: claimed.clone(), after: Some(claim) });
+                let claim = self.with_declared_protection(claimed, claim);
+                if claim != *stored {
+                    repairs.insert(claimed.clone(), Some(claim));
+                }
             }
         }
+        findings.mended = repairs.into_iter().map(|(claimed, after)| ClaimRepair { claimed, after }).collect();
     }
 }

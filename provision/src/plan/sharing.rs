@@ -36,9 +36,9 @@ impl View<'_> {
     /// Another manifest's claim as it has to be, where it is wrong about whether this one declares or protects the resource.
     pub(super) fn shared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
         let is_declared = claimed.is_declared(self.desired);
-        let is_protected =
-            is_declared && matches!(claimed, Claimed::Topic(name) if self.claimant.protected.contains(name));
-        let mut updated = claim.clone();
+        let was_protected = claim.protected_by.contains(&self.claimant.manifest);
+        let is_protected = self.declared_protection(claimed).unwrap_or(was_protected);
+        let mut updated = self.with_declared_protection(claimed, claim.clone());
         for (manifests, is_listed) in [(&mut updated.needed_by, is_declared), (&mut updated.protected_by, is_protected)]
         {
             manifests.remove(&self.claimant.manifest);

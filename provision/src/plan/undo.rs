@@ -267,7 +267,9 @@ impl View<'_> {
         let after = match (change, done.owner.as_ref()?) {
             // The rest of the topic may have changed since.
             (Change::AlterConfig(change), _) => now.map(|claim| with_settings(claim, &change.config)),
-            (Change::ProtectTopic(change), _) => now.map(|claim| Claim { protected: change.protected, ..claim }),
+            (Change::ProtectTopic(change), _) => {
+                now.map(|claim| self.with_protection(Claim { protected: change.protected, ..claim }, change.protected))
+            }
             (Change::Replicas(ReplicaChange::Reassign(change)), _) => now.map(|claim| with_replicas(claim, change)),
             (_, Owner::Nobody) => None,
             (Change::CreateTopic(_), Owner::Manifest(claim)) => Some(Claim { topic_id: None, ..claim.clone() }),
