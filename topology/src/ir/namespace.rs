@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
-use crate::access::{Pattern, Resource, Right};
+use crate::access::{Acl, Pattern, Resource, Right};
 use crate::name::{NamePrefix, TopicName};
 use crate::source::{Location, Spanned};
 
@@ -174,6 +174,31 @@ impl Topology {
             reading.group = prefix.group(&reading.group);
         }
         self.prefix_access(prefix);
+        let denials = self.lost_denials();
+        if let Some(access) = &mut self.access {
+            access.acls.extend(denials);
+        }
+    }
+
+    /// A literal denial for each declared topic that a denial matches as written, but not with the prefix.
+    fn lost_denials(&self) -> Vec<Spanned<Acl>> {
+        let declared = self.as_declared();
+        let (Some(written), Some(access)) = (&declared.access, &self.access) else { return Vec::new() };
+        let topics = declared.topics.iter().zip(&self.topics).filter(|(_, topic)| topic.exists);
+        let names: Vec<_> = topics.flat_map(|(before, after)| names_of(before).zip(names_of(after))).collect();
+        let mut lost: Vec<Spanned<Acl>> = Vec::new();
+        for (before, after) in written.acls.iter().zip(&access.acls).filter(|(acl, _)| acl.value.is_denial) {
+            let on = |name: &TopicName| Right::topic(after.value.right.operation, name);
+            for &(name, own) in &names {
+                if before.value.right.denies(&on(name)) && !after.value.right.denies(&on(own)) {
+                    let acl = Acl { right: on(own), ..after.value.clone() };
+                    if access.acls.iter().chain(&lost).all(|known| known.value != acl) {
+                        lost.push(Spanned::new(acl, after.location));
+                    }
+                }
+            }
+        }
+        lost
     }
 
     /// Confines grants and ACLs to the names with the prefix, except where they name a topic that has none.
@@ -209,4 +234,34 @@ impl Topology {
 /// The name of a topic, and that of its `was`.
 fn names_of(topic: &Topic) -> impl Iterator<Item = &TopicName> {
     [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::access;
+    use crate::testing::load_section;
+
+    #[test]
+    fn a_prefix_does_not_narrow_a_denial_of_declared_topics() {
+        let text = "environments: { dev: { cluster: {}, prefix: dev., topics: { hr.pay: { prefixed: false } } } }
+topics: { hr.pay: { value: string }, hr.jobs: { value: string }, rates: { value: string, external: true } }
+access:
+  acls:
+    - { principal: 'User:a', deny: read, topic: ['hr.*', hr.pay] }
+    - { principal: 'User:b', deny: read, topic: '*' }
+    - { principal: 'User:c', allow: read, topic: 'hr.*' }
+";
+        let mut topology = load_section(text).topology.unwrap();
+        topology.select(Some("dev"));
+        let acls: Vec<String> = access::listed(&topology).map(|listed| listed.acl.to_string()).collect();
+        let expected = [
+            "User:a may not read topic dev.hr.*",
+            "User:a may not read topic hr.pay",
+            "User:b may not read topic dev.*",
+            "User:c may read topic dev.hr.*",
+            "User:b may not read topic hr.pay",
+            "User:b may not read topic rates",
+        ];
+        assert_eq!(acls, expected);
+    }
 }
