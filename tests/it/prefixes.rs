@@ -320,6 +320,8 @@ fn a_plan_names_the_environment_with_which_it_shares_a_topic() {
     project::edit(&folder.path().join("topology.yaml"), "retention: 30d", "retention: 1h");
     let risks = shared.risks("--env dev");
     assert!(risks.contains("also changes for environment `staging` on the same cluster"), "{risks}");
+    let refusal = shared.attempt("plan --env staging --format json").expect_code(1).stdout;
+    assert!(refusal.contains("apply `dev` first") && !refusal.contains("adopt"), "{refusal}");
 }
 
 #[test]

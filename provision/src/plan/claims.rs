@@ -133,7 +133,11 @@ impl View<'_> {
         let changed: BTreeSet<Claimed> =
             findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.subject_matter()).collect();
         for claimed in &changed {
-            findings.problems.extend(self.other(claimed).map(|manifest| not_ours(claimed, manifest)));
+            if let Some(manifest) = self.other(claimed) {
+                let problem = not_ours(claimed, manifest);
+                let help = self.help_for_shared(claimed).unwrap_or(problem.help);
+                findings.problems.push(Problem { help, ..problem });
+            }
             findings.problems.extend(self.namesake_conflict(claimed).filter(|_| claimed.is_declared(self.desired)));
             findings.problems.extend(self.claims.damaged.get(claimed).map(damaged));
         }

@@ -53,6 +53,18 @@ impl View<'_> {
         }
     }
 
+    /// The remedy for a change to what another environment of this manifest owns.
+    pub(super) fn help_for_shared(&self, claimed: &Claimed) -> Option<String> {
+        let (own, claim) = (self.desired.environment.as_ref()?, self.claimed.get(claimed)?);
+        let (_, name) = own.others.iter().find(|(owner, name)| {
+            *owner == claim.manifest && (claim.environments.is_empty() || claim.environments.contains(name))
+        })?;
+        Some(format!(
+            "it has no prefix, and environment `{name}` owns it: give it the same values in both environments, and apply \
+             `{name}` first"
+        ))
+    }
+
     /// The topics that this environment may have applied with another prefix, by their declared names.
     fn under_other_prefixes(&self) -> BTreeMap<&str, (&str, &Claim)> {
         let topics = self.claimed.iter().filter_map(|(claimed, claim)| {
