@@ -428,6 +428,10 @@ impl Display for Notice {
         Notice::LeftManifest { things } => {
             format!("Removed from the manifest, and would be deleted with `--delete`:\n    {}", listed(things))
         }
+        Notice::NotInEnvironment { environment, things } => format!(
+            "Not declared for environment {environment}, and would be deleted with `--delete`:\n    {}",
+            listed(things)
+        ),
         Notice::MadeByOther { manifest, things } => {
             format!("Owned by manifest {manifest}, and declared here without changes: {}", in_line(things))
         }

@@ -212,6 +212,8 @@ fn a_plan_names_the_other_environment_until_a_prefix_separates_them() {
     shared.run("apply --yes --env staging");
     let deleted = shared.risks("--env dev --delete");
     assert!(deleted.contains("topic/traces/delete") && deleted.contains("environment `staging`"), "{deleted}");
+    assert!(shared.run("plan --env dev").contains("Not declared for environment dev"));
+    assert!(shared.run("plan --env dev --delete").contains("does not declare it for environment `dev`"));
 
     // An apply without steps counts too.
     shared.run("apply --yes --env dev");

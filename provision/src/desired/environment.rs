@@ -18,6 +18,8 @@ pub struct DesiredEnvironment {
     pub(crate) others: BTreeSet<(String, String)>,
     /// Whether several of those have an external cluster, which may be the same.
     pub(crate) may_share: bool,
+    /// Whether it lacks topics or services that other environments have.
+    pub(crate) is_partial: bool,
 }
 
 impl DesiredEnvironment {
@@ -29,6 +31,7 @@ impl DesiredEnvironment {
         let others = others.filter(|(other, _)| *other != prefix);
         Self {
             others: others.map(|(other, name)| (format!("{other}{}", topology.name.value), name.to_string())).collect(),
+            is_partial: environment.overrides.namespace.is_partial(),
             name: environment.name.to_string(),
             topology: topology.name.value.to_string(),
             prefix: prefix.to_owned(),

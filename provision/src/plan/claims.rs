@@ -17,7 +17,7 @@ use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletio
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
 
-const LEFT: &str = "it was removed from the manifest";
+pub(super) const LEFT: &str = "it was removed from the manifest";
 const DESTROYED: &str = "this manifest owns it";
 
 /// The ownership change that accompanies a step.
@@ -64,6 +64,7 @@ pub(super) fn compare(
     view.leave_to_others(findings);
     view.protect(findings);
     view.take_leave(findings);
+    view.explain_absence(findings);
     if destroys {
         findings.steps.iter_mut().for_each(|step| DESTROYED.clone_into(&mut step.reason));
     }

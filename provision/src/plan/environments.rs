@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::Change;
-use super::claims::View;
-use super::findings::Findings;
+use super::claims::{LEFT, View};
+use super::findings::{Findings, Notice};
 use super::repairs::ClaimRepair;
 use crate::claims::{Claim, Claimed};
 
@@ -50,6 +50,20 @@ impl View<'_> {
                  move to the new name, and the old topic is not deleted.",
                 own.name
             ));
+        }
+    }
+
+    /// Rewords deletions where the manifest may still declare the resource, for other environments.
+    pub(super) fn explain_absence(&self, findings: &mut Findings) {
+        let Some(own) = self.desired.environment.as_ref().filter(|own| own.is_partial) else { return };
+        for step in findings.steps.iter_mut().filter(|step| step.reason == LEFT) {
+            step.reason = format!("the manifest does not declare it for environment `{}`", own.name);
+        }
+        for notice in &mut findings.notices {
+            if let Notice::LeftManifest { things } = notice {
+                let things = std::mem::take(things);
+                *notice = Notice::NotInEnvironment { environment: own.name.clone(), things };
+            }
         }
     }
 

@@ -336,6 +336,13 @@ pub enum Notice {
         /// Each with its kind, such as `topic orders`.
         things: Vec<String>,
     },
+    /// The same in an environment that lacks some declarations, which other environments may still have.
+    NotInEnvironment {
+        /// The name of the environment.
+        environment: String,
+        /// Each with its kind, such as `topic orders`.
+        things: Vec<String>,
+    },
     /// Topics that another manifest owns and that this manifest declares without changes.
     MadeByOther {
         /// The name of its topology.

@@ -34,7 +34,12 @@ impl Namespace {
     pub const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.prefix.is_none() && self.absent_topics.is_empty() && self.absent_services.is_empty()
+        self.prefix.is_none() && !self.is_partial()
+    }
+
+    /// Whether the environment lacks a topic or a service of the manifest.
+    pub fn is_partial(&self) -> bool {
+        !self.absent_topics.is_empty() || !self.absent_services.is_empty()
     }
 
     /// The prefix; empty if there is none.
