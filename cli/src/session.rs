@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use operate::context::ClusterContext;
+use operate::context::{ClusterContext, require_in_environment};
 use schema::near::nearest;
 use topology::Topology;
 use topology::ir::Service;
@@ -93,11 +93,13 @@ impl Session {
 
 /// Finds an aggregate in the manifest.
 pub(crate) fn aggregate<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    require_in_environment(topology, name)?;
     find("aggregate", topology.services.iter().filter(|service| service.is_aggregate()).collect(), name)
 }
 
 /// Finds a processor or an aggregate in the manifest.
 pub(crate) fn processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    require_in_environment(topology, name)?;
     find("processor", topology.processors().map(|(service, _)| service).collect(), name)
 }
 

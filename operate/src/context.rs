@@ -158,6 +158,16 @@ impl ClusterContext {
     }
 }
 
+/// Fails for a service that only other environments have.
+pub fn require_in_environment(topology: &Topology, name: &str) -> Result<(), Failure> {
+    let has = |topology: &Topology| topology.services.iter().any(|service| service.name.as_str() == name);
+    if has(topology) || !has(topology.as_declared()) {
+        return Ok(());
+    }
+    Err(Failure::usage(format!("service `{name}` does not exist in the selected environment"))
+        .help("select one of its `environments` with `--env`"))
+}
+
 fn other_environment(noun: &str, name: &str, own: &str) -> Failure {
     Failure::usage(format!("{noun} `{name}` belongs to another environment; that of the selected one is `{own}`"))
         .help("select the other environment with `--env`; nothing was changed")

@@ -166,6 +166,7 @@ fn writer<'t>(topology: &Topology, service: &'t Service, topic: &str) -> Option<
 
 /// Finds a processor whose state can be rebuilt.
 fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    crate::context::require_in_environment(topology, name)?;
     let Some(service) = topology.services.iter().find(|service| service.name.as_str() == name) else {
         return Err(Failure::usage(format!("the manifest has no service `{name}`"))
             .help("to rewind any consumer group, pass `--from`, such as `--from 1h`"));

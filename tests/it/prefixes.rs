@@ -255,6 +255,8 @@ fn services_and_exports_get_the_names_of_their_environment() {
         assert!(variables.lines().any(|found| found == line), "{line} in {variables}");
     }
     assert!(!run(&["env", "billing", "--env", "staging", "--format", "dotenv"]).contains("PREFIX"));
+    let absent = binary::run(folder.path(), &["env", "probe", "--env", "dev"]).expect_code(2).stderr;
+    assert!(absent.contains("`probe` does not exist in the selected environment"), "{absent}");
     for format in ["kubernetes", "compose"] {
         let exported = run(&["export", format, "--env", "dev"]);
         assert!(exported.contains("TOPOLOGY_KAFKA_PREFIX") && !exported.contains("traces"), "{exported}");

@@ -95,6 +95,7 @@ fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Sc
 }
 
 fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<Answer, Failure> {
+    operate::context::require_in_environment(topology, &args.who)?;
     let service = topology.services.iter().find(|service| service.name.as_str() == args.who);
     let principal = service.map_or_else(|| args.who.clone(), |service| topology.principal(service).to_string());
     if !principal.contains(':') {

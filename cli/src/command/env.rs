@@ -25,6 +25,7 @@ pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> 
     global.env = global.env.or_else(|| state.as_ref().map(|state| state.environment.clone()));
     let environment = project::environment(topology, &global)?;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
+    operate::context::require_in_environment(topology, &args.service)?;
     let service = service(topology, &args.service)?;
     let role = role(args, service)?;
     let state = state.filter(|state| state.environment == environment.name.as_str());

@@ -131,6 +131,9 @@ impl ClusterContext {
     }
 
     fn unknown(&self, name: &str) -> Failure {
+        if let Some(Err(absent)) = self.topology().map(|topology| super::require_in_environment(topology, name)) {
+            return absent;
+        }
         let owners = self.owners();
         let known: Vec<&str> = owners.iter().map(Owner::name).collect();
         let failure = Failure::usage(format!("no service or consumer group is named `{name}`"));

@@ -72,6 +72,20 @@ pub(super) const RULES: &[Rule] = &[
         fix: "topics: { customers: { external: true, value: string } }\n",
     },
     Rule {
+        code: "environment::unused-override",
+        severity: Severity::Warning,
+        summary: "An override of a topic or a service that its environment does not have.",
+        why: "The `environments` of the declaration exclude this environment, so the override has no effect.",
+        example: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {}, topics: { traces: { partitions: 6 } } } }
+topics: { traces: { value: string, environments: [dev] } }
+",
+        fix: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {} } }
+topics: { traces: { value: string, environments: [dev] } }
+",
+    },
+    Rule {
         code: "service::misplaced-key",
         severity: Severity::Error,
         summary: "A key that does not apply to the way in which a service is implemented.",

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::declared::Declared;
 use super::fields::Field;
 use super::policy::non_empty;
+use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{Environment, ServiceId, TopicId};
 
@@ -35,5 +36,26 @@ pub(super) fn resolve<'t>(
         for index in lacking(field) {
             Arc::make_mut(&mut environments[index].overrides).namespace.absent_services.insert(*id, field.location());
         }
+    }
+    for environment in environments.iter() {
+        unused_overrides(environment, findings);
+    }
+}
+
+/// Reports the overrides of topics and services that an environment lacks.
+fn unused_overrides(environment: &Environment, findings: &mut Findings) {
+    let (name, overrides) = (&environment.name, &environment.overrides);
+    let topics = overrides.namespace.absent_topics.iter();
+    let topics = topics.filter_map(|(id, list)| Some(("topic", overrides.topics.get(id)?.location, *list)));
+    let services = overrides.namespace.absent_services.iter();
+    let services = services.filter_map(|(id, list)| Some(("service", overrides.services.get(id)?.location, *list)));
+    for (noun, entry, list) in topics.chain(services) {
+        let message = format!("environment `{name}` overrides a {noun} that it does not have");
+        findings.push(
+            Diagnostic::warning("environment::unused-override", message)
+                .label(entry, "this has no effect")
+                .label(list, format!("the {noun} exists only in these environments"))
+                .help(format!("remove the override, or add `{name}` to the `environments` of the {noun}")),
+        );
     }
 }
