@@ -24,7 +24,7 @@ pub use applied::Applied;
 pub use external::ExternalUse;
 
 /// The topic of the ownership records. Earlier releases treat this name as internal to Kafka, and ignore it.
-pub const CLAIMS_TOPIC: &str = "__topology_claims";
+pub const CLAIMS_TOPIC: &str = topology::ir::Topic::OWNERSHIP_RECORDS;
 
 /// The version of a claim's stored form. It grows when a reader of the old form would misunderstand the new one.
 const FORMAT_VERSION: u32 = 1;
@@ -263,7 +263,8 @@ impl Claims {
         self.log.left(desired).filter_map(|(claimed, claim)| {
             let Claimed::Topic(name) = claimed else { return None };
             let topic = observed.topics.get(name)?;
-            claim.is_about(topic).then_some((name.as_str(), claim, topic))
+            // Earlier releases let a manifest adopt the topic of the ownership records.
+            (name != CLAIMS_TOPIC && claim.is_about(topic)).then_some((name.as_str(), claim, topic))
         })
     }
 }

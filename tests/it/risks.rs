@@ -214,3 +214,14 @@ fn manifests_that_share_a_name_do_not_delete_each_others_topics() {
     checkout.says(&["apply", "--yes", "--delete"], 0, &["- topic notes"]);
     checkout.says(&["destroy", "--yes"], 0, &["- topic carts"]);
 }
+
+#[test]
+fn no_manifest_manages_the_topic_of_the_ownership_records() {
+    let (_cluster, servers) = cluster();
+    let topics = "topics: { notes: { value: string }, __topology_claims: { value: bytes, retention: 1h } }\n";
+    let team = Team::new("books", &servers, topics);
+    team.says(&["apply", "--yes"], 0, &["Plan: 1 to add, 0 to change"]);
+    team.says(&["plan"], 0, &["No changes"]);
+    team.says(&["adopt", "--yes"], 0, &["No changes"]);
+    team.says(&["destroy", "--yes"], 0, &["1 to destroy"]);
+}

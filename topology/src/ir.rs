@@ -290,9 +290,10 @@ impl Topology {
         self.topics.iter().filter(|topic| topic.exists)
     }
 
-    /// The topics that this manifest manages: all except the external ones.
+    /// The topics that this manifest manages: all except the external ones and [`Topic::OWNERSHIP_RECORDS`].
     pub fn managed_topics(&self) -> impl Iterator<Item = &Topic> + Clone {
-        self.existing_topics().filter(|topic| topic.external.is_none())
+        self.existing_topics()
+            .filter(|topic| topic.external.is_none() && topic.name.as_str() != Topic::OWNERSHIP_RECORDS)
     }
 
     /// The services for which crates are generated.

@@ -4,6 +4,7 @@
 //! other settings. What this principal may not read is a notice, and does not make the plan incomplete.
 
 use super::findings::{Findings, Notice, Problem};
+use crate::claims::CLAIMS_TOPIC;
 use crate::desired::{Desired, ExternalTopic};
 use crate::observed::{Observed, ObservedTopic};
 
@@ -20,6 +21,8 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
         let name = name.as_str();
         match observed.topics.get(name) {
             None if observed.hidden_external_topics.contains(name) => hidden.push(format!("topic {name}")),
+            // The first `apply` creates it.
+            None if name == CLAIMS_TOPIC => {}
             None => findings.problems.push(missing(name)),
             Some(seen) => {
                 let check = Check { name, expected, seen };

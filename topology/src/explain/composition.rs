@@ -72,6 +72,14 @@ pub(super) const RULES: &[Rule] = &[
         fix: "topics: { customers: { external: true, value: string } }\n",
     },
     Rule {
+        code: "topic::reserved-name",
+        severity: Severity::Warning,
+        summary: "A declaration of the topic that holds the ownership records.",
+        why: "All manifests on a cluster depend on that topic, so none of them creates, changes, adopts, exports or deletes it.",
+        example: "topics: { __topology_claims: { key: string, value: string, retention: 1h } }\n",
+        fix: "topics: { __topology_claims: { key: string, value: string, cleanup: compact, external: true } }\n",
+    },
+    Rule {
         code: "environment::unused-override",
         severity: Severity::Warning,
         summary: "An override of a topic or a service that its environment does not have.",

@@ -188,6 +188,9 @@ impl Topic {
     pub(crate) const PARTITIONS: NonZeroU32 = NonZeroU32::MIN;
     pub(crate) const REPLICATION_FACTOR: NonZeroU32 = NonZeroU32::new(3).expect("it is not 0");
 
+    /// The name of the topic with the ownership records of all manifests on a cluster. No manifest manages it.
+    pub const OWNERSHIP_RECORDS: &str = "__topology_claims";
+
     /// The configuration that the clients of a topic depend on.
     pub const CLIENT_CONFIG: [&str; 2] = ["cleanup.policy", "max.message.bytes"];
 

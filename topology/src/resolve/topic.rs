@@ -94,6 +94,9 @@ fn topic<'t>(
     let value = value.and_then(|field| payloads.read(&field, findings));
     let [key_strategy, value_strategy] = strategies(&fields, declared, findings);
     let external = fields.get("external").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
+    if external.is_none() && entry.key.text() == Topic::OWNERSHIP_RECORDS {
+        findings.push(reserved_name(declared));
+    }
     let own = own_settings(&fields, external, None, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
@@ -142,6 +145,15 @@ pub(super) fn own_settings(
         keys.chain(config).for_each(|field| findings.push(of_owner(name, &field, external)));
     }
     own
+}
+
+fn reserved_name(declared: Location) -> Diagnostic {
+    let message =
+        format!("topic `{}` holds the ownership records, and no manifest manages it", Topic::OWNERSHIP_RECORDS);
+    Diagnostic::warning("topic::reserved-name", message)
+        .label(declared, "its settings are not applied")
+        .note("Other settings could delete the records of every manifest on the cluster.")
+        .help("declare it with `external: true` and `cleanup: compact` to read it, or use `access.acls` to give access to it")
 }
 
 fn of_owner(topic: &str, field: &Field<'_>, external: Location) -> Diagnostic {
