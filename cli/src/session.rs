@@ -73,6 +73,7 @@ impl Session {
     /// Attaches a project to a connected cluster.
     pub(crate) fn new(project: Project, target: Target, mut context: ClusterContext) -> Self {
         context.topology = project.topology.clone().map(Arc::new);
+        context.environment = target.environment().map(str::to_owned);
         context.folder = Some(running::folder(&project));
         Self { project: Some(project), target, context }
     }

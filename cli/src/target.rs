@@ -53,6 +53,11 @@ impl Target {
         Self { named: provision::Target::new(environment, connection), cluster: None, registry: None }
     }
 
+    /// The name of the selected environment, if there is one.
+    pub(crate) fn environment(&self) -> Option<&str> {
+        self.named.environment.as_deref()
+    }
+
     /// Compares the variables with the environment that `--env` selects, and warns where they disagree.
     pub(crate) fn checked_against(mut self, declared: &Declared, endpoints: &Endpoints, terminal: Terminal) -> Self {
         let environment = self.named.environment.clone().unwrap_or_default();

@@ -37,6 +37,8 @@ pub(crate) use self::schemas::document;
 pub struct ClusterContext {
     /// The manifest, if there is one.
     pub topology: Option<Arc<Topology>>,
+    /// The name of the selected environment, if there is one.
+    pub environment: Option<String>,
     /// The project's local state directory, if there is a project.
     pub folder: Option<StateFolder>,
     /// The addresses and credentials of the cluster and the schema registry.
@@ -65,7 +67,7 @@ impl ClusterContext {
     fn open(connection: Connection, cluster_id: String) -> Result<Self, Failure> {
         let cluster = cluster(&connection);
         let client = Partitions::connect(&cluster, None)?;
-        Ok(Self { topology: None, folder: None, connection, cluster_id, cluster, client })
+        Ok(Self { topology: None, environment: None, folder: None, connection, cluster_id, cluster, client })
     }
 
     /// Borrows the manifest, if there is one.

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use launch::state::{Phase, ProcessRecord};
+use launch::state::{Phase, ProcessRecord, State};
 use launch::supervisor::Action;
 use provision::GroupMember;
 
@@ -104,9 +104,20 @@ pub fn describe_members(members: &[GroupMember]) -> String {
 /// The processes of the service under this project's `up`, except those that the user has stopped.
 fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessRecord>, Failure> {
     let state = context.folder.as_ref().map(local::state).transpose()?.flatten();
+    let state = state.filter(|state| has_same_groups(context, state));
     let processes = state.into_iter().flat_map(|state| state.processes.into_values());
     let is_instance = |process: &ProcessRecord| process.service.is_some() && process.service == group.owner.service;
     Ok(processes.filter(|process| is_instance(process) && process.phase != Phase::Stopped).collect())
+}
+
+/// Whether `up` runs the selected environment, or one with the same cluster and prefix.
+fn has_same_groups(context: &ClusterContext, state: &State) -> bool {
+    let (Some(selected), Some(topology)) = (&context.environment, context.topology()) else { return true };
+    let mut servers = state.endpoints.get("bootstrap_servers").into_iter().flat_map(|list| list.split(','));
+    let is_same_cluster = servers.any(|server| context.connection.bootstrap_servers.iter().any(|own| own == server));
+    let running = topology.environment(Some(state.environment.as_str()));
+    let is_same_prefix = running.is_some_and(|running| running.overrides.namespace.prefix() == topology.prefix());
+    *selected == state.environment || (is_same_cluster && is_same_prefix)
 }
 
 /// The members of a group that are not among the supervised processes.

@@ -388,3 +388,19 @@ topics: {{ notes: {{ value: string }}, {topics} }}
         assert!(!shared.topics().contains("ledger"));
     }
 }
+
+#[test]
+fn a_restart_leaves_the_instances_of_another_environment_running() {
+    let manifest = ENVIRONMENTS.replace("dev: { cluster: *cluster,", "dev: { cluster: *cluster, prefix: dev.,");
+    let folder = project::manifest(&manifest.replace("[cat]", "[sleep, '600']"));
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env staging");
+    let mut up = Up::start_with(folder.path(), &["--env", "dev"], &shared.variables());
+    up.wait_for("in environment dev after", 0, 120);
+    for (environment, is_stopped) in [("staging", false), ("dev", true)] {
+        let reset = format!("offsets reset billing --to earliest --restart --env {environment}");
+        let stderr = shared.attempt(&reset).expect_code(0).stderr;
+        assert_eq!(stderr.contains("Stopped billing"), is_stopped, "{stderr}");
+    }
+    up.end_well();
+}
