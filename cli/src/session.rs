@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use operate::context::ClusterContext;
+use operate::context::{ClusterContext, require_in_environment};
 use schema::near::nearest;
 use topology::Topology;
 use topology::ir::Service;
@@ -73,6 +73,7 @@ impl Session {
     /// Attaches a project to a connected cluster.
     pub(crate) fn new(project: Project, target: Target, mut context: ClusterContext) -> Self {
         context.topology = project.topology.clone().map(Arc::new);
+        context.environment = target.environment().map(str::to_owned);
         context.folder = Some(running::folder(&project));
         Self { project: Some(project), target, context }
     }
@@ -93,11 +94,13 @@ impl Session {
 
 /// Finds an aggregate in the manifest.
 pub(crate) fn aggregate<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    require_in_environment(topology, name)?;
     find("aggregate", topology.services.iter().filter(|service| service.is_aggregate()).collect(), name)
 }
 
 /// Finds a processor or an aggregate in the manifest.
 pub(crate) fn processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    require_in_environment(topology, name)?;
     find("processor", topology.processors().map(|(service, _)| service).collect(), name)
 }
 

@@ -37,6 +37,8 @@ pub(crate) use self::schemas::document;
 pub struct ClusterContext {
     /// The manifest, if there is one.
     pub topology: Option<Arc<Topology>>,
+    /// The name of the selected environment, if there is one.
+    pub environment: Option<String>,
     /// The project's local state directory, if there is a project.
     pub folder: Option<StateFolder>,
     /// The addresses and credentials of the cluster and the schema registry.
@@ -65,7 +67,7 @@ impl ClusterContext {
     fn open(connection: Connection, cluster_id: String) -> Result<Self, Failure> {
         let cluster = cluster(&connection);
         let client = Partitions::connect(&cluster, None)?;
-        Ok(Self { topology: None, folder: None, connection, cluster_id, cluster, client })
+        Ok(Self { topology: None, environment: None, folder: None, connection, cluster_id, cluster, client })
     }
 
     /// Borrows the manifest, if there is one.
@@ -76,6 +78,18 @@ impl ClusterContext {
     /// The topic that a name on the command line means: with the environment's prefix, if the manifest gives it one.
     pub fn topic_named(&self, name: &str) -> String {
         self.topology().map_or_else(|| name.to_owned(), |topology| topology.topic_on_cluster(name))
+    }
+
+    /// Fails if a name on the cluster is that of a topic of another environment.
+    pub fn require_own_topic(&self, name: &str) -> Result<(), Failure> {
+        let own = self.topology().and_then(|topology| topology.own_topic_for(name));
+        own.map_or(Ok(()), |own| Err(other_environment("topic", name, &own)))
+    }
+
+    /// The same for a consumer group.
+    pub fn require_own_group(&self, id: &str) -> Result<(), Failure> {
+        let own = self.topology().and_then(|topology| topology.own_group_for(id));
+        own.map_or(Ok(()), |own| Err(other_environment("group", id, &own)))
     }
 
     /// The declaration of a topic in the manifest.
@@ -138,12 +152,27 @@ impl ClusterContext {
         let topics = self.client.topics().unwrap_or_default();
         Err(match nearest(topic, &topics) {
             Some(near) => failure.help(format!("did you mean `{near}`?")),
-            None if self.declared(topic).is_some() => {
+            None if self.declared(topic).is_some_and(|declared| declared.exists) => {
                 failure.help("the manifest declares it; run `topology apply` to create it")
             }
             None => failure.help("check the name; `topology plan` lists the topics that are missing"),
         })
     }
+}
+
+/// Fails for a service that only other environments have.
+pub fn require_in_environment(topology: &Topology, name: &str) -> Result<(), Failure> {
+    let has = |topology: &Topology| topology.services.iter().any(|service| service.name.as_str() == name);
+    if has(topology) || !has(topology.as_declared()) {
+        return Ok(());
+    }
+    Err(Failure::usage(format!("service `{name}` does not exist in the selected environment"))
+        .help("select one of its `environments` with `--env`"))
+}
+
+fn other_environment(noun: &str, name: &str, own: &str) -> Failure {
+    Failure::usage(format!("{noun} `{name}` belongs to another environment; that of the selected one is `{own}`"))
+        .help("select the other environment with `--env`; nothing was changed")
 }
 
 /// The failure for a partition number that a topic of `count` partitions does not have.

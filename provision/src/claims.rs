@@ -24,7 +24,7 @@ pub use applied::Applied;
 pub use external::ExternalUse;
 
 /// The topic of the ownership records. Earlier releases treat this name as internal to Kafka, and ignore it.
-pub const CLAIMS_TOPIC: &str = "__topology_claims";
+pub const CLAIMS_TOPIC: &str = topology::ir::Topic::OWNERSHIP_RECORDS;
 
 /// The version of a claim's stored form. It grows when a reader of the old form would misunderstand the new one.
 const FORMAT_VERSION: u32 = 1;
@@ -65,7 +65,7 @@ pub struct Claim {
     /// The other manifests that declare the resource. One of them becomes its owner when this manifest releases it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needed_by: BTreeSet<String>,
-    /// Those of them that declare it `protected`, so that it is protected as soon as they own it.
+    /// Who last applied it as `protected`: other manifests by their names, and each environment as `MANIFEST/ENVIRONMENT`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub protected_by: BTreeSet<String>,
     /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.
@@ -263,7 +263,8 @@ impl Claims {
         self.log.left(desired).filter_map(|(claimed, claim)| {
             let Claimed::Topic(name) = claimed else { return None };
             let topic = observed.topics.get(name)?;
-            claim.is_about(topic).then_some((name.as_str(), claim, topic))
+            // Earlier releases let a manifest adopt the topic of the ownership records.
+            (name != CLAIMS_TOPIC && claim.is_about(topic)).then_some((name.as_str(), claim, topic))
         })
     }
 }

@@ -212,6 +212,8 @@ fn a_plan_names_the_other_environment_until_a_prefix_separates_them() {
     shared.run("apply --yes --env staging");
     let deleted = shared.risks("--env dev --delete");
     assert!(deleted.contains("topic/traces/delete") && deleted.contains("environment `staging`"), "{deleted}");
+    assert!(shared.run("plan --env dev").contains("Not declared for environment dev"));
+    assert!(shared.run("plan --env dev --delete").contains("does not declare it for environment `dev`"));
 
     // An apply without steps counts too.
     shared.run("apply --yes --env dev");
@@ -253,6 +255,8 @@ fn services_and_exports_get_the_names_of_their_environment() {
         assert!(variables.lines().any(|found| found == line), "{line} in {variables}");
     }
     assert!(!run(&["env", "billing", "--env", "staging", "--format", "dotenv"]).contains("PREFIX"));
+    let absent = binary::run(folder.path(), &["env", "probe", "--env", "dev"]).expect_code(2).stderr;
+    assert!(absent.contains("`probe` does not exist in the selected environment"), "{absent}");
     for format in ["kubernetes", "compose"] {
         let exported = run(&["export", format, "--env", "dev"]);
         assert!(exported.contains("TOPOLOGY_KAFKA_PREFIX") && !exported.contains("traces"), "{exported}");
@@ -269,4 +273,134 @@ fn services_and_exports_get_the_names_of_their_environment() {
     run(&["generate", "--env", "dev", "--check"]);
     run(&["generate", "--env", "dev"]);
     assert!(folder.path().join("services/probe/src/main.rs").exists());
+}
+
+/// `staging` has no prefix, and the prefix of `eu` begins with that of `dev`.
+const THREE: &str = "topology: shop
+version: 1
+defaults: { topics: { replication_factor: 1, partitions: 1 } }
+environments:
+  staging: { cluster: &cluster { provider: external, bootstrap_servers: '${BROKERS}', brokers: 1 } }
+  dev: { cluster: *cluster, prefix: dev., topics: { rates: { prefixed: false } } }
+  eu: { cluster: *cluster, prefix: dev.eu. }
+topics:
+  orders: { key: string, value: string }
+  rates: { key: string, value: string, retention: 30d }
+consumers:
+  billing: { topics: [orders, rates], on_error: { retries: 0, then: dead_letter } }
+";
+
+#[test]
+fn offsets_are_not_imported_into_another_environment() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env eu");
+    shared.run("offsets reset billing --to earliest --env eu");
+    let exported = shared.run("offsets export --env eu");
+    fs::write(folder.path().join("eu.json"), exported).expect("the folder is writable");
+    shared.run("offsets import --file eu.json --env eu");
+    for environment in ["staging", "dev"] {
+        let refusal =
+            shared.attempt(&format!("offsets import --file eu.json --env {environment}")).expect_code(2).stderr;
+        assert!(refusal.contains("group `dev.eu.shop-billing` belongs to another environment"), "{refusal}");
+    }
+}
+
+#[test]
+fn a_dead_letter_is_selected_by_the_declared_name_of_its_topic() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env dev");
+    let missing = shared.attempt("dlq show billing orders:0:7 --env dev").expect_code(2).stderr;
+    assert!(missing.contains("no dead letter for record dev.orders:0:7"), "{missing}");
+}
+
+#[test]
+fn a_plan_names_the_environment_with_which_it_shares_a_topic() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env dev");
+    shared.run("apply --yes --env staging");
+    project::edit(&folder.path().join("topology.yaml"), "retention: 30d", "retention: 1h");
+    let risks = shared.risks("--env dev");
+    assert!(risks.contains("also changes for environment `staging` on the same cluster"), "{risks}");
+    let refusal = shared.attempt("plan --env staging --format json").expect_code(1).stdout;
+    assert!(refusal.contains("apply `dev` first") && !refusal.contains("adopt"), "{refusal}");
+}
+
+#[test]
+fn an_import_does_not_add_the_prefix_again() {
+    let folder = project::manifest(THREE);
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env dev");
+    shared.run("import copy --manifest topology.yaml --env dev");
+    let manifest = fs::read_to_string(folder.path().join("copy/topology.yaml")).expect("the manifest is written");
+    assert!(manifest.contains("dev.orders") && !manifest.contains("prefix:"), "{manifest}");
+}
+
+#[test]
+fn a_query_finds_a_processor_that_the_first_environment_lacks() {
+    let processor = "processors:
+  count: { environments: [dev], flow: { orders: { source: orders }, counts: { from: orders, aggregate: count(), into: long } } }
+";
+    let folder = project::manifest(&format!("{THREE}{processor}"));
+    let stderr = binary::run(folder.path(), &["query", "count"]).expect_code(3).stderr;
+    assert!(stderr.contains("no local environment is running"), "{stderr}");
+}
+
+#[test]
+fn only_the_environment_that_protects_a_topic_lifts_the_protection() {
+    // With a prefix, `dev` owns the topic and `prod` only declares it. Without one, they are the same owner.
+    for (prefix, sharing) in [("prefix: dev.", ", topics: { ledger: { prefixed: false } }"), ("", "")] {
+        let manifest = |dev: &str, prod: &str, topics: &str| {
+            format!(
+                "topology: shop
+version: 1
+defaults: {{ topics: {{ replication_factor: 1 }} }}
+environments:
+  dev: {{ cluster: &cluster {{ provider: external, bootstrap_servers: '${{BROKERS}}', brokers: 1 }}, {prefix}{dev} }}
+  prod: {{ cluster: *cluster, {prod} }}
+topics: {{ notes: {{ value: string }}, {topics} }}
+"
+            )
+        };
+        let ledger = "ledger: { value: string }";
+        let protected = manifest(sharing, "topics: { ledger: { protected: true } }", ledger);
+        let unprotected = manifest(sharing, "", ledger);
+        let removed = manifest("", "", "");
+        let folder = project::manifest(&protected);
+        let shared = Shared::new(folder.path());
+        let declare = |text: &str| fs::write(folder.path().join("topology.yaml"), text).expect("it is writable");
+        shared.run("apply --yes --env dev");
+        shared.run("apply --yes --env prod");
+        declare(&unprotected);
+        shared.run("apply --yes --env dev");
+        declare(&removed);
+        shared.run("apply --yes --env prod");
+        let refusal = shared.attempt("apply --yes --env dev --delete").expect_code(1).stdout;
+        assert!(refusal.contains("it is protected") && refusal.contains("environment `prod` of"), "{refusal}");
+
+        declare(&unprotected);
+        shared.run("apply --yes --env prod");
+        declare(&removed);
+        shared.run("apply --yes --env prod");
+        shared.run("apply --yes --env dev --delete");
+        assert!(!shared.topics().contains("ledger"));
+    }
+}
+
+#[test]
+fn a_restart_leaves_the_instances_of_another_environment_running() {
+    let manifest = ENVIRONMENTS.replace("dev: { cluster: *cluster,", "dev: { cluster: *cluster, prefix: dev.,");
+    let folder = project::manifest(&manifest.replace("[cat]", "[sleep, '600']"));
+    let shared = Shared::new(folder.path());
+    shared.run("apply --yes --env staging");
+    let mut up = Up::start_with(folder.path(), &["--env", "dev"], &shared.variables());
+    up.wait_for("in environment dev after", 0, 120);
+    for (environment, is_stopped) in [("staging", false), ("dev", true)] {
+        let reset = format!("offsets reset billing --to earliest --restart --env {environment}");
+        let stderr = shared.attempt(&reset).expect_code(0).stderr;
+        assert_eq!(stderr.contains("Stopped billing"), is_stopped, "{stderr}");
+    }
+    up.end_well();
 }

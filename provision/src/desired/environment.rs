@@ -14,8 +14,12 @@ pub struct DesiredEnvironment {
     pub(crate) prefix: String,
     /// The environments that have the same prefix, including this one.
     pub(crate) peers: BTreeSet<String>,
+    /// The environments that have another prefix, each after the name under which it owns resources.
+    pub(crate) others: BTreeSet<(String, String)>,
     /// Whether several of those have an external cluster, which may be the same.
     pub(crate) may_share: bool,
+    /// Whether it lacks topics or services that other environments have.
+    pub(crate) is_partial: bool,
 }
 
 impl DesiredEnvironment {
@@ -23,12 +27,21 @@ impl DesiredEnvironment {
     pub fn of(topology: &Topology, environment: &Environment) -> Self {
         let prefix = environment.overrides.namespace.prefix();
         let peers = topology.environments.iter().filter(|other| other.overrides.namespace.prefix() == prefix);
+        let others = topology.environments.iter().map(|other| (other.overrides.namespace.prefix(), &other.name));
+        let others = others.filter(|(other, _)| *other != prefix);
         Self {
+            others: others.map(|(other, name)| (format!("{other}{}", topology.name.value), name.to_string())).collect(),
+            is_partial: environment.overrides.namespace.is_partial(),
             name: environment.name.to_string(),
             topology: topology.name.value.to_string(),
             prefix: prefix.to_owned(),
             may_share: peers.clone().filter(|peer| matches!(peer.cluster, Cluster::External(_))).count() > 1,
             peers: peers.map(|peer| peer.name.to_string()).collect(),
         }
+    }
+
+    /// Whether the manifest has another environment of this name.
+    pub(crate) fn has_other(&self, name: &str) -> bool {
+        name != self.name && (self.peers.contains(name) || self.others.iter().any(|(_, other)| other == name))
     }
 }

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::Change;
-use super::claims::View;
-use super::findings::Findings;
+use super::claims::{LEFT, View};
+use super::findings::{Findings, Notice};
 use super::repairs::ClaimRepair;
 use crate::claims::{Claim, Claimed};
 
@@ -29,6 +29,15 @@ impl View<'_> {
                     own.name
                 ));
             }
+            // A user, a quota or a topic with `prefixed: false` has one name under all prefixes.
+            let claim = self.ours(&claimed).filter(|_| !matches!(step.change, Change::HandOver(_)));
+            let sharing = own.others.iter().filter(|(owner, _)| claim.is_some_and(|it| it.needed_by.contains(owner)));
+            let sharing: Vec<String> = sharing.map(|(_, name)| format!("`{name}`")).collect();
+            if !sharing.is_empty() {
+                let names = sharing.join(" or ");
+                step.risks
+                    .push(format!("This has no prefix, and also changes for environment {names} on the same cluster."));
+            }
             let Change::CreateTopic(created) = &step.change else { continue };
             let Some((old, claim)) =
                 created.topic.as_str().strip_prefix(&own.prefix).and_then(|name| earlier.get(name))
@@ -42,6 +51,32 @@ impl View<'_> {
                 own.name
             ));
         }
+    }
+
+    /// Rewords deletions where the manifest may still declare the resource, for other environments.
+    pub(super) fn explain_absence(&self, findings: &mut Findings) {
+        let Some(own) = self.desired.environment.as_ref().filter(|own| own.is_partial) else { return };
+        for step in findings.steps.iter_mut().filter(|step| step.reason == LEFT) {
+            step.reason = format!("the manifest does not declare it for environment `{}`", own.name);
+        }
+        for notice in &mut findings.notices {
+            if let Notice::LeftManifest { things } = notice {
+                let things = std::mem::take(things);
+                *notice = Notice::NotInEnvironment { environment: own.name.clone(), things };
+            }
+        }
+    }
+
+    /// The remedy for a change to what another environment of this manifest owns.
+    pub(super) fn help_for_shared(&self, claimed: &Claimed) -> Option<String> {
+        let (own, claim) = (self.desired.environment.as_ref()?, self.claimed.get(claimed)?);
+        let (_, name) = own.others.iter().find(|(owner, name)| {
+            *owner == claim.manifest && (claim.environments.is_empty() || claim.environments.contains(name))
+        })?;
+        Some(format!(
+            "it has no prefix, and environment `{name}` owns it: give it the same values in both environments, and apply \
+             `{name}` first"
+        ))
     }
 
     /// The topics that this environment may have applied with another prefix, by their declared names.
@@ -69,23 +104,27 @@ impl View<'_> {
         Claim { environments: recorded.chain([&own.name]).cloned().collect(), ..claim }
     }
 
-    /// Adds this environment to the claims on declared resources that need no step.
+    /// Adds this environment and its protection to the claims on declared resources that need no step.
     pub(super) fn record_environment(&self, findings: &mut Findings) {
         let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
-        let changed = findings.steps.iter().map(|step| step.change.subject_matter());
-        let changed: BTreeSet<Claimed> = changed.chain(findings.mended.iter().map(|it| it.claimed.clone())).collect();
-        for (claimed, claim) in self.claimed {
-            let is_missing =
-                !claim.environments.contains(&own.name) && (own.may_share || !claim.environments.is_empty());
-            if is_missing
+        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();
+        let repairs = std::mem::take(&mut findings.mended).into_iter();
+        let mut repairs: BTreeMap<Claimed, Option<Claim>> = repairs.map(|it| (it.claimed, it.after)).collect();
+        for (claimed, stored) in self.claimed {
+            let is_tracked = own.may_share || !stored.environments.is_empty();
+            if (is_tracked || !stored.protected_by.is_empty())
                 && self.ours(claimed).is_some()
                 && claimed.is_declared(self.desired)
                 && !changed.contains(claimed)
             {
-                let mut claim = claim.clone();
+                let mut claim = repairs.get(claimed).and_then(Option::as_ref).unwrap_or(stored).clone();
                 claim.environments.insert(own.name.clone());
-                findings.mended.push(ClaimRepair { claimed: claimed.clone(), after: Some(claim) });
+                let claim = self.with_declared_protection(claimed, claim);
+                if claim != *stored {
+                    repairs.insert(claimed.clone(), Some(claim));
+                }
             }
         }
+        findings.mended = repairs.into_iter().map(|(claimed, after)| ClaimRepair { claimed, after }).collect();
     }
 }

@@ -72,6 +72,28 @@ pub(super) const RULES: &[Rule] = &[
         fix: "topics: { customers: { external: true, value: string } }\n",
     },
     Rule {
+        code: "topic::reserved-name",
+        severity: Severity::Warning,
+        summary: "A declaration of the topic that holds the ownership records.",
+        why: "All manifests on a cluster depend on that topic, so none of them creates, changes, adopts, exports or deletes it.",
+        example: "topics: { __topology_claims: { key: string, value: string, retention: 1h } }\n",
+        fix: "topics: { __topology_claims: { key: string, value: string, cleanup: compact, external: true } }\n",
+    },
+    Rule {
+        code: "environment::unused-override",
+        severity: Severity::Warning,
+        summary: "An override of a topic or a service that its environment does not have.",
+        why: "The `environments` of the declaration exclude this environment, so the override has no effect.",
+        example: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {}, topics: { traces: { partitions: 6 } } } }
+topics: { traces: { value: string, environments: [dev] } }
+",
+        fix: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {} } }
+topics: { traces: { value: string, environments: [dev] } }
+",
+    },
+    Rule {
         code: "service::misplaced-key",
         severity: Severity::Error,
         summary: "A key that does not apply to the way in which a service is implemented.",

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
-use crate::access::{Pattern, Resource, Right};
-use crate::name::NamePrefix;
+use crate::access::{Acl, Pattern, Resource, Right};
+use crate::name::{NamePrefix, TopicName};
 use crate::source::{Location, Spanned};
 
 /// The prefix of an environment, and the declarations that do not exist in it.
@@ -34,7 +34,12 @@ impl Namespace {
     pub const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.prefix.is_none() && self.absent_topics.is_empty() && self.absent_services.is_empty()
+        self.prefix.is_none() && !self.is_partial()
+    }
+
+    /// Whether the environment lacks a topic or a service of the manifest.
+    pub fn is_partial(&self) -> bool {
+        !self.absent_topics.is_empty() || !self.absent_services.is_empty()
     }
 
     /// The prefix; empty if there is none.
@@ -66,8 +71,7 @@ impl Topology {
             return Vec::new();
         }
         let topics = self.existing_topics().filter(|topic| !topic.is_prefixed);
-        let names = topics.flat_map(|topic| [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value)));
-        let names: Vec<String> = names.map(ToString::to_string).collect();
+        let names: Vec<String> = topics.flat_map(names_of).map(ToString::to_string).collect();
         let unprefixed = (!names.is_empty()).then(|| (Namespace::UNPREFIXED_VARIABLE, names.join(",")));
         [(Namespace::PREFIX_VARIABLE, self.prefix().to_owned())].into_iter().chain(unprefixed).collect()
     }
@@ -75,19 +79,49 @@ impl Topology {
     /// The topic that a user means by a name. A declared or internal topic gets its prefix, because without it the name may be
     /// another environment's. Any other name is used as it is.
     pub fn topic_on_cluster(&self, name: &str) -> String {
-        let declared = self.as_declared();
-        if let Some(index) = declared.topics.iter().position(|topic| topic.name.as_str() == name) {
-            return self.topics[index].name.to_string();
-        }
-        let is_internal = |service| Self::internal_topic_names(service).iter().any(|own| own == name);
-        let needs_prefix = !self.prefix().is_empty() && declared.services.iter().any(is_internal);
-        format!("{}{name}", if needs_prefix { self.prefix() } else { "" })
+        self.known_topic(name).unwrap_or_else(|| name.to_owned())
     }
 
     /// The same for a consumer group.
     pub fn group_on_cluster(&self, id: &str) -> String {
-        let is_declared = self.as_declared().services.iter().filter_map(Service::group).any(|own| own.as_str() == id);
-        format!("{}{id}", if is_declared { self.prefix() } else { "" })
+        self.known_group(id).unwrap_or_else(|| id.to_owned())
+    }
+
+    /// The selected environment's name for a topic, if `name` is the one that the topic has under another prefix, or without one.
+    pub fn own_topic_for(&self, name: &str) -> Option<String> {
+        self.own_name_for(name, Self::known_topic)
+    }
+
+    /// The same for a consumer group.
+    pub fn own_group_for(&self, id: &str) -> Option<String> {
+        self.own_name_for(id, Self::known_group)
+    }
+
+    fn own_name_for(&self, name: &str, known: fn(&Self, &str) -> Option<String>) -> Option<String> {
+        let prefixes = self.environments.iter().map(|environment| environment.overrides.namespace.prefix()).chain([""]);
+        let own: Vec<String> = prefixes.filter_map(|prefix| known(self, name.strip_prefix(prefix)?)).collect();
+        own.first().filter(|_| own.iter().all(|one| one != name)).cloned()
+    }
+
+    /// The name on the cluster of a declared, renamed or internal topic.
+    fn known_topic(&self, name: &str) -> Option<String> {
+        let declared = self.as_declared();
+        let mut names = declared.topics.iter().flat_map(names_of).zip(self.topics.iter().flat_map(names_of));
+        if let Some((_, own)) = names.find(|(known, _)| known.as_str() == name) {
+            return Some(own.to_string());
+        }
+        let is_internal = |service| Self::internal_topic_names(service).iter().any(|own| own == name);
+        declared.services.iter().any(is_internal).then(|| format!("{}{name}", self.prefix()))
+    }
+
+    /// The same for the group of a service or of its outbox.
+    fn known_group(&self, id: &str) -> Option<String> {
+        let declared = self.as_declared();
+        let has_it = |service: &Service| match service.group() {
+            Some(group) => group.as_str() == id,
+            None => declared.outbox_name(service) == id,
+        };
+        declared.services.iter().any(has_it).then(|| format!("{}{id}", self.prefix()))
     }
 
     /// The names of a service's retry, dead-letter and internal topics; some may be too long for one.
@@ -145,6 +179,31 @@ impl Topology {
             reading.group = prefix.group(&reading.group);
         }
         self.prefix_access(prefix);
+        let denials = self.lost_denials();
+        if let Some(access) = &mut self.access {
+            access.acls.extend(denials);
+        }
+    }
+
+    /// A literal denial for each declared topic that a denial matches as written, but not with the prefix.
+    fn lost_denials(&self) -> Vec<Spanned<Acl>> {
+        let declared = self.as_declared();
+        let (Some(written), Some(access)) = (&declared.access, &self.access) else { return Vec::new() };
+        let topics = declared.topics.iter().zip(&self.topics).filter(|(_, topic)| topic.exists);
+        let names: Vec<_> = topics.flat_map(|(before, after)| names_of(before).zip(names_of(after))).collect();
+        let mut lost: Vec<Spanned<Acl>> = Vec::new();
+        for (before, after) in written.acls.iter().zip(&access.acls).filter(|(acl, _)| acl.value.is_denial) {
+            let on = |name: &TopicName| Right::topic(after.value.right.operation, name);
+            for &(name, own) in &names {
+                if before.value.right.denies(&on(name)) && !after.value.right.denies(&on(own)) {
+                    let acl = Acl { right: on(own), ..after.value.clone() };
+                    if access.acls.iter().chain(&lost).all(|known| known.value != acl) {
+                        lost.push(Spanned::new(acl, after.location));
+                    }
+                }
+            }
+        }
+        lost
     }
 
     /// Confines grants and ACLs to the names with the prefix, except where they name a topic that has none.
@@ -174,5 +233,40 @@ impl Topology {
                 _ => name.insert_str(0, prefix.as_str()),
             }
         }
+    }
+}
+
+/// The name of a topic, and that of its `was`.
+fn names_of(topic: &Topic) -> impl Iterator<Item = &TopicName> {
+    [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::access;
+    use crate::testing::load_section;
+
+    #[test]
+    fn a_prefix_does_not_narrow_a_denial_of_declared_topics() {
+        let text = "environments: { dev: { cluster: {}, prefix: dev., topics: { hr.pay: { prefixed: false } } } }
+topics: { hr.pay: { value: string }, hr.jobs: { value: string }, rates: { value: string, external: true } }
+access:
+  acls:
+    - { principal: 'User:a', deny: read, topic: ['hr.*', hr.pay] }
+    - { principal: 'User:b', deny: read, topic: '*' }
+    - { principal: 'User:c', allow: read, topic: 'hr.*' }
+";
+        let mut topology = load_section(text).topology.unwrap();
+        topology.select(Some("dev"));
+        let acls: Vec<String> = access::listed(&topology).map(|listed| listed.acl.to_string()).collect();
+        let expected = [
+            "User:a may not read topic dev.hr.*",
+            "User:a may not read topic hr.pay",
+            "User:b may not read topic dev.*",
+            "User:c may read topic dev.hr.*",
+            "User:b may not read topic hr.pay",
+            "User:b may not read topic rates",
+        ];
+        assert_eq!(acls, expected);
     }
 }
