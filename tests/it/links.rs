@@ -9,7 +9,7 @@ use serde_json::json;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 
-use crate::folder::{folder, write};
+use crate::folder::{committed, folder, write};
 
 const MARKER: &str = "made-up-1234";
 const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}"#;
@@ -198,6 +198,24 @@ fn links_inside_the_repository_work() {
         checkout.run(command).expect_code(0);
     }
     assert!(repository.join("build/web/Cargo.toml").is_file() && checkout.home.path().join("outside/secret").exists());
+}
+
+#[test]
+fn the_user_can_link_the_data_directories_to_another_disk() {
+    let checkout = Checkout::new();
+    let (repository, disk) = (checkout.home.path().join("repository"), checkout.home.path().join("disk"));
+    fs::remove_dir_all(repository.join(".git")).expect("it is there");
+    write(&checkout.project, "topology.yaml", &MANIFEST.replace("teams/*/", "**/"));
+    committed(&repository);
+    for file in ["target/debug/web.d", "state/lock", "state/local/logs/web.log"] {
+        write(&disk, file, "started\n");
+    }
+    checkout.link("target", "disk/target");
+    checkout.link(".topology", "disk/state");
+    checkout.run("lint").expect_code(0);
+    assert!(checkout.run("logs web").expect_code(0).stdout.contains("started"));
+    checkout.run("down --purge").expect_code(0);
+    assert!(!disk.join("state/local").exists() && checkout.project.join(".topology").is_symlink());
 }
 
 #[test]

@@ -4,13 +4,17 @@
 //! resolves its path first, by one rule: **a link inside a repository must lead to something that exists in the same repository,
 //! and not in `.git`**. Without Git, the project directory counts as the repository. Other links, such as `/tmp` on macOS, are followed.
 //!
-//! * `resolve`: the rule; `refusal`: its errors.
+//! A link to a directory that Git does not track is the user's own, and may lead anywhere. The paths of a project still end in its
+//! repository, unless they are in such a `target` or `.topology`.
+//!
+//! * `resolve`: the rule; `untracked`: its exception; `refusal`: its errors.
 //! * `operations`: reading, writing and deleting.
 //!
 //! The rule guards against the content of a checkout. It does not guard against a process that replaces a link during an operation,
 //! which could access the target itself.
 
 mod resolve;
+mod untracked;
 mod refusal;
 mod operations;
 #[cfg(test)]

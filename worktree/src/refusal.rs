@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
+use crate::resolve::DATA_DIRECTORIES;
+
 /// Why a path is not used. It is the payload of an [`io::Error`], and its message includes the remedy.
 #[derive(Debug)]
 pub struct Refusal {
@@ -39,7 +41,12 @@ impl Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_data = self.target.is_some() && DATA_DIRECTORIES.iter().any(|name| self.path.ends_with(name));
+        let untrack =
+            "if it is your own, have Git track the project but not the link, and make sure that its target exists";
         let (problem, remedy) = match self.reason {
+            Reason::OutsideRepository if is_data => ("is outside the repository", untrack),
+            Reason::OutsideProject if is_data => ("is outside the project", untrack),
             Reason::OutsideRepository => ("is outside the repository", "keep the files in the repository"),
             Reason::OutsideProject => {
                 ("is outside the project", "keep the files in the project, or both in one Git repository")

@@ -4,12 +4,15 @@ use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 use crate::refusal::{Reason, Refusal};
+use crate::untracked::is_untracked_link;
 use crate::{Files, Scope};
 
 /// The most symbolic links in one path, as on Linux.
 const MAX_LINKS: usize = 40;
-const GIT: &str = ".git";
+pub(crate) const GIT: &str = ".git";
 const MANIFEST: &str = "topology.yaml";
+/// The directories of a project that hold no sources, and that the user may link to another disk.
+pub(crate) const DATA_DIRECTORIES: [&str; 2] = ["target", ".topology"];
 
 impl Files<'_> {
     /// Where a path leads. It need not exist. Use this to check a path before another program gets it.
@@ -30,8 +33,8 @@ impl Files<'_> {
         // Most paths stay below the project directory, and need no search for the repository.
         let top = if resolved.starts_with(&project) { None } else { boundary(&project, Some(&project)) };
         match violation(&resolved, top.unwrap_or(&project)) {
-            Some(reason) => Err(Refusal::of_path(path, reason).into()),
-            None => Ok(resolved),
+            Some(reason) if !is_in_linked_data(&resolved, &project) => Err(Refusal::of_path(path, reason).into()),
+            _ => Ok(resolved),
         }
     }
 
@@ -84,7 +87,8 @@ impl Walk<'_> {
         let target = self.along(directory.to_owned(), &written)?;
         let is_missing = matches!(target.try_exists(), Ok(false));
         match top.map(|top| violation(&target, top)) {
-            // This comes first, so that the error does not reveal which files exist outside.
+            Some(Some(_)) if !self.is_source(&link) && is_untracked_link(&link) => Ok(target),
+            // This precedes the next arm, so that the error does not reveal which files exist outside.
             Some(Some(reason)) => Err(refuse(reason)),
             Some(None) if is_missing => Err(refuse(Reason::Dangling)),
             // Only the kernel can follow a link such as `/dev/stdout` to a pipe.
@@ -92,6 +96,18 @@ impl Walk<'_> {
             _ => Ok(target),
         }
     }
+
+    /// Whether a link is among the sources of the project.
+    fn is_source(&self, link: &Path) -> bool {
+        let inside = self.project.and_then(|project| link.strip_prefix(project).ok());
+        inside.is_some_and(|inside| DATA_DIRECTORIES.iter().all(|name| inside != Path::new(name)))
+    }
+}
+
+/// Whether a resolved path is in a data directory of the project that the user has linked elsewhere.
+fn is_in_linked_data(resolved: &Path, project: &Path) -> bool {
+    let mut links = DATA_DIRECTORIES.iter().map(|name| project.join(name));
+    links.any(|link| is_untracked_link(&link) && Files::NAMED.resolve(&link).is_ok_and(|to| resolved.starts_with(to)))
 }
 
 /// The directory that the links in `directory` must not leave: its Git working tree, or else its project.

@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use tempfile::TempDir;
 
@@ -17,6 +18,21 @@ fn checkout() -> (TempDir, PathBuf) {
         fs::write(path, file).unwrap();
     }
     let project = home.path().join("repository/shop");
+    (home, project)
+}
+
+fn git(directory: &Path, words: &[&str]) {
+    let output = Command::new("git").current_dir(directory).args(words).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+/// The same checkout, in which Git tracks `shared/file`.
+fn tracked_checkout() -> (TempDir, PathBuf) {
+    let (home, project) = checkout();
+    let repository = home.path().join("repository");
+    fs::remove_dir_all(repository.join(".git")).unwrap();
+    git(&repository, &["init"]);
+    git(&repository, &["add", "shared/file"]);
     (home, project)
 }
 
@@ -140,4 +156,39 @@ fn a_linked_directory_of_the_tool_must_be_its_own() {
     }
     refusal(files.check_owned("to-shared", "lock"));
     refusal(files.check_owned("to-project", "own"));
+}
+
+#[test]
+fn an_untracked_link_may_lead_a_data_directory_or_a_named_path_outside() {
+    let (home, project) = tracked_checkout();
+    git(&project, &["add", "own"]);
+    fs::write(home.path().join("beside"), "").unwrap();
+    for name in [".topology", "target", "schemas"] {
+        symlink("../../outside", project.join(name)).unwrap();
+    }
+    let files = Files::of(&project);
+    files.create_directory(".topology/local/logs").unwrap();
+    files.check_tree(".topology").unwrap();
+    files.remove_tree(".topology/local").unwrap();
+    assert_eq!(files.read_text("target/secret").unwrap(), "outside/secret");
+    assert_eq!(Files::NAMED.read_text(project.join("schemas/secret")).unwrap(), "outside/secret");
+
+    symlink("target/secret", project.join("through")).unwrap();
+    for path in ["schemas/secret", "target/../beside", "through"] {
+        refusal(files.read(path));
+    }
+}
+
+#[test]
+fn a_data_directory_stays_inside_if_its_link_can_come_from_a_branch() {
+    // An untracked project may be an unpacked archive.
+    for tracked in [["own", ".topology"], ["../shared", "../shared"]] {
+        let (_home, project) = tracked_checkout();
+        symlink("../../outside", project.join(".topology")).unwrap();
+        git(&project, &["add", "--force", tracked[0], tracked[1]]);
+        for files in [Files::of(&project), Files::NAMED] {
+            let message = refusal(files.read(project.join(".topology/secret")));
+            assert!(message.contains("have Git track the project but not the link"), "{message}");
+        }
+    }
 }

@@ -1,0 +1,56 @@
+//! Asks Git whether the user has created a symbolic link: every link of a checkout is in the index.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::process::Command;
+use std::sync::{Mutex, PoisonError};
+
+use crate::resolve::GIT;
+
+/// The device, inode and change time of a link. Paths cannot be compared, because the file system may ignore case.
+type LinkId = (u64, u64, i64, i64);
+
+/// Whether a path is a link to a directory that Git does not track, beside files that it does. If Git cannot tell, it is not.
+pub(crate) fn is_untracked_link(path: &Path) -> bool {
+    // `up` resolves paths all the time. A checkout that replaces the link changes its id.
+    static UNTRACKED: Mutex<BTreeSet<LinkId>> = Mutex::new(BTreeSet::new());
+    let Some(id) = link_id(path).filter(|_| path.is_dir()) else { return false };
+    let mut known = UNTRACKED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !known.contains(&id) && is_missing_from_index(path, id) == Some(true) {
+        known.insert(id);
+    }
+    known.contains(&id)
+}
+
+fn link_id(path: &Path) -> Option<LinkId> {
+    let link = path.symlink_metadata().ok().filter(std::fs::Metadata::is_symlink)?;
+    Some((link.dev(), link.ino(), link.ctime(), link.ctime_nsec()))
+}
+
+fn is_missing_from_index(link: &Path, id: LinkId) -> Option<bool> {
+    let directory = link.parent()?;
+    // Git runs at the top, because a subdirectory can pose as a bare repository with an index of its own.
+    let top = directory.ancestors().find(|above| above.join(GIT).symlink_metadata().is_ok())?;
+    let mut git = Command::new("git");
+    git.current_dir(top).args(["-c", "core.fsmonitor=", "ls-files", "--stage", "-z"]);
+    // In a hook, these may locate another repository.
+    for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
+        git.env_remove(name);
+    }
+    let index = git.output().ok().filter(|output| output.status.success())?.stdout;
+    // An archive that was unpacked inside a repository has no tracked files, and its links are not the user's.
+    let mut has_tracked_files = false;
+    for entry in index.split(|byte| *byte == 0) {
+        // The mode, the object and the stage, then a tab and the path.
+        let Some(tab) = entry.iter().position(|byte| *byte == b'\t') else { continue };
+        let path = top.join(OsStr::from_bytes(&entry[tab + 1..]));
+        if entry.starts_with(b"120000") && link_id(&path) == Some(id) {
+            return Some(false);
+        }
+        has_tracked_files |= path.parent().is_some_and(|parent| parent.starts_with(directory));
+    }
+    Some(has_tracked_files)
+}
