@@ -10,6 +10,7 @@ use tokio::net::UnixStream;
 use super::{Answer, Request, socket};
 use crate::Error;
 use crate::folder::Project;
+use crate::proc::identity::boot_id;
 use crate::state::State;
 use crate::status::Status;
 use crate::supervisor::{Action, Changes, Event, Others, ProcessSpec, Urgency};
@@ -33,7 +34,8 @@ pub struct Client {
 /// [`Run::begin`](crate::run::Run::begin) then says that the project is locked.
 pub async fn connect(project: &Project) -> Result<Option<Client>, Error> {
     let state = match State::load(project) {
-        Ok(Some(state)) if state.supervisor.is_alive() => state,
+        // A file from a checkout can name any socket and a process that is alive, but it cannot know this boot.
+        Ok(Some(state)) if state.supervisor.is_alive() && state.boot == boot_id()? => state,
         // The file is lost, or it is not that of the supervisor that may run.
         Ok(_) | Err(Error::Corrupt { .. }) => return connect_without_state(project).await,
         Err(error) => return Err(error),
@@ -46,6 +48,10 @@ pub async fn connect(project: &Project) -> Result<Option<Client>, Error> {
 /// Asks at the usual place for the state. A supervisor of this user that answers has it, whatever is on disk.
 async fn connect_without_state(project: &Project) -> Result<Option<Client>, Error> {
     let socket = socket::path(project);
+    // A supervisor creates no link. One from a checkout can lead to the supervisor of another project.
+    if socket.is_symlink() {
+        return Ok(None);
+    }
     let Some(stream) = open(&socket).await? else { return Ok(None) };
     // In a folder that everyone may write to, anyone may listen.
     if !stream.peer_cred().is_ok_and(|peer| peer.uid() == rustix::process::geteuid().as_raw()) {
@@ -238,5 +244,23 @@ mod tests {
             processes: [record("broker", Kind::Broker), record("service", Kind::Service)].into(),
         };
         assert_eq!(longest_stop(&state), Kind::Broker.grace() + Kind::Service.grace() + MARGIN);
+    }
+
+    #[tokio::test]
+    async fn files_from_a_checkout_lead_to_no_other_socket() {
+        let home = tempfile::tempdir().unwrap();
+        let (project, other) = (Project::new(home.path().join("shop")), home.path().join("other.sock"));
+        let listener = std::os::unix::net::UnixListener::bind(&other).unwrap();
+        listener.set_nonblocking(true).unwrap();
+        project.create().unwrap();
+        std::os::unix::fs::symlink(&other, project.root().join("control.sock")).unwrap();
+        let state = serde_json::json!({
+            "run": "0", "boot": "other", "supervisor": Identity::of(std::process::id()), "environment": "local",
+            "started_at": 0, "socket": other, "endpoints": {}, "processes": {},
+        });
+        std::fs::write(project.state_file(), state.to_string()).unwrap();
+        assert!(State::load(&project).unwrap().is_some());
+        assert!(connect(&project).await.unwrap().is_none());
+        assert_eq!(listener.accept().unwrap_err().kind(), io::ErrorKind::WouldBlock);
     }
 }
