@@ -131,13 +131,13 @@ pub(crate) fn environment<'a>(topology: &'a Topology, global: &Global) -> Result
     })
 }
 
-/// Reads a file, or stdin without one. With what to call it in a sentence.
+/// Reads a file of any length, or stdin without one. With what to call it in a sentence.
 pub(crate) fn read_input(file: Option<&Path>) -> Result<(String, Vec<u8>), Failure> {
     let name = file.map_or_else(|| "stdin".to_owned(), |file| format!("`{}`", file.display()));
     let mut bytes = Vec::new();
     let read = match file {
-        Some(file) => read_file(file).map(|read| bytes = read),
-        None => io::stdin().read_to_end(&mut bytes).map(drop),
+        Some(file) => worktree::Files::NAMED.open_regular(file).and_then(|mut file| file.read_to_end(&mut bytes)),
+        None => io::stdin().read_to_end(&mut bytes),
     };
     read.map_err(|error| Failure::usage(format!("{name} could not be read")).because(&error))?;
     Ok((name, without_byte_order_mark(bytes)))
@@ -161,4 +161,16 @@ fn find_upwards() -> Result<PathBuf, Failure> {
     };
     // A path as short as the user would write it: findings show it.
     Ok(if found.parent() == Some(&start) { PathBuf::from(MANIFEST) } else { found })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_input_file_is_not_cut_at_the_size_limit_of_a_manifest() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(65 << 20).unwrap();
+        assert_eq!(read_input(Some(file.path())).unwrap().1.len(), 65 << 20);
+    }
 }

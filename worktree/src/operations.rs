@@ -24,16 +24,21 @@ pub struct Entry {
 }
 
 impl Files<'_> {
-    /// Reads a regular file, up to one byte more than 64 MiB. A pipe would block, and a device would never end.
+    /// Reads a regular file, up to one byte more than 64 MiB.
     pub fn read(self, path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.open_regular(path)?.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
+
+    /// Opens a regular file for reading. A pipe would block, and a device would never end.
+    pub fn open_regular(self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = self.resolve(path)?;
         // Before it is opened: opening a pipe waits for its writer.
         if !fs::metadata(&path)?.is_file() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
         }
-        let mut bytes = Vec::new();
-        File::open(path)?.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
-        Ok(bytes)
+        File::open(path)
     }
 
     /// Reads a regular file in UTF-8, like [`read`](Self::read).
