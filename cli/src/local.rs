@@ -7,13 +7,14 @@
 //! * [`services`]: the built services as process specifications.
 //! * [`commands`]: the programs and variables of services with `command`; `schemas`: a digest of their schemas.
 //! * [`stand_ins`]: local substitutes for external topics.
-//! * [`lines`]: what the processes write, on this terminal.
+//! * [`lines`]: what the processes write, on this terminal; `repeats`: without the repetitions of a crash loop.
 //! * [`running`]: what another `up` of this project runs now; [`names`]: selecting its processes by name.
 
 pub(crate) mod cluster;
 pub(crate) mod commands;
 pub(crate) mod console;
 pub(crate) mod lines;
+mod repeats;
 pub(crate) mod embedded;
 pub(crate) mod names;
 pub(crate) mod plan;

@@ -1,5 +1,6 @@
 //! What `up` checks before it builds, and how it treats services with `command`.
 
+use topology_tests::up::Up;
 use topology_tests::{binary, project};
 
 use crate::folder::{folder, write};
@@ -62,4 +63,16 @@ fn the_error_of_a_crash_loop_is_shown_once() {
     binary::run(folder.path(), &["down"]).expect_code(0);
     let said = up.expect_code(3).stderr;
     assert_eq!(said.matches("no such table").count(), 1, "{said}");
+}
+
+#[test]
+fn the_foreground_shows_the_error_of_a_crash_loop_once() {
+    let reader = "{ topics: [notes], command: [sh, fail.sh], ready: /ready }";
+    let manifest = format!("{HEAD}topics: {{ notes: {{ value: string }} }}\nconsumers: {{ reader: {reader} }}\n");
+    let folder = folder(&[("topology.yaml", &manifest), ("fail.sh", "echo $$ no such table; exit 1\n")]);
+    let mut up = Up::start(folder.path(), &[]);
+    up.wait_for("reader is in a crash loop", 0, 120);
+    up.wait_for("not every service is ready", 0, 120);
+    up.end_well();
+    assert_eq!(up.text().matches("no such table").count(), 1, "{}", up.text());
 }

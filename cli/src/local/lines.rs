@@ -1,10 +1,12 @@
 //! What the processes write, on this terminal: one line each, with the process's name in its colour before it.
 
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use launch::state::Phase;
 use launch::supervisor::{Event, Events};
 
+use super::repeats::RepeatFilter;
 use crate::terminal::{Terminal, Verbosity};
 
 /// Colours that are legible on light and on dark grounds.
@@ -31,14 +33,34 @@ impl Lines {
     /// Shows what happens until the supervisor is gone.
     pub(crate) async fn follow(self, mut events: Events) {
         let mut waiting: Vec<String> = Vec::new();
-        while let Some(event) = events.next().await {
+        let mut filters: BTreeMap<String, RepeatFilter> =
+            self.shown.iter().map(|name| (name.clone(), RepeatFilter::default())).collect();
+        let mut ticks = tokio::time::interval(Duration::from_secs(1));
+        loop {
+            let event = tokio::select! {
+                event = events.next() => event,
+                _ = ticks.tick() => {
+                    for (name, filter) in &mut filters {
+                        self.lines(name, &filter.overdue(Instant::now()));
+                    }
+                    continue;
+                }
+            };
+            let Some(event) = event else { return };
             match event {
                 Event::Log { name, line, .. } => {
-                    if self.terminal.verbosity == Verbosity::Verbose || self.shown.contains(&name) {
+                    if self.terminal.verbosity == Verbosity::Verbose {
                         self.line(&name, &line);
+                    } else if let Some(filter) = filters.get_mut(&name) {
+                        self.lines(&name, &filter.push(line, Instant::now()));
                     }
                 }
-                Event::State { name, old, new, detail, .. } => self.state(&name, old, new, detail.as_deref()),
+                Event::State { name, old, new, detail, .. } => {
+                    if let Some(filter) = filters.get_mut(&name).filter(|_| old != new) {
+                        self.end_attempt(&name, new, filter);
+                    }
+                    self.state(&name, old, new, detail.as_deref());
+                }
                 // Told every second; worth a line only when it changes.
                 Event::WaitingFor { names } if names != waiting => {
                     self.terminal.step("Waiting for", &names.join(", "));
@@ -58,6 +80,22 @@ impl Lines {
             self.terminal.report(&format!("{}{name:<width$}\x1b[0m | {line}", COLORS[sum % COLORS.len()]));
         } else {
             self.terminal.report(&format!("{name:<width$} | {line}"));
+        }
+    }
+
+    fn lines(&self, name: &str, lines: &[String]) {
+        for line in lines {
+            self.line(name, line);
+        }
+    }
+
+    /// Shows or omits the withheld lines of a process if its new phase ends an attempt.
+    fn end_attempt(&self, name: &str, new: Phase, filter: &mut RepeatFilter) {
+        if matches!(new, Phase::Waiting | Phase::CrashLooping) && filter.crash() {
+            self.line(name, "(the output of the previous attempt is repeated)");
+        }
+        if new == Phase::Stopping || new.is_over() {
+            self.lines(name, &std::mem::take(filter).release());
         }
     }
 

@@ -97,11 +97,18 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     let services_began = Instant::now();
     let specs = job.services(&built, &infrastructure, &ports)?;
     let changes = supervisor.reconcile(specs.clone(), Others::Keep).await.map_err(cannot)?;
-    let readiness = if job.is_detached {
+    let mut readiness = if job.is_detached {
         supervisor.wait_stable(&changes.started, &changes, job.ready_timeout).await
     } else {
         supervisor.wait_ready(&changes.started, job.ready_timeout).await
     };
+    if let Err(launch::Error::NotReady { processes }) = &mut readiness {
+        // In the foreground, the lines of services have been shown.
+        let is_shown = |name: &str| !job.is_detached && job.instances.iter().any(|instance| instance.name == name);
+        for process in processes.iter_mut().filter(|process| is_shown(&process.name)) {
+            process.lines.clear();
+        }
+    }
     match &readiness {
         Ok(()) if specs.is_empty() => {
             terminal.step("Services", "none: there is nothing to launch");
