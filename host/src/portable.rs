@@ -20,8 +20,16 @@ pub(crate) struct Portable;
 
 impl Host for Portable {
     fn boot_id(&self) -> io::Result<String> {
+        // `up --detach` needs it for every poll of its supervisor.
+        static KNOWN: std::sync::OnceLock<String> = std::sync::OnceLock::new();
+        if let Some(id) = KNOWN.get() {
+            return Ok(id.clone());
+        }
         let id = output("sysctl", &["-n", BOOT_ID])?.trim().to_owned();
-        if id.is_empty() { Err(io::Error::other(format!("`sysctl -n {BOOT_ID}` printed nothing"))) } else { Ok(id) }
+        if id.is_empty() {
+            return Err(io::Error::other(format!("`sysctl -n {BOOT_ID}` printed nothing")));
+        }
+        Ok(KNOWN.get_or_init(|| id).clone())
     }
 
     fn pid_namespace(&self) -> Option<String> {
