@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use codegen::{File, Ownership};
+use codegen::{File, Ownership, lock};
 use worktree::{Entry, Files, Refusal};
 
 use crate::failure::Failure;
@@ -20,6 +20,8 @@ pub(crate) struct Written {
     pub(crate) created: Vec<String>,
     pub(crate) updated: Vec<String>,
     pub(crate) removed: Vec<String>,
+    /// Files and links in `generated/` that the generator did not write, and so did not remove.
+    pub(crate) foreign: Vec<String>,
     /// Folders of services that have another name now, with the old path first.
     pub(crate) moved: Vec<(String, String)>,
     pub(crate) unchanged: usize,
@@ -27,12 +29,8 @@ pub(crate) struct Written {
 
 /// Fails if a symbolic link is in the way of writing `files`, or of removing what is left over in `generated/`.
 pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
-    check_generated(root)?;
+    Files::of(root).check_owned(GENERATED, LOCK).map_err(|error| refused(&error))?;
     check_paths(Files::of(root), files.iter().map(|file| &file.path))
-}
-
-fn check_generated(root: &Path) -> Result<(), Failure> {
-    Files::of(root).check_owned(GENERATED, LOCK).map_err(|error| refused(&error))
 }
 
 /// Fails if a symbolic link is in the way of one of these paths. Call it before the first of them is written.
@@ -50,15 +48,27 @@ fn refused(error: &io::Error) -> Failure {
 }
 
 /// Makes the project's folder hold `files`, and adds to what was `written`. A file is replaced whole or not at all.
-pub(crate) fn write(root: &Path, files: &[File], written: Written) -> Result<Written, Failure> {
-    check_generated(root)?;
-    let mut written = add(root, files, written)?;
+///
+/// Call [`check()`] first.
+pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result<Written, Failure> {
+    let old_lock = Files::of(root).read_text(lock::PATH).unwrap_or_default();
     let kept: BTreeSet<&str> = files.iter().map(|file| file.path.as_str()).collect();
+    // Removal precedes the new lock, so that the run after an interrupted one still recognises these files.
     for path in generated_files(root, files)?.into_iter().filter(|path| !kept.contains(path.as_str())) {
-        remove(root, &path, GENERATED)?;
-        written.removed.push(path);
+        if is_own(root, &path, &old_lock) {
+            remove(root, &path, GENERATED)?;
+            written.removed.push(path);
+        } else {
+            written.foreign.push(path);
+        }
     }
-    Ok(written)
+    add(root, files, written)
+}
+
+/// Whether the content of a file shows that the generator wrote it. Its place does not: a branch can link `generated/` to any directory.
+fn is_own(root: &Path, path: &str, old_lock: &str) -> bool {
+    !root.join(path).is_symlink()
+        && Files::of(root).read_text(path).is_ok_and(|text| lock::is_generated(old_lock, path, &text))
 }
 
 /// Like [`write()`], but removes nothing.

@@ -28,6 +28,14 @@ pub(crate) fn report(written: &Written, terminal: Terminal) {
             terminal.say(&format!("{verb:>12} {path}"));
         }
     }
+    if let [first, others @ ..] = written.foreign.as_slice() {
+        let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        terminal.say(&format!(
+            "warning: kept `{}`{more} in generated/, which `topology` did not write; cargo may compile such files, so move \
+             or delete them; `topology generate --check` lists them",
+            first.escape_debug()
+        ));
+    }
     let changed = written.created.len() + written.updated.len() + written.removed.len() + written.moved.len();
     terminal.step("Generated", &format!("{changed} files changed, {} unchanged", written.unchanged));
 }

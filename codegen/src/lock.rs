@@ -12,6 +12,7 @@ use sha2::{Digest, Sha256};
 use topology::Topology;
 
 use crate::file::File;
+use crate::render::HEADER;
 
 /// The path of the lock.
 pub const PATH: &str = "generated/topology.lock";
@@ -36,6 +37,17 @@ pub fn scaffolds(lock: &str) -> BTreeMap<String, String> {
     let lock: serde_json::Value = serde_json::from_str(lock).unwrap_or_default();
     let hashes = lock["scaffolds"].as_object().into_iter().flatten();
     hashes.filter_map(|(path, hash)| Some((path.clone(), hash.as_str()?.to_owned()))).collect()
+}
+
+/// Whether the generator wrote a file: it begins with the header, `lock` lists it with its hash, or it is the lock.
+///
+/// The lock is searched as text, because a merge may have left conflict markers in it.
+pub fn is_generated(lock: &str, path: &str, text: &str) -> bool {
+    let is_listed = |text: &str| lock.contains(&format!("\"{path}\": \"{}\"", sha256(text)));
+    text.lines().next().is_some_and(|line| line.ends_with(HEADER))
+        || is_listed(text)
+        || is_listed(&text.replace("\r\n", "\n"))
+        || (path == PATH && text.contains("\"generator\": "))
 }
 
 /// Whether a lock is from a release whose services record no identity with their state.

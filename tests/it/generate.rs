@@ -22,7 +22,8 @@ fn check_shows_what_differs_and_writes_nothing() {
     let shop = project::shop("it-check");
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
     edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 1.0");
-    fs::write(shop.join("generated/left_over.rs"), "").expect("the folder is writable");
+    fs::copy(shop.join("generated/revenue/src/flow.rs"), shop.join("generated/left_over.rs"))
+        .expect("the folder is writable");
     let outcome = binary::run(&shop, &["generate", "--check"]).expect_code(1);
     for expected in ["generated/revenue/src/flow.rs", "amount > 1.0", "generated/left_over.rs"] {
         assert!(outcome.stdout.contains(expected), "{expected}: {}", outcome.transcript());

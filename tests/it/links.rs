@@ -158,6 +158,27 @@ fn generate_deletes_nothing_in_a_directory_that_is_not_its_own() {
 }
 
 #[test]
+fn generate_deletes_only_the_files_that_it_wrote() {
+    let checkout = Checkout::new();
+    let notes = checkout.project.join("notes");
+    checkout.run("generate").expect_code(0);
+    fs::rename(checkout.project.join("generated"), &notes).expect("the project is writable");
+    checkout.link("generated", "repository/shop/notes");
+    write(&notes, "untracked.txt", "mine");
+    write(&notes, "codec/src/lib.rs", "// edited");
+    let lock = fs::read_to_string(notes.join("topology.lock")).expect("it is there");
+    write(&notes, "topology.lock", &format!("<<<<<<< HEAD\n{lock}"));
+
+    // The vendored runtime has no header, so only the lock shows who wrote it.
+    write(&checkout.project, "topology.yaml", &format!("{MANIFEST}runtime: {{ path: ../.. }}\n"));
+    let said = checkout.run("generate").expect_code(0).stderr;
+    assert!(said.contains("kept `generated/codec/src/lib.rs` and 1 more"), "{said}");
+    assert!(notes.join("untracked.txt").exists() && !notes.join("runtime").exists());
+    let listed = checkout.run("generate --check").expect_code(1).stdout;
+    assert_eq!(listed, "extra: generated/codec/src/lib.rs\nextra: generated/untracked.txt\n");
+}
+
+#[test]
 fn a_state_file_from_a_checkout_names_nothing_to_delete() {
     for environment in ["local", "../../../outside"] {
         let checkout = Checkout::new();
@@ -194,6 +215,8 @@ fn links_inside_the_repository_work() {
     checkout.run("generate").expect_code(0);
     checkout.link("generated/web", "repository/build/web");
     checkout.link("generated/left-over", "outside");
+    checkout.run("generate").expect_code(0);
+    fs::remove_file(checkout.project.join("generated/left-over")).expect("the link is kept");
     for command in ["generate", "generate --check", "down --purge", "down"] {
         checkout.run(command).expect_code(0);
     }

@@ -1,5 +1,6 @@
 //! `generate`: writes the generated crates, or checks that they are up to date.
 
+use codegen::compare::DifferenceKind;
 use topology::Topology;
 use worktree::Files;
 
@@ -42,6 +43,10 @@ fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<E
         terminal.say(&format!("{} generated files are up to date", listed.len()));
         return Ok(ExitStatus::Clean);
     }
-    Err(Failure::findings(format!("{} generated files do not match the manifest", differences.len()))
-        .help("run `topology generate` and commit the result"))
+    let help = if differences.iter().any(|difference| difference.kind == DifferenceKind::Extra) {
+        "run `topology generate`, move or delete the extra files that it keeps, and commit the result"
+    } else {
+        "run `topology generate` and commit the result"
+    };
+    Err(Failure::findings(format!("{} generated files do not match the manifest", differences.len())).help(help))
 }
