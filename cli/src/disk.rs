@@ -27,10 +27,24 @@ pub(crate) struct Written {
     pub(crate) unchanged: usize,
 }
 
-/// Fails if a symbolic link is in the way of writing `files`, or of removing what is left over in `generated/`.
+/// Fails if a symbolic link is in the way of writing `files`, or leads one of them onto a file of the user.
 pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
     Files::of(root).check_owned(GENERATED, LOCK).map_err(|error| refused(&error))?;
-    check_paths(Files::of(root), files.iter().map(|file| &file.path))
+    check_paths(Files::of(root), files.iter().map(|file| &file.path))?;
+    let old_lock = Files::of(root).read_text(lock::PATH).unwrap_or_default();
+    for File { path, text, .. } in files.iter().filter(|file| file.ownership == Ownership::Generated) {
+        let mut directories = Path::new(path).ancestors().skip(1);
+        let Some(link) = directories.find(|directory| root.join(directory).is_symlink()) else { continue };
+        if read(&root.join(path))?.is_some_and(|old| old != *text && !lock::is_generated(&old_lock, path, &old)) {
+            let message = format!(
+                "`{}` is a symbolic link to files that `topology` did not write, and `{path}` would be overwritten; nothing \
+                 was changed",
+                link.display()
+            );
+            return Err(Failure::findings(message).help("remove the link, or delete that file"));
+        }
+    }
+    Ok(())
 }
 
 /// Fails if a symbolic link is in the way of one of these paths. Call it before the first of them is written.

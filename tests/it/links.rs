@@ -158,6 +158,16 @@ fn generate_deletes_nothing_in_a_directory_that_is_not_its_own() {
 }
 
 #[test]
+fn generate_overwrites_no_file_of_the_user_through_a_link() {
+    let checkout = Checkout::new();
+    write(&checkout.project, "tool/src/lib.rs", "// mine");
+    checkout.link("generated/web", "repository/shop/tool");
+    let before = contents(checkout.home.path());
+    checkout.refuses("generate", "`generated/web/src/lib.rs` would be overwritten");
+    assert_eq!(contents(checkout.home.path()), before);
+}
+
+#[test]
 fn generate_deletes_only_the_files_that_it_wrote() {
     let checkout = Checkout::new();
     let notes = checkout.project.join("notes");
