@@ -88,6 +88,9 @@ fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>,
     for entry in Files::of(root).list(SERVICES).unwrap_or_default() {
         let folder = format!("{SERVICES}/{}", entry.name.to_string_lossy());
         disk::check_paths(Files::of(root), [format!("{folder}/Cargo.toml")])?;
+        if !root.join(&folder).is_dir() {
+            continue;
+        }
         let Some(package) = disk::read(&root.join(&folder).join("Cargo.toml"))? else { continue };
         if let Some(names) = PackageNames::read(&package, is_gone).filter(|_| !excluded.contains(&folder)) {
             found.insert(folder.clone(), Left { folder, names });

@@ -47,6 +47,13 @@ fn a_handler_that_a_person_wrote_is_never_touched() {
 }
 
 #[test]
+fn a_file_beside_the_services_is_not_taken_for_a_package() {
+    let shop = project::shop("it-stray-file");
+    fs::write(shop.join("services/README.md"), "").expect("the folder is writable");
+    binary::run(&shop, &["generate"]).expect_code(0);
+}
+
+#[test]
 fn a_manifest_with_errors_generates_nothing() {
     let shop = project::shop("it-errors");
     let before = fs::read_to_string(shop.join("generated/topology.lock")).expect("the lock is there");
