@@ -63,6 +63,7 @@ pub mod supervisor;
 
 pub use error::Error;
 pub use supervisor::{Kind, ProcessSpec};
+pub use worktree::Refusal;
 
 /// Receives progress lines, one sentence each, while something long runs.
 pub type Progress<'a> = &'a (dyn Fn(&str) + Send + Sync);

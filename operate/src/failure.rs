@@ -65,9 +65,14 @@ impl Failure {
     }
 
     /// Appends an error and its chain of sources to the causes.
+    ///
+    /// A path that is refused for leaving its repository is a fault of the project, whichever operation used it.
     pub fn because(mut self, error: &(dyn Error + 'static)) -> Self {
         let mut next = Some(error);
         while let Some(error) = next {
+            if error.downcast_ref::<std::io::Error>().is_some_and(launch::Refusal::is) {
+                self.kind = FailureKind::Findings;
+            }
             let text = error.to_string();
             if self.causes.last() != Some(&text) {
                 self.causes.push(text);

@@ -58,12 +58,12 @@ impl Checkout {
         binary::run_with(&self.project, &command.split(' ').collect::<Vec<_>>(), &[("CARGO", "false")])
     }
 
-    /// Checks that a command fails with this reason, and reveals nothing.
+    /// Checks that a command exits with 1 and this reason, and reveals nothing.
     #[track_caller]
     fn refuses(&self, command: &str, reason: &str) {
         let outcome = self.run(command);
         let said = outcome.transcript().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(outcome.code != 0 && said.contains(reason) && !said.contains(MARKER), "{command}: {said}");
+        assert!(outcome.code == 1 && said.contains(reason) && !said.contains(MARKER), "{command}: {said}");
     }
 }
 
@@ -104,6 +104,7 @@ fn a_link_to_the_outside_is_refused_before_anything_changes() {
         (".topology/local/logs/web.log", "outside/secret", "logs web"),
         ("deploy", "outside", "export grafana deploy"),
         ("deploy/alerts.yaml", "outside/secret", "export grafana deploy"),
+        ("compose.yaml", "outside/secret", "export compose -o ."),
         ("prices.yaml", "outside/secret", "cost --prices prices.yaml"),
         ("plan.json", "outside/secret", "apply plan.json"),
         ("other.avsc", "outside/secret", "schema fmt other.avsc"),
