@@ -23,6 +23,8 @@ fn a_record_without_its_key_is_refused_or_else_listed_as_unreadable() {
     let said = site.feed(&["topic", "produce", "logs", "--records"], two).expect_code(1).stderr;
     assert!(said.contains("line 2 of stdin"), "{said}");
     assert!(tailed(&site, "logs", "").is_empty());
+    let said = site.run(&["topic", "produce", "visits", "--key", "k", r#"{"page": "a"}"#]).expect_code(1).stderr;
+    assert!(said.contains("`visits` declares no key"), "{said}");
 
     site.run(&["topic", "produce", "logs", "--allow-null-key", "keyless"]).expect_code(0);
     for topic in ["notes", "orders"] {

@@ -64,9 +64,14 @@ struct PlaceFields {
 }
 
 impl<'a> TopicProducer<'a> {
-    /// Checks that the topic and the partition exist, and looks up the schemas.
+    /// Checks that the topic and the partition exist and that a key is allowed, and looks up the schemas.
     pub fn new(context: &'a ClusterContext, options: ProduceOptions<'a>) -> Result<Self, Failure> {
         context.select_partitions(options.topic, options.partition.as_slice())?;
+        let is_keyless = context.declared(options.topic).is_some_and(|topic| topic.key.value == Payload::Nothing);
+        if is_keyless && options.key.is_some_and(|key| key.trim() != "null") {
+            return Err(Failure::findings(format!("`{}` declares no key; nothing was written", options.topic))
+                .help("omit the key, or set `key` for the topic in the manifest"));
+        }
         let keys = Encoders::find(context, options.topic, Side::Key)?;
         Ok(Self { context, options, keys, values: Encoders::find(context, options.topic, Side::Value)? })
     }
