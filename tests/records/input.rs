@@ -49,6 +49,10 @@ fn an_array_or_values_over_several_lines_are_records() {
     {
         produce(&["visits"], &input).expect_code(0);
     }
+    for input in ["[]\n", ""] {
+        let said = produce(&["visits"], input).expect_code(0).stderr;
+        assert!(said.contains("the input has no records"), "{said}");
+    }
     for (input, reason) in [
         ("[{\"page\": \"c\"}, {\"page\": 7}]", "element 2 of the array in line 1 of stdin"),
         ("[{\"page\": \"c\", \"seconds\": 123456789012345678901234567890}]", "would be rounded"),

@@ -29,6 +29,9 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
             rejected(args, *position)(error).help(format!("{remedy}; `--allow-null-key` writes it without one"))
         })?;
     }
+    if records.is_empty() {
+        terminal.say("warning: the input has no records; nothing was written");
+    }
     for warning in producer.warnings(&records) {
         terminal.say(&format!("warning: {warning}"));
     }
