@@ -283,6 +283,8 @@ fn the_imports_of_a_named_schema_stay_in_the_repository() {
     let checkout = Checkout::new();
     write(&checkout.project, "a.proto", "syntax = \"proto3\";\nimport \"../../outside/secret\";\n");
     checkout.refuses("schema canonical a.proto", "outside the repository");
+    write(&checkout.project, "topology.yaml", &MANIFEST.replace("schemas/order.avsc", "a.proto"));
+    checkout.refuses("lint", "is not a path inside the project");
 }
 
 #[test]

@@ -286,14 +286,18 @@ fn unused(name: &str, draft: &Draft<'_>, location: Location) -> Diagnostic {
 }
 
 fn not_found(file: &SchemaFile, import: &Import, location: Location) -> Diagnostic {
-    let message = format!("import `{}` is not found", Shortened(&import.name));
+    let name = Shortened(&import.name);
     let tried = candidates(&file.path, &import.name);
-    let finding = Diagnostic::error("schema::import-not-found", message).label(location, "no such file");
-    let finding = match tried.as_slice() {
-        [] => finding.note("The path is outside the project."),
-        tried => finding.note(format!("Searched: {}.", tried.join(", "))),
-    };
-    finding.help("create the file, or list its schema under `references`")
+    if tried.is_empty() {
+        return Diagnostic::error("schema::import-not-found", format!("import `{name}` is not a path inside the project"))
+            .label(location, "this path")
+            .note("A manifest must describe the same system on every machine, so its files must be in or below its directory.")
+            .help("copy the file into the project and import it by its relative path, with `/`");
+    }
+    Diagnostic::error("schema::import-not-found", format!("import `{name}` is not found"))
+        .label(location, "no such file")
+        .note(format!("Searched: {}.", tried.join(", ")))
+        .help("create the file, or list its schema under `references`")
 }
 
 fn unreadable(import: &Import, location: Location, why: &str) -> Diagnostic {
