@@ -36,7 +36,8 @@ debug = "line-tables-only"
 debug = false
 "#;
 
-pub(super) const GITIGNORE: &str = "/target/\n/.topology/\n";
+/// A pattern with a final `/` would not match a symbolic link to another disk.
+pub(super) const GITIGNORE: &str = "/target\n/.topology\n";
 
 /// The files that are written once.
 pub fn files(topology: &Topology) -> Vec<File> {
