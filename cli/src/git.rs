@@ -92,7 +92,21 @@ pub(crate) fn command(folder: &Path) -> Command {
             _ => command.env_remove(name),
         };
     }
+    if let Some(top) = shadowed_working_tree(folder) {
+        command.env("GIT_DIR", top.join(".git")).env("GIT_WORK_TREE", top);
+    }
     command
+}
+
+/// The working tree that contains a directory, if git could take a directory on the way up for a bare repository.
+///
+/// A branch can commit `HEAD`, `objects`, `refs` and a `config` there, and git would run the programs that this `config` names.
+fn shadowed_working_tree(folder: &Path) -> Option<PathBuf> {
+    let folder = folder.canonicalize().ok()?;
+    let top = working_tree(&folder)?;
+    let has_head = |directory: &Path| directory.join("HEAD").symlink_metadata().is_ok();
+    let is_shadowed = folder.ancestors().take_while(|directory| *directory != top.as_path()).any(has_head);
+    is_shadowed.then_some(top)
 }
 
 fn run(folder: &Path, arguments: &[&str]) -> Result<Output, Failure> {

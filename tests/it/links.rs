@@ -253,6 +253,19 @@ fn the_user_can_link_the_data_directories_to_another_disk() {
 }
 
 #[test]
+fn git_takes_no_committed_files_for_a_repository() {
+    let checkout = Checkout::new();
+    let repository = checkout.home.path().join("repository");
+    fs::remove_dir_all(repository.join(".git")).expect("it is there");
+    for (path, text) in [("HEAD", "ref: refs/heads/other\n"), ("objects/keep", ""), ("refs/keep", "")] {
+        write(&checkout.project, path, text);
+    }
+    committed(&repository);
+    let said = checkout.run("lint --against HEAD").expect_code(0).transcript();
+    assert!(!said.contains("the project is new"), "{said}");
+}
+
+#[test]
 fn a_path_that_the_user_names_may_be_outside() {
     let checkout = Checkout::new();
     checkout.run("export grafana ../../outside/deploy").expect_code(0);
