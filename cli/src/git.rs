@@ -82,7 +82,7 @@ pub(crate) fn working_tree(folder: &Path) -> Option<PathBuf> {
 /// Hooks inherit variables that locate their repository, and that are wrong in a subdirectory or a submodule. They are used only for
 /// a directory outside any working tree.
 pub(crate) fn command(folder: &Path) -> Command {
-    let mut command = Command::new("git");
+    let mut command = worktree::git_program();
     // Messages are matched nowhere, but they are shown: in one language.
     command.current_dir(folder).env("LC_ALL", "C").stdin(Stdio::null());
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {

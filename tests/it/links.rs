@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
@@ -253,15 +253,19 @@ fn the_user_can_link_the_data_directories_to_another_disk() {
 }
 
 #[test]
-fn git_takes_no_committed_files_for_a_repository() {
+fn git_takes_neither_its_repository_nor_its_program_from_a_checkout() {
     let checkout = Checkout::new();
     let repository = checkout.home.path().join("repository");
     fs::remove_dir_all(repository.join(".git")).expect("it is there");
     for (path, text) in [("HEAD", "ref: refs/heads/other\n"), ("objects/keep", ""), ("refs/keep", "")] {
         write(&checkout.project, path, text);
     }
+    write(&checkout.project, "git", "#!/bin/sh\nexit 1\n");
+    fs::set_permissions(checkout.project.join("git"), fs::Permissions::from_mode(0o755)).expect("it is there");
     committed(&repository);
-    let said = checkout.run("lint --against HEAD").expect_code(0).transcript();
+    let path = format!(".:{}", std::env::var("PATH").expect("it is set"));
+    let outcome = binary::run_with(&checkout.project, &["lint", "--against", "HEAD"], &[("PATH", &path)]);
+    let said = outcome.expect_code(0).transcript();
     assert!(!said.contains("the project is new"), "{said}");
 }
 

@@ -24,6 +24,7 @@ use std::path::Path;
 
 pub use operations::Entry;
 pub use refusal::Refusal;
+pub use untracked::git_program;
 
 /// Access to files, according to who chose their paths.
 #[derive(Clone, Copy, Debug)]

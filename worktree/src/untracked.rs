@@ -25,6 +25,18 @@ pub(crate) fn is_untracked_link(path: &Path) -> bool {
     known.contains(&id)
 }
 
+/// A command that starts `git`. Relative entries of `PATH` are dropped, because they would find programs in the checkout.
+pub fn git_program() -> Command {
+    let mut git = Command::new("git");
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    match std::env::join_paths(std::env::split_paths(&path).filter(|directory| directory.is_absolute())) {
+        Ok(path) if !path.is_empty() => git.env("PATH", path),
+        // An empty `PATH` means the current directory.
+        _ => git.env_remove("PATH"),
+    };
+    git
+}
+
 fn link_id(path: &Path) -> Option<LinkId> {
     let link = path.symlink_metadata().ok().filter(std::fs::Metadata::is_symlink)?;
     Some((link.dev(), link.ino(), link.ctime(), link.ctime_nsec()))
@@ -34,7 +46,7 @@ fn is_missing_from_index(link: &Path, id: LinkId) -> Option<bool> {
     let directory = link.parent()?;
     // Git runs at the top, because a subdirectory can pose as a bare repository with an index of its own.
     let top = directory.ancestors().find(|above| above.join(GIT).symlink_metadata().is_ok())?;
-    let mut git = Command::new("git");
+    let mut git = git_program();
     git.current_dir(top).args(["-c", "core.fsmonitor=", "ls-files", "--stage", "-z"]);
     // In a hook, these may locate another repository.
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
