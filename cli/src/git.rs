@@ -82,7 +82,7 @@ pub(crate) fn working_tree(folder: &Path) -> Option<PathBuf> {
 /// Hooks inherit variables that locate their repository, and that are wrong in a subdirectory or a submodule. They are used only for
 /// a directory outside any working tree.
 pub(crate) fn command(folder: &Path) -> Command {
-    let mut command = Command::new("git");
+    let mut command = worktree::git_program();
     // Messages are matched nowhere, but they are shown: in one language.
     command.current_dir(folder).env("LC_ALL", "C").stdin(Stdio::null());
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
@@ -92,7 +92,21 @@ pub(crate) fn command(folder: &Path) -> Command {
             _ => command.env_remove(name),
         };
     }
+    if let Some(top) = shadowed_working_tree(folder) {
+        command.env("GIT_DIR", top.join(".git")).env("GIT_WORK_TREE", top);
+    }
     command
+}
+
+/// The working tree that contains a directory, if git could take a directory on the way up for a bare repository.
+///
+/// A branch can commit `HEAD`, `objects`, `refs` and a `config` there, and git would run the programs that this `config` names.
+fn shadowed_working_tree(folder: &Path) -> Option<PathBuf> {
+    let folder = folder.canonicalize().ok()?;
+    let top = working_tree(&folder)?;
+    let has_head = |directory: &Path| directory.join("HEAD").symlink_metadata().is_ok();
+    let is_shadowed = folder.ancestors().take_while(|directory| *directory != top.as_path()).any(has_head);
+    is_shadowed.then_some(top)
 }
 
 fn run(folder: &Path, arguments: &[&str]) -> Result<Output, Failure> {

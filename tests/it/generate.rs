@@ -22,7 +22,8 @@ fn check_shows_what_differs_and_writes_nothing() {
     let shop = project::shop("it-check");
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
     edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 1.0");
-    fs::write(shop.join("generated/left_over.rs"), "").expect("the folder is writable");
+    fs::copy(shop.join("generated/revenue/src/flow.rs"), shop.join("generated/left_over.rs"))
+        .expect("the folder is writable");
     let outcome = binary::run(&shop, &["generate", "--check"]).expect_code(1);
     for expected in ["generated/revenue/src/flow.rs", "amount > 1.0", "generated/left_over.rs"] {
         assert!(outcome.stdout.contains(expected), "{expected}: {}", outcome.transcript());
@@ -43,6 +44,13 @@ fn a_handler_that_a_person_wrote_is_never_touched() {
     edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 1.0");
     binary::run(&shop, &["generate"]).expect_code(0);
     assert_eq!(fs::read_to_string(&handler).expect("the file stays"), "// mine\n");
+}
+
+#[test]
+fn a_file_beside_the_services_is_not_taken_for_a_package() {
+    let shop = project::shop("it-stray-file");
+    fs::write(shop.join("services/README.md"), "").expect("the folder is writable");
+    binary::run(&shop, &["generate"]).expect_code(0);
 }
 
 #[test]

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 
-use crate::folder::{folder, write};
+use crate::folder::{committed, folder, write};
 
 const MARKER: &str = "made-up-1234";
 const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}"#;
@@ -58,12 +58,12 @@ impl Checkout {
         binary::run_with(&self.project, &command.split(' ').collect::<Vec<_>>(), &[("CARGO", "false")])
     }
 
-    /// Checks that a command fails with this reason, and reveals nothing.
+    /// Checks that a command exits with 1 and this reason, and reveals nothing.
     #[track_caller]
     fn refuses(&self, command: &str, reason: &str) {
         let outcome = self.run(command);
         let said = outcome.transcript().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(outcome.code != 0 && said.contains(reason) && !said.contains(MARKER), "{command}: {said}");
+        assert!(outcome.code == 1 && said.contains(reason) && !said.contains(MARKER), "{command}: {said}");
     }
 }
 
@@ -104,6 +104,7 @@ fn a_link_to_the_outside_is_refused_before_anything_changes() {
         (".topology/local/logs/web.log", "outside/secret", "logs web"),
         ("deploy", "outside", "export grafana deploy"),
         ("deploy/alerts.yaml", "outside/secret", "export grafana deploy"),
+        ("compose.yaml", "outside/secret", "export compose -o ."),
         ("prices.yaml", "outside/secret", "cost --prices prices.yaml"),
         ("plan.json", "outside/secret", "apply plan.json"),
         ("other.avsc", "outside/secret", "schema fmt other.avsc"),
@@ -158,6 +159,37 @@ fn generate_deletes_nothing_in_a_directory_that_is_not_its_own() {
 }
 
 #[test]
+fn generate_overwrites_no_file_of_the_user_through_a_link() {
+    let checkout = Checkout::new();
+    write(&checkout.project, "tool/src/lib.rs", "// mine");
+    checkout.link("generated/web", "repository/shop/tool");
+    let before = contents(checkout.home.path());
+    checkout.refuses("generate", "`generated/web/src/lib.rs` would be overwritten");
+    assert_eq!(contents(checkout.home.path()), before);
+}
+
+#[test]
+fn generate_deletes_only_the_files_that_it_wrote() {
+    let checkout = Checkout::new();
+    let notes = checkout.project.join("notes");
+    checkout.run("generate").expect_code(0);
+    fs::rename(checkout.project.join("generated"), &notes).expect("the project is writable");
+    checkout.link("generated", "repository/shop/notes");
+    write(&notes, "untracked.txt", "mine");
+    write(&notes, "codec/src/lib.rs", "// edited");
+    let lock = fs::read_to_string(notes.join("topology.lock")).expect("it is there");
+    write(&notes, "topology.lock", &format!("<<<<<<< HEAD\n{lock}"));
+
+    // The vendored runtime has no header, so only the lock shows who wrote it.
+    write(&checkout.project, "topology.yaml", &format!("{MANIFEST}runtime: {{ path: ../.. }}\n"));
+    let said = checkout.run("generate").expect_code(0).stderr;
+    assert!(said.contains("kept `generated/codec/src/lib.rs` and 1 more"), "{said}");
+    assert!(notes.join("untracked.txt").exists() && !notes.join("runtime").exists());
+    let listed = checkout.run("generate --check").expect_code(1).stdout;
+    assert_eq!(listed, "extra: generated/codec/src/lib.rs\nextra: generated/untracked.txt\n");
+}
+
+#[test]
 fn a_state_file_from_a_checkout_names_nothing_to_delete() {
     for environment in ["local", "../../../outside"] {
         let checkout = Checkout::new();
@@ -194,10 +226,47 @@ fn links_inside_the_repository_work() {
     checkout.run("generate").expect_code(0);
     checkout.link("generated/web", "repository/build/web");
     checkout.link("generated/left-over", "outside");
+    checkout.run("generate").expect_code(0);
+    fs::remove_file(checkout.project.join("generated/left-over")).expect("the link is kept");
     for command in ["generate", "generate --check", "down --purge", "down"] {
         checkout.run(command).expect_code(0);
     }
     assert!(repository.join("build/web/Cargo.toml").is_file() && checkout.home.path().join("outside/secret").exists());
+}
+
+#[test]
+fn the_user_can_link_the_data_directories_to_another_disk() {
+    let checkout = Checkout::new();
+    let (repository, disk) = (checkout.home.path().join("repository"), checkout.home.path().join("disk"));
+    fs::remove_dir_all(repository.join(".git")).expect("it is there");
+    write(&checkout.project, "topology.yaml", &MANIFEST.replace("teams/*/", "**/"));
+    committed(&repository);
+    for file in ["target/debug/web.d", "state/lock", "state/local/logs/web.log"] {
+        write(&disk, file, "started\n");
+    }
+    checkout.link("target", "disk/target");
+    checkout.link(".topology", "disk/state");
+    checkout.run("lint").expect_code(0);
+    assert!(checkout.run("logs web").expect_code(0).stdout.contains("started"));
+    checkout.run("down --purge").expect_code(0);
+    assert!(!disk.join("state/local").exists() && checkout.project.join(".topology").is_symlink());
+}
+
+#[test]
+fn git_takes_neither_its_repository_nor_its_program_from_a_checkout() {
+    let checkout = Checkout::new();
+    let repository = checkout.home.path().join("repository");
+    fs::remove_dir_all(repository.join(".git")).expect("it is there");
+    for (path, text) in [("HEAD", "ref: refs/heads/other\n"), ("objects/keep", ""), ("refs/keep", "")] {
+        write(&checkout.project, path, text);
+    }
+    write(&checkout.project, "git", "#!/bin/sh\nexit 1\n");
+    fs::set_permissions(checkout.project.join("git"), fs::Permissions::from_mode(0o755)).expect("it is there");
+    committed(&repository);
+    let path = format!(".:{}", std::env::var("PATH").expect("it is set"));
+    let outcome = binary::run_with(&checkout.project, &["lint", "--against", "HEAD"], &[("PATH", &path)]);
+    let said = outcome.expect_code(0).transcript();
+    assert!(!said.contains("the project is new"), "{said}");
 }
 
 #[test]
@@ -231,6 +300,8 @@ fn the_imports_of_a_named_schema_stay_in_the_repository() {
     let checkout = Checkout::new();
     write(&checkout.project, "a.proto", "syntax = \"proto3\";\nimport \"../../outside/secret\";\n");
     checkout.refuses("schema canonical a.proto", "outside the repository");
+    write(&checkout.project, "topology.yaml", &MANIFEST.replace("schemas/order.avsc", "a.proto"));
+    checkout.refuses("lint", "is not a path inside the project");
 }
 
 #[test]

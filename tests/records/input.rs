@@ -23,6 +23,8 @@ fn a_record_without_its_key_is_refused_or_else_listed_as_unreadable() {
     let said = site.feed(&["topic", "produce", "logs", "--records"], two).expect_code(1).stderr;
     assert!(said.contains("line 2 of stdin"), "{said}");
     assert!(tailed(&site, "logs", "").is_empty());
+    let said = site.run(&["topic", "produce", "visits", "--key", "k", r#"{"page": "a"}"#]).expect_code(1).stderr;
+    assert!(said.contains("`visits` declares no key"), "{said}");
 
     site.run(&["topic", "produce", "logs", "--allow-null-key", "keyless"]).expect_code(0);
     for topic in ["notes", "orders"] {
@@ -46,6 +48,10 @@ fn an_array_or_values_over_several_lines_are_records() {
         [visits.to_string(), format!("{visits:#}\r\n"), format!("{:#}\n\n{:#}", visits[0], visits[1]), "[ ]".into()]
     {
         produce(&["visits"], &input).expect_code(0);
+    }
+    for input in ["[]\n", ""] {
+        let said = produce(&["visits"], input).expect_code(0).stderr;
+        assert!(said.contains("the input has no records"), "{said}");
     }
     for (input, reason) in [
         ("[{\"page\": \"c\"}, {\"page\": 7}]", "element 2 of the array in line 1 of stdin"),
