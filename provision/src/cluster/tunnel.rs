@@ -13,7 +13,8 @@ mod socks;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs as _};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
@@ -27,10 +28,13 @@ use crate::connection::Connection;
 use crate::error::{Error, Reason};
 use relay::Wire;
 
+/// The pause after a failure to accept a connection, which repeats while the process has no free file descriptor.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
+
 /// The proxy. It stops accepting connections when it is dropped.
 pub(crate) struct Tunnel {
     address: SocketAddr,
-    dialer: Option<Arc<Dialer>>,
+    dialer: Arc<Dialer>,
 }
 
 /// Opens TLS connections to brokers.
@@ -41,6 +45,8 @@ struct Dialer {
     password: String,
     /// Why the last connection to an address has failed. SOCKS cannot tell the library.
     failures: Mutex<BTreeMap<String, Reason>>,
+    /// Whether the tunnel has been dropped.
+    is_closed: AtomicBool,
 }
 
 /// Starts the tunnel if `error` is the rejection of a certificate that OpenSSL accepts, and returns the error otherwise.
@@ -70,75 +76,83 @@ impl Tunnel {
     }
 
     pub(super) fn proxy(&self) -> ProxyConfig {
-        let password = self.dialer.as_ref().map(|dialer| dialer.password.clone());
-        ProxyConfig::with_credentials(self.address.to_string(), "topology", password.unwrap_or_default())
+        ProxyConfig::with_credentials(self.address.to_string(), "topology", self.dialer.password.clone())
     }
 
     /// Why the last connection to a broker has failed, if the tunnel knows.
     pub(super) fn failure(&self, server: &str) -> Option<Reason> {
-        locked(&self.dialer.as_ref()?.failures).get(server).cloned()
+        locked(&self.dialer.failures).get(server).cloned()
     }
 
     fn start(connection: &Connection, server: &str) -> Result<Self, Reason> {
-        let mut random = [0_u8; 16];
-        getrandom::fill(&mut random).map_err(other)?;
-        let dialer = Arc::new(Dialer {
-            trust: connection.ca_file().map(TrustFile::new),
-            credentials: connection.credentials().clone(),
-            timeout: connection.timeouts.request,
-            password: format!("{:032x}", u128::from_le_bytes(random)),
-            failures: Mutex::default(),
-        });
+        let dialer = Dialer::new(connection)?;
         dialer.dial(server)?;
+        Self::listen(dialer)
+    }
+
+    fn listen(dialer: Dialer) -> Result<Self, Reason> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(other)?;
-        let (address, weak) = (listener.local_addr().map_err(other)?, Arc::downgrade(&dialer));
-        thread::Builder::new().name("tunnel".to_owned()).spawn(move || accept(&listener, &weak)).map_err(other)?;
-        Ok(Self { address, dialer: Some(dialer) })
+        let (address, dialer) = (listener.local_addr().map_err(other)?, Arc::new(dialer));
+        let shared = Arc::clone(&dialer);
+        thread::Builder::new().name("tunnel".to_owned()).spawn(move || accept(&listener, &shared)).map_err(other)?;
+        Ok(Self { address, dialer })
     }
 }
 
 impl Drop for Tunnel {
     fn drop(&mut self) {
-        self.dialer = None;
-        // Wakes the thread, which finds the dialer gone.
+        self.dialer.is_closed.store(true, Ordering::SeqCst);
+        // Wakes the thread that accepts connections.
         TcpStream::connect_timeout(&self.address, Duration::from_secs(1)).ok();
     }
 }
 
-fn accept(listener: &TcpListener, dialer: &Weak<Dialer>) {
-    for client in listener.incoming() {
-        if dialer.strong_count() == 0 {
-            return;
-        }
-        let dialer = dialer.clone();
+fn accept(listener: &TcpListener, dialer: &Arc<Dialer>) {
+    for client in listener.incoming().take_while(|_| !dialer.is_closed.load(Ordering::SeqCst)) {
+        let dialer = Arc::clone(dialer);
         // The library connects again after any failure.
-        client.and_then(|client| thread::Builder::new().spawn(move || serve(client, &dialer))).ok();
+        if client.and_then(|client| thread::Builder::new().spawn(move || serve(client, &dialer))).is_err() {
+            thread::sleep(ACCEPT_BACKOFF);
+        }
     }
 }
 
-fn serve(mut client: TcpStream, weak: &Weak<Dialer>) -> Option<()> {
-    let dialer = weak.upgrade()?;
+fn serve(mut client: TcpStream, dialer: &Dialer) -> Option<()> {
     client.set_read_timeout(Some(dialer.timeout)).ok()?;
     let server = socks::read_request(&mut client, &dialer.password).ok()?;
     locked(&dialer.failures).remove(&server);
-    let dialed = dialer.dial(&server);
-    drop(dialer);
-    let relayed = dialed.and_then(|stream| {
+    let relayed = dialer.dial(&server).and_then(|stream| {
         socks::confirm(&mut client).and_then(|()| client.set_read_timeout(None)).map_err(other)?;
         relay::run(&client, stream)
     });
     // The client sees the end of the connection only after this.
-    let (reason, dialer) = relayed.err().zip(weak.upgrade())?;
+    let reason = relayed.err()?;
     locked(&dialer.failures).insert(server, reason);
     Some(())
 }
 
 impl Dialer {
+    fn new(connection: &Connection) -> Result<Self, Reason> {
+        let mut random = [0_u8; 16];
+        getrandom::fill(&mut random).map_err(other)?;
+        Ok(Self {
+            trust: connection.ca_file().map(TrustFile::new),
+            credentials: connection.credentials().clone(),
+            timeout: connection.timeouts.request,
+            password: format!("{:032x}", u128::from_le_bytes(random)),
+            failures: Mutex::default(),
+            is_closed: AtomicBool::new(false),
+        })
+    }
+
     fn dial(&self, server: &str) -> Result<SslStream<Wire>, Reason> {
         let host =
             server.rsplit_once(':').map_or(server, |(host, _)| host).trim_matches(['[', ']']).trim_end_matches('.');
         let session = self.session(host).map_err(|error| Reason::Tls(error.to_string()))?;
-        session.connect(Wire::new(self.connect(server)?)).map_err(|error| match error {
+        let socket = self.connect(server)?;
+        // The relay does not notice that its client has left while it waits to write to a frozen broker.
+        socket.set_write_timeout(Some(self.timeout)).map_err(other)?;
+        session.connect(Wire::new(socket)).map_err(|error| match error {
             HandshakeError::WouldBlock(_) => Reason::Timeout,
             HandshakeError::SetupFailure(error) => Reason::Tls(error.to_string()),
             HandshakeError::Failure(stream) => match stream.ssl().verify_result() {
@@ -200,3 +214,6 @@ fn other(error: impl std::fmt::Display) -> Reason {
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+#[cfg(test)]
+mod tests;
