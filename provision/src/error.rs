@@ -252,13 +252,15 @@ pub enum Reason {
     /// The server is starting or temporarily unavailable.
     #[error("not ready: {0}")]
     NotReady(String),
-    /// A request through a proxy got no response.
+    /// A request got no response, and the environment names a proxy.
     #[error("{explained}")]
     Proxy {
         /// The cause, with the proxy and its variable.
         explained: String,
         /// The kind of failure.
         cause: Box<Reason>,
+        /// Whether that variable does not apply to the URL.
+        is_direct: bool,
     },
     /// Any other failure, with the server's message.
     #[error("{0}")]
@@ -350,6 +352,7 @@ impl Reason {
             {
                 "issue the server's certificate again: as X.509 version 3, with its host in `subjectAltName`, and without `CA:TRUE`"
             }
+            Self::Proxy { cause, is_direct, .. } if *is_direct || matches!(**cause, Self::Tls(_)) => cause.help(server),
             Self::Proxy { .. } => "check that proxy and its login, or add the host to NO_PROXY to connect directly",
             Self::Tls(_) if !broker => {
                 "check whether the `url` must start with `http://`, and whether the registry's certificate is trusted \

@@ -168,9 +168,10 @@ impl Transport {
             }
             Err(error) => {
                 let (mut refusal, route) = (unanswered(&error), self.http.route());
-                if !route.is_direct() {
-                    let explained = route.explain(&refusal.reason);
-                    refusal.reason = Reason::Proxy { explained, cause: Box::new(refusal.reason) };
+                let (plain, explained) = (refusal.reason.to_string(), route.explain(&refusal.reason));
+                if explained != plain {
+                    let (cause, is_direct) = (Box::new(refusal.reason), route.is_direct());
+                    refusal.reason = Reason::Proxy { explained, cause, is_direct };
                 }
                 (Err(refusal), None)
             }

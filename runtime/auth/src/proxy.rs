@@ -19,6 +19,8 @@ const MALFORMED: &str = "it is not a URL such as http://proxy:3128, with a perce
 pub struct Route {
     /// The proxy, and the variable that names it.
     proxy: Option<(Proxy, &'static str)>,
+    /// Why the connection is direct although the environment names a proxy.
+    unused: Option<Box<str>>,
 }
 
 impl Route {
@@ -37,13 +39,14 @@ impl Route {
         self.proxy.is_none()
     }
 
-    /// Adds the proxy and its variable to the reason why a request got no response.
+    /// Adds the proxy and its variable, or a variable that does not apply, to the reason why a request got no response.
     pub fn explain(&self, reason: impl std::fmt::Display) -> String {
-        match &self.proxy {
-            Some((proxy, variable)) => {
+        match (&self.proxy, &self.unused) {
+            (Some((proxy, variable)), _) => {
                 format!("{reason} (through the proxy {}:{}, from {variable})", proxy.host(), proxy.port())
             }
-            None => reason.to_string(),
+            (None, Some(unused)) => format!("{reason} ({unused})"),
+            (None, None) => reason.to_string(),
         }
     }
 
@@ -62,13 +65,18 @@ impl Route {
             // A CGI server sets `HTTP_PROXY` from the request header `Proxy`, so curl ignores it.
             _ => &["http_proxy", "all_proxy", "ALL_PROXY"],
         };
-        let Some(((variable, value), host)) = first(variables).zip(url.host().map(normalized)) else {
-            return Ok(Self::default());
-        };
+        let Some(host) = url.host().map(normalized) else { return Ok(Self::default()) };
         let exempt = first(&["no_proxy", "NO_PROXY"]).map(|(_, list)| list).unwrap_or_default();
         if is_loopback(&host) || exempt.split([',', ' ', '\t']).any(|entry| covers(&normalized(entry), &host)) {
             return Ok(Self::default());
         }
+        let Some((variable, value)) = first(variables) else {
+            // Released versions used any of these for every URL.
+            let unused = first(&["HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy"]).map(|(name, _)| {
+                format!("without a proxy: {name} does not apply to this URL; set {} to use one", variables[0])
+            });
+            return Ok(Self { proxy: None, unused: unused.map(String::into_boxed_str) });
+        };
         let address = Url::from(value.trim()).to_string();
         let reason = match Proxy::new(value.trim()) {
             // With an unencoded `/` in the password, the user name would be taken for the host.
@@ -77,7 +85,7 @@ impl Route {
                 "an https:// proxy needs the cargo feature `tls`"
             }
             Ok(proxy) if matches!(proxy.protocol(), ProxyProtocol::Http | ProxyProtocol::Https) => {
-                return Ok(Self { proxy: Some((proxy, variable)) });
+                return Ok(Self { proxy: Some((proxy, variable)), unused: None });
             }
             Ok(_) => "SOCKS is not supported",
             Err(_) => MALFORMED,

@@ -55,3 +55,19 @@ fn messages_name_the_proxy_and_its_variable_but_not_its_login() {
         assert!(error.contains("p:1") && error.contains("HTTPS_PROXY") && !error.contains("hunter2"), "{error}");
     }
 }
+
+#[test]
+fn a_failed_direct_connection_names_the_variable_to_set() {
+    let explained =
+        |url, variable| route(url, &[(variable, "p:1"), ("NO_PROXY", "b.test")]).unwrap().explain("refused");
+    for (url, ignored, needed) in [
+        ("http://a.test", "HTTP_PROXY", "http_proxy"),
+        ("http://a.test", "HTTPS_PROXY", "http_proxy"),
+        ("https://a.test", "http_proxy", "https_proxy"),
+    ] {
+        let expected =
+            format!("refused (without a proxy: {ignored} does not apply to this URL; set {needed} to use one)");
+        assert_eq!(explained(url, ignored), expected);
+    }
+    assert_eq!(["http://b.test", "http://localhost"].map(|url| explained(url, "HTTP_PROXY")), ["refused"; 2]);
+}
