@@ -207,6 +207,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
 fn services_print_no_secret(cluster: &Cluster) {
     let server = RefusingServer::start(503);
     let (url, database) = (with_login(&server.address), with_login(&server.address).replace("http", "postgres"));
+    let database = format!("{database}/shop?sslpassword={MARKER}");
     let variables = [
         ("TOPOLOGY_LOG", "trace"),
         ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_plaintext"),

@@ -132,6 +132,21 @@ fn last_of(sizes: &[(i64, i64)]) -> Option<i64> {
     fits.last().map(|(id, _)| *id)
 }
 
+/// Masks the secrets among the parameters of a URL that `sqlx` ignores, such as `sslpassword`, because it logs their values.
+#[cfg(any(test, feature = "outbox-postgres", feature = "outbox-sqlite"))]
+fn without_ignored_secrets(url: &str) -> String {
+    let Some((address, query)) = url.split_once('?') else { return url.to_owned() };
+    let is_ignored_secret = |name: &str| {
+        let is_used = matches!(name, "password" | "sslkey" | "ssl-key") || name.starts_with("options");
+        !is_used && ["key", "pas", "pwd", "secret", "token"].iter().any(|word| name.to_lowercase().contains(word))
+    };
+    let parameters = query.split('&').map(|parameter| match parameter.split_once('=') {
+        Some((name, _)) if is_ignored_secret(name) => format!("{name}=***"),
+        _ => parameter.to_owned(),
+    });
+    format!("{address}?{}", parameters.collect::<Vec<_>>().join("&"))
+}
+
 /// Implements [`Storage`]. The databases share all but a few statements, but have different `sqlx` types.
 macro_rules! storage {
     ($database:ty {
@@ -147,7 +162,7 @@ macro_rules! storage {
             const TABLES: &'static str = $tables;
 
             fn options(url: &str) -> sqlx::Result<Options<Self>> {
-                Options::<Self>::from_str(url).map($options)
+                Options::<Self>::from_str(&without_ignored_secrets(url)).map($options)
             }
 
             async fn create_tables(connection: &mut Self::Connection) -> sqlx::Result<()> {
@@ -262,6 +277,15 @@ storage!(sqlx::Sqlite {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn masks_only_the_secrets_that_sqlx_would_log() {
+        let used = "postgres://ada:a@db/shop?password=b&sslkey=c.pem&sslmode=require&connect_timeout=5";
+        assert_eq!(
+            without_ignored_secrets(&format!("{used}&sslpassword=d&Password=e")),
+            format!("{used}&sslpassword=***&Password=***")
+        );
+    }
 
     #[test]
     fn takes_no_more_bytes_than_a_batch_has_but_one_row_at_least() {
