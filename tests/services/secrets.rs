@@ -28,7 +28,7 @@ consumers:
   log:
     topics: [sales]
     command: [sleep, "600"]
-    settings: { salt: { type: secret }, database: none }
+    settings: { salt: { type: secret }, database: none, jdbc: none }
 environments:
   written:
     cluster: &cluster
@@ -36,7 +36,7 @@ environments:
       bootstrap_servers: BROKERS
       security: { protocol: sasl_plaintext, mechanism: plain, username: ada, password: MARKER }
     registry: { url: "http://ada:MARKER@REGISTRY", headers: { X-Api-Key: MARKER } }
-    services: &services { log: { settings: { salt: MARKER, database: "postgres://ada:MARKER@db/shop" } } }
+    services: &services { log: { settings: { salt: MARKER, database: "postgres://ada:MARKER@db/shop", jdbc: "jdbc:postgresql://db/shop?password=MARKER" } } }
   variables:
     cluster: *cluster
     registry: { url: "${REFUSING_URL}", headers: { X-Api-Key: "${SECRET}" } }

@@ -42,6 +42,27 @@ impl<'u> UrlLogin<'u> {
     }
 }
 
+/// Whether a string is a URL with a password that is written into it, as its login or as a parameter.
+pub(crate) fn has_password(url: &str) -> bool {
+    UrlLogin::find(url).is_some() || !secret_parameters(url).is_empty()
+}
+
+/// The values of parameters such as `?password=`, unless they consist of `${VARIABLE}`s.
+fn secret_parameters(url: &str) -> Vec<Range<usize>> {
+    const SUFFIXES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "apikey", "api_key"];
+    let Some(mut start) = url.find("://") else { return Vec::new() };
+    let mut found = Vec::new();
+    for parameter in url[start..].split(['?', '&', ';']) {
+        let (name, value) = parameter.split_once('=').unwrap_or_default();
+        let name = name.to_ascii_lowercase().replace('-', "_");
+        if SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) && literal_text(value).next().is_some() {
+            found.push(start + name.len() + 1..start + parameter.len());
+        }
+        start += parameter.len() + 1;
+    }
+    found
+}
+
 /// Whether the name of an HTTP header says that it carries credentials.
 pub(crate) fn is_secret_header(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
@@ -87,17 +108,19 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
         let doubtful_from = doubtful_indent.map(|_| 0).or(after_key).unwrap_or(line.len());
         doubtful_indent = doubtful_indent.or(after_key.map(|_| indent));
         let values = has_credentials.then(|| secret_values(line, doubtful_from)).into_iter().flatten();
-        let logins = line.contains('@').then(|| logins(line)).into_iter().flatten();
-        found.extend(values.chain(logins).map(|range| start + range.start..start + range.end));
+        let passwords = line.contains("://").then(|| url_passwords(line)).into_iter().flatten();
+        found.extend(values.chain(passwords).map(|range| start + range.start..start + range.end));
         start += line.len();
     }
     found
 }
 
-fn logins(line: &str) -> Vec<Range<usize>> {
+fn url_passwords(line: &str) -> Vec<Range<usize>> {
     let (mut found, mut start) = (Vec::new(), 0);
     for word in line.split_inclusive(char::is_whitespace) {
-        found.extend(UrlLogin::find(word).map(|login| start + login.range.start..start + login.range.end));
+        let url = word.trim_end().trim_end_matches(['"', '\'', ',']);
+        let places = UrlLogin::find(url).map(|login| login.range).into_iter().chain(secret_parameters(url));
+        found.extend(places.map(|place| start + place.start..start + place.end));
         start += word.len();
     }
     found

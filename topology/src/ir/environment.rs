@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{Authentication, KubernetesSettings, Overrides, Setting, SettingKind};
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
-use crate::secret::UrlLogin;
+use crate::secret::has_password;
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -162,7 +162,7 @@ pub enum Registry {
 impl EnvironmentSetting {
     /// Whether the value must never be shown: its setting is a secret, or it is a URL with a password.
     pub fn is_secret(&self, setting: &Setting) -> bool {
-        setting.kind == SettingKind::Secret || UrlLogin::find(self.value.written()).is_some()
+        setting.kind == SettingKind::Secret || has_password(self.value.written())
     }
 }
 

@@ -6,7 +6,7 @@ use crate::ir::{
     AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
     SaslMechanism, SecurityProtocol, TokenSource, Topic, Topology,
 };
-use crate::secret::UrlLogin;
+use crate::secret::has_password;
 use crate::source::Location;
 use crate::template::Template;
 
@@ -287,7 +287,7 @@ fn secret_settings<'t>(
 }
 
 fn written_setting(EnvironmentSetting { service, setting, value, .. }: &EnvironmentSetting) -> Option<Diagnostic> {
-    let is_written = value.variables().next().is_none() || UrlLogin::find(value.written()).is_some();
+    let is_written = value.variables().next().is_none() || has_password(value.written());
     (is_written && !value.written().is_empty()).then(|| {
         WRITTEN_SECRET
             .finding(format!("the manifest contains the secret of setting `{setting}` of `{service}` in plain text"))

@@ -18,6 +18,7 @@ fn no_source_has_a_secret_whatever_else_is_wrong() {
         "registry: { url: 'https://r', token: { endpoint: 'https://a:MARKER@i', client_id: a, client_secret: MARKER } }",
         "registry: ]\n    password: a,MARKER # rest",
         "services: { log: { settings: { salt: MARKER, slat: MARKER, database: 'postgres://a:MARKER@d' } } }",
+        "services: { log: { settings: { database: 'jdbc:postgresql://d/shop?user=a&password=MARKER&ssl=true' } } }",
         "settings: { log: { salt: [MARKER] } }",
         "services: { lgo: { settings: { salt: MARKER } } }",
         "registry: ]\n    settings:\n      log:\n\n        rate: 5\n        salt: MARKER",
@@ -30,6 +31,20 @@ fn no_source_has_a_secret_whatever_else_is_wrong() {
         let text = &loaded.sources.iter().next().unwrap().1.text;
         assert!(!format!("{text}{:?}", crate::check(&loaded)).contains("MARKER"), "{text}");
         assert!(text.contains(CLUSTER), "{text}");
+    }
+}
+
+#[test]
+fn a_parameter_of_a_url_can_be_its_password() {
+    for (url, has_password) in [
+        ("postgres://d/shop?user=a&password=b", true),
+        ("jdbc:sqlserver://d;Password=b;user=a", true),
+        ("https://hooks.test/a?Api-Key=b", true),
+        ("postgres://d/shop?password=${PASSWORD}&user=a", false),
+        ("https://a.test/token?sort_key=id", false),
+        ("password=b", false),
+    ] {
+        assert_eq!(super::has_password(url), has_password, "{url}");
     }
 }
 
