@@ -6,7 +6,7 @@
 use std::num::NonZeroU32;
 
 use topology::Topology;
-use topology::ir::{Cluster, Database, Environment, Port, Registry, Service, ServiceKind, SettingKind};
+use topology::ir::{Cluster, Database, Environment, Port, Registry, Service, ServiceKind};
 use topology::template::Template;
 
 use crate::login::{self, LoginFile};
@@ -144,7 +144,7 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
         match (known(name), text) {
             (Some(known), Some(text)) if !known.is_secret(setting) => Some(Variable::text(&variable, text)),
             (None, _) if setting.default.is_some() && is_generated(service) => None,
-            (None, _) if setting.default.is_some() && setting.kind != SettingKind::Secret => {
+            (None, _) if setting.default.is_some() && !setting.has_secret_default() => {
                 setting.default.as_ref().map(|default| Variable::text(&variable, default))
             }
             _ => Some(Variable::external(&variable, SecretScope::Service, name)),

@@ -28,7 +28,7 @@ consumers:
   log:
     topics: [sales]
     command: [sleep, "600"]
-    settings: { salt: { type: secret }, database: none, jdbc: none }
+    settings: { salt: { type: secret }, database: none, jdbc: none, cache: "redis://:MARKER@cache" }
 environments:
   written:
     cluster: &cluster
@@ -149,6 +149,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
 
     let findings = shell.run("lint").expect_code(0).stderr;
     assert!(findings.contains("the secret of setting `salt`"), "{findings}");
+    assert!(findings.contains("the default of setting `cache`"), "{findings}");
     for outcome in shell.run_all(RESOLVING, "written") {
         outcome.expect_code(0);
     }

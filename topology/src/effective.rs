@@ -243,6 +243,9 @@ impl Builder<'_> {
                 Some(given) => {
                     (given.value.fill(|name| Some(format!("${{{name}}}"))).ok(), (Layer::Environment, given.declared))
                 }
+                None if setting.has_secret_default() => {
+                    (Some("<secret>".to_owned()), (Layer::Declaration, setting.declared))
+                }
                 None => (setting.default.clone(), (Layer::Declaration, setting.declared)),
             };
             values.push(self.setting(&format!("settings.{}", setting.name), value, Some(origin)));

@@ -4,6 +4,7 @@ use super::{Service, Stage};
 use crate::expression::{Expression, Used};
 use crate::name::SettingName;
 use crate::rust::ident::snake_case;
+use crate::secret::has_password;
 use crate::source::Location;
 
 /// A configuration value that a service reads at startup.
@@ -28,6 +29,11 @@ impl Setting {
     /// The name of its field in Rust.
     pub fn field(&self) -> String {
         snake_case(self.name.as_str())
+    }
+
+    /// Whether its default must never be shown: the setting is a secret, or the default is a URL with a password.
+    pub fn has_secret_default(&self) -> bool {
+        self.default.as_deref().is_some_and(|default| self.kind == SettingKind::Secret || has_password(default))
     }
 }
 

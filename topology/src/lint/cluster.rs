@@ -4,7 +4,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
     AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
-    SaslMechanism, SecurityProtocol, TokenSource, Topic, Topology,
+    SaslMechanism, SecurityProtocol, Setting, SettingKind, TokenSource, Topic, Topology,
 };
 use crate::secret::has_password;
 use crate::source::Location;
@@ -140,6 +140,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(secret_settings(topology, environment).filter_map(written_setting));
         findings.extend(unencrypted_endpoints(environment));
     }
+    findings.extend(topology.services.iter().flat_map(|service| &service.settings).filter_map(written_default));
 }
 
 fn has_schema(topic: &Topic) -> bool {
@@ -293,5 +294,15 @@ fn written_setting(EnvironmentSetting { service, setting, value, .. }: &Environm
             .finding(format!("the manifest contains the secret of setting `{setting}` of `{service}` in plain text"))
             .label(value.location(), "visible to anyone who can read this file")
             .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
+    })
+}
+
+/// The default of a setting of the type `secret` is an error of the resolver.
+fn written_default(setting: &Setting) -> Option<Diagnostic> {
+    (setting.kind != SettingKind::Secret && setting.has_secret_default()).then(|| {
+        WRITTEN_SECRET
+            .finding(format!("the default of setting `{}` contains a password in plain text", setting.name))
+            .label(setting.declared, "visible to anyone who can read this file or the generated code")
+            .help("declare it as `{ type: secret }`, and give it the value `\"${VARIABLE}\"` in each environment")
     })
 }
