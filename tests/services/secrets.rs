@@ -1,8 +1,10 @@
 //! A marker in every place that takes a secret appears in no output, no file, no route and no log.
 
-use std::collections::BTreeSet;
+mod interfaces;
+
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use broker::{Cluster, Listener, Protocol};
 use tempfile::TempDir;
@@ -11,7 +13,7 @@ use topology_tests::{poll, ports, project};
 
 use crate::process::Service;
 use crate::refusing_server::RefusingServer;
-use crate::{admin, outbox};
+use crate::{accounts, admin, outbox};
 
 const MARKER: &str = "s3cret-marker";
 /// `ada:` and the marker in Base64.
@@ -21,7 +23,7 @@ const MANIFEST: &str = r#"topology: shop
 version: 1
 defaults: { topics: { replication_factor: 1, partitions: 1 } }
 schemas: { order: order.avsc }
-topics: { sales: { key: string, value: order } }
+topics: { sales: { key: string, value: order, traffic: { rate: 1/s, size: 100B } } }
 producers:
   web: { topics: [sales], command: [sh, -c, 'test "$TOPOLOGY_SCHEMA_REGISTRY_PASSWORD" && exec sleep 600'] }
 consumers:
@@ -59,24 +61,34 @@ environments:
 const RESOLVING: &str = "lint --emit resolved; doctor; plan --output plan.json; graph; env log; env log --format java; \
     env log --format json; env log --format dotenv; export kubernetes --console; export compose; export systemd; export asyncapi";
 /// For the environments whose registry responds.
-const CONNECTING: &str = "plan --format json; plan --format markdown; apply --yes; drift; runs --format json; undo none; \
-    release sales --yes; adopt sales --yes; access why log; topic produce sales --key a {\"id\":1}; \
-    topic tail sales --from earliest --until-end; offsets show log; dlq list log; replay log --from earliest; \
-    schema check; processors describe log; query log; aggregates verify log; history log a";
+const CONNECTING: &str = "plan --format json; plan --format markdown; apply --yes; drift; runs --format json; runs show none; \
+    undo none; release sales --yes; adopt sales --yes; access why log; access who-can read sales; \
+    topic produce sales --key a {\"id\":1}; topic tail sales --from earliest --until-end; topic elect --dry-run; \
+    topic reassign --dry-run; topic reassignments; offsets reset log --to earliest; offsets show log; offsets skip log sales:0:0 --dry-run; \
+    offsets export log --file offsets.json; offsets import --file offsets.json --dry-run; dlq list log; dlq show log; \
+    dlq replay log --dry-run; dlq purge log --yes; replay log --from earliest; \
+    schema check order.avsc --against registry --subject sales-value";
+/// These end early, because a processor would have to be compiled.
+const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; query log; \
+    aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a";
 const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; cost; \
     graph --format html; export grafana monitoring; export dockerfile; explain cluster::written-password; manifest-schema; \
-    completions bash; man; help plan; new other; lsp; cluster status; destroy --yes";
+    schema diff order.avsc order.avsc; schema fmt order.avsc --check; schema canonical order.avsc; schema fingerprint order.avsc; \
+    schema explain; registry user ada; completions bash; man; help plan; new other; lsp; destroy --yes";
 const RUNNING: &str =
     "up --detach --wait; status; status --format json; plan; logs; stop log; start log; restart log; scale log=1; down";
-const PAGES: &str = "/ /acls /brokers /cost /dead-letters /drift /graph /groups /metrics /schemas /schemas/sales-value /services \
-    /services/log /processors /topics /topics/sales /topics/sales/produce /search?q=a /api/acls /api/brokers /api/cost \
-    /api/dead-letters /api/plan /api/drift /api/graph /api/groups /api/system /api/schemas /api/services /api/services/log";
+const FAULTS: &str = "move-leader sales 0; forget-coordinator group a; delay 1ms; fail NOT_CONTROLLER; disconnect; lose-answer; \
+    list; clear; fill-disk; free-disk; jump-clock 1s; clean; freeze 1; thaw 1; isolate 1; rejoin 1; stop 1; start 1";
+/// The pages that show little without a query.
+const QUERIES: [&str; 4] =
+    ["/search?q=a", "/follow?key=a", "/actions/move?name=shop-log&to=earliest", "/actions/restart?name=log"];
 
 /// A project, and a shell with secrets in its variables.
 struct Shell {
     folder: TempDir,
     variables: Vec<(&'static str, String)>,
-    commands: BTreeSet<String>,
+    /// The command lines that have run, each with a final space.
+    lines: Vec<String>,
 }
 
 impl Shell {
@@ -86,7 +98,7 @@ impl Shell {
 
     fn run(&mut self, line: &str) -> Outcome {
         let words: Vec<&str> = line.split_whitespace().collect();
-        self.commands.insert(words[0].to_owned());
+        self.lines.push(words.join(" ") + " ");
         let outcome = binary::run_with(self.folder.path(), &words, &self.variables());
         assert!(!outcome.stderr.contains("try '--help'"), "`{line}`: {}", outcome.stderr);
         assert_clean(line, &outcome.transcript());
@@ -104,15 +116,26 @@ impl Shell {
 
     fn start(&mut self, line: &str) -> Service {
         let words: Vec<&str> = line.split(' ').collect();
-        self.commands.insert(words[0].to_owned());
+        self.lines.push(words.join(" ") + " ");
         let mut command = binary::command();
         Service::start_command(command.args(&words).current_dir(self.folder.path()), &String::new(), &self.variables())
+    }
+
+    /// Also checks the help of every command, which can show the values of variables.
+    fn assert_every_command_has_run(&mut self) {
+        let mut lines = std::mem::take(&mut self.lines);
+        lines.retain(|line| !line.contains("--help"));
+        let mut missing = interfaces::commands(|command| self.run(&format!("{command} --help")).expect_code(0).stdout);
+        assert!(missing.iter().any(|command| command == "cluster fault list"), "the help is misread: {missing:?}");
+        missing.retain(|command| !lines.iter().any(|line| line.starts_with(&format!("{command} "))));
+        assert!(missing.is_empty(), "this test does not run {missing:?}");
     }
 }
 
 impl Drop for Shell {
     fn drop(&mut self) {
         binary::run(self.folder.path(), &["down"]);
+        binary::run(self.folder.path(), &["cluster", "down", "--data", "standalone"]);
     }
 }
 
@@ -139,13 +162,19 @@ fn commands_print_no_secret(cluster: &Cluster) {
         ("no_proxy", "none.invalid".to_owned()),
         ("TOPOLOGY_LOG", "trace".to_owned()),
         ("TOPOLOGY_ANY_PORT", "1".to_owned()),
+        ("TOPOLOGY_CLUSTER_DATA", "standalone".to_owned()),
+        ("TOPOLOGY_CONSOLE_TOKEN", MARKER.repeat(3)),
+        ("TOPOLOGY_HTTP_TOKEN", MARKER.repeat(3)),
     ];
-    let mut shell = Shell { folder: project::manifest(&manifest), variables, commands: BTreeSet::new() };
+    let mut shell = Shell { folder: project::manifest(&manifest), variables, lines: Vec::new() };
     let schema = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}"#;
     fs::write(shell.folder.path().join("order.avsc"), schema).expect("the directory is writable");
     let server =
         shell.start(&format!("registry serve --bootstrap-servers {} --listen {registry}", cluster.bootstrap_servers()));
-    poll::until("the registry is ready", 60, || get(&registry, "/health/ready").map_err(|_| server.said()));
+    poll::until("the registry is ready", 60, || {
+        let response = request(&registry, "GET /health/ready", "").ok();
+        response.filter(|response| response.starts_with("200")).ok_or_else(|| server.said())
+    });
 
     let findings = shell.run("lint").expect_code(0).stderr;
     assert!(findings.contains("the secret of setting `salt`"), "{findings}");
@@ -161,25 +190,24 @@ fn commands_print_no_secret(cluster: &Cluster) {
     refusing.wait_for(&["POST /token"]);
     shell.run_all(CONNECTING, "variables");
     shell.run_all(CONNECTING, "written");
+    shell.run_all(PROCESSING, "written");
     assert!(shell.run("runs").stdout.contains("shop"), "the plan was applied");
 
-    let address = ports::free_address();
-    let console = shell.start(&format!("console --port {}", address.port()));
-    poll::until("the console has read the registry", 60, || {
-        get(&address.to_string(), "/schemas").ok().filter(|page| page.contains(&registry)).ok_or_else(|| console.said())
-    });
-    for page in PAGES.split_whitespace() {
-        assert_clean(page, &get(&address.to_string(), page).unwrap_or_else(|error| error));
-    }
-    assert_clean("the console's log", &console.said());
-    drop(console);
+    console_prints_no_secret(&mut shell, "written", &registry);
+    console_prints_no_secret(&mut shell, "variables", &refusing.address);
     for outcome in shell.run_all(RUNNING, "local") {
         outcome.expect_code(0);
     }
+    shell.run("cluster up --detach --ephemeral --brokers 1 --port 0").expect_code(0);
+    for fault in FAULTS.split(';') {
+        shell.run(&format!("cluster fault {fault}"));
+    }
+    shell.run("cluster status");
+    shell.run("cluster down").expect_code(0);
 
     for url in [with_login(&registry), with_login(&refusing.address)] {
         shell.variables.push(("TOPOLOGY_SCHEMA_REGISTRY_URL", url));
-        shell.run_all("plan --help; plan; schema check; registry export backup; registry export --help", "variables");
+        shell.run_all("plan; schema check; registry export backup; registry import backup --dry-run", "variables");
     }
     shell.variables.truncate(shell.variables.len() - 2);
     shell.run(&format!(
@@ -198,11 +226,19 @@ fn commands_print_no_secret(cluster: &Cluster) {
         shell.run("lint").expect_code(1);
     }
 
-    let help = shell.run("help").stdout;
-    let listed = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    let missing: Vec<&str> =
-        listed.filter(|name| name.starts_with(char::is_alphabetic) && !shell.commands.contains(*name)).collect();
-    assert!(missing.is_empty(), "this test does not run {missing:?}");
+    shell.variables.push(("TOPOLOGY_SCHEMA_REGISTRY_URL", with_login(&registry)));
+    shell.assert_every_command_has_run();
+}
+
+fn console_prints_no_secret(shell: &mut Shell, environment: &str, registry: &str) {
+    let address = ports::free_address();
+    let console = shell.start(&format!("console --allow-writes --env {environment} --port {}", address.port()));
+    let address = address.to_string();
+    poll::until("the console has asked the registry", 60, || {
+        request(&address, "GET /schemas", "").ok().filter(|page| page.contains(registry)).ok_or_else(|| console.said())
+    });
+    assert_routes_clean(&address, interfaces::routes("console").into_iter().chain(QUERIES.map(str::to_owned)));
+    assert_clean("the console's log", &console.kill());
 }
 
 fn services_print_no_secret(cluster: &Cluster) {
@@ -240,20 +276,41 @@ fn services_print_no_secret(cluster: &Cluster) {
             "reader" => service.wait_for("cannot export spans", 1),
             _ => {}
         }
-        for route in ["/health", "/ready", "/metrics", "/state", "/commands"] {
-            assert_clean(route, &service.get(route).expect("the service responds"));
-        }
+        assert_routes_clean(&service.address().expect("the service listens"), interfaces::routes("runtime"));
         assert_clean(role, &service.kill());
     }
+
+    accounts::create_aggregate_topics(cluster);
+    let account = Service::start("account", &cluster.bootstrap_servers_of("SASL_PLAINTEXT"), &variables);
+    account.wait_ready();
+    let address = account.address().expect("the service listens");
+    let reply = request(&address, "POST /commands?key=ada", "\"deposit 1\"").expect("the service responds");
+    assert!(reply.starts_with("200"), "{reply}");
+    assert_clean("the reply to a command", &reply);
+    assert_routes_clean(&address, interfaces::routes("runtime"));
+    assert_clean("account", &account.kill());
 }
 
 fn with_login(address: &str) -> String {
     format!("http://ada:{MARKER}@{address}")
 }
 
-fn get(address: &str, path: &str) -> Result<String, String> {
-    let response = ureq::get(format!("http://{address}{path}")).config().proxy(None).build().call();
-    response.and_then(|mut response| response.body_mut().read_to_string()).map_err(|error| error.to_string())
+/// The status, the headers and the body of the response to a line such as `GET /ready`, whatever its status.
+fn request(address: &str, line: &str, body: &str) -> Result<String, ureq::Error> {
+    let (method, path) = line.split_once(' ').expect("the line has a method and a path");
+    let config = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).max_redirects(0);
+    let agent: ureq::Agent = config.timeout_global(Some(Duration::from_mins(1))).build().into();
+    let request = ureq::http::Request::builder().method(method).uri(format!("http://{address}{path}"));
+    let request = request.header("Authorization", format!("Bearer {}", MARKER.repeat(3)));
+    let mut response = agent.run(request.header("Content-Type", "application/json").body(body.to_owned())?)?;
+    let text = response.body_mut().read_to_string()?;
+    Ok(format!("{} {:?}\n{text}", response.status(), response.headers()))
+}
+
+fn assert_routes_clean(address: &str, paths: impl IntoIterator<Item = String>) {
+    for line in paths.into_iter().flat_map(|path| [format!("GET {path}"), format!("POST {path}")]) {
+        assert_clean(&line, &request(address, &line, "").unwrap_or_else(|error| panic!("`{line}`: {error}")));
+    }
 }
 
 #[track_caller]
@@ -264,11 +321,7 @@ fn assert_clean(what: &str, text: &str) {
 }
 
 fn assert_files_clean(directory: &Path) {
-    let mut paths = vec![directory.to_owned()];
-    while let Some(path) = paths.pop() {
-        paths.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
-        if path.is_file() && path != directory.join("topology.yaml") {
-            assert_clean(&path.display().to_string(), &String::from_utf8_lossy(&fs::read(&path).unwrap_or_default()));
-        }
+    for path in interfaces::files(directory).iter().filter(|path| **path != directory.join("topology.yaml")) {
+        assert_clean(&path.display().to_string(), &String::from_utf8_lossy(&fs::read(path).unwrap_or_default()));
     }
 }
