@@ -63,6 +63,7 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 fn main() -> ExitCode {
     let cli = args::Cli::from_process();
     let terminal = terminal::Terminal::new(&cli.global);
+    provision::connection::Route::warn_through(move |warning| terminal.report(&format!("warning: {warning}")));
     match command::run(cli, terminal) {
         Ok(_) if terminal::lost() => exit::ExitStatus::World.into(),
         Ok(status) => status.into(),

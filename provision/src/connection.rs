@@ -18,7 +18,7 @@ mod authentication;
 #[cfg(test)]
 mod tests;
 
-pub use auth::Url;
+pub use auth::{Route, Url};
 pub(crate) use authentication::ConnectionCredentials;
 
 /// Resolved endpoints of a cluster and, where there is one, of a registry.

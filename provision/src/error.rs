@@ -259,7 +259,7 @@ pub enum Reason {
         explained: String,
         /// The kind of failure.
         cause: Box<Reason>,
-        /// Whether that variable does not apply to the URL.
+        /// Whether that variable was not used.
         is_direct: bool,
     },
     /// Any other failure, with the server's message.
@@ -291,7 +291,6 @@ impl Error {
             Self::Login(auth::Error::Token { .. }) => {
                 "check the token source (`token`, or the AWS credentials), and that its provider is available".into()
             }
-            Self::Login(auth::Error::Proxy { .. }) => "set that variable to an HTTP proxy, or unset it".into(),
             Self::Login(_) => "check `cert_file`, `key_file` and `key_password`, or renew the certificate".into(),
             Self::Unreachable { attempts } => attempts
                 .first()

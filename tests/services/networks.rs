@@ -205,6 +205,11 @@ pub(crate) fn errors_name_the_proxy_and_loopback_needs_none() {
     assert_eq!(proxy.take(), "");
     let output = export("https://registry.invalid");
     assert!([&*proxy.address, "https_proxy", "NO_PROXY"].iter().all(|part| output.contains(part)), "{output}");
+    let socks = url.replace("http", "socks5");
+    let ignored = [&variables[1..], &[("https_proxy", &*socks), ("HTTPS_PROXY", "")]].concat();
+    let words = ["registry", "export", "out", "--registry-url", "https://registry.invalid"];
+    let output = binary::run_with(folder.path(), &words, &ignored).expect_code(3).stderr;
+    assert_eq!(output.matches("warning: https_proxy is ignored").count(), 1, "{output}");
 
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["traced"]);
@@ -222,6 +227,12 @@ pub(crate) fn errors_name_the_proxy_and_loopback_needs_none() {
         assert!(proxy.take().contains("CONNECT server.invalid:80"), "{variable}");
         service.kill();
     }
+
+    // This role sends no request to its registry.
+    let only_socks = [("http_proxy", &*socks), ("no_proxy", "none.invalid"), (registry, "http://registry.invalid")];
+    let service = Service::start("reader", &cluster, &only_socks);
+    service.wait_for("listening on", 1);
+    service.wait_for("http_proxy is ignored, because SOCKS is not supported", 1);
 }
 
 pub(crate) fn a_service_raises_its_limit_of_open_files() {

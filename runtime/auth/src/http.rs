@@ -20,7 +20,7 @@ const MIN_REDACTED_BYTES: usize = 8;
 /// The connections to one server. It trusts the system's CA certificates and those of the credentials.
 pub struct HttpClient {
     url: String,
-    route: Result<Route, Error>,
+    route: Route,
     credentials: Credentials,
     trust: Option<TrustFile>,
     config: Box<dyn Fn() -> AgentConfig + Send + Sync>,
@@ -40,14 +40,13 @@ impl HttpClient {
     /// A client for the server at `url`, which has no login. `config` has the settings other than TLS and the proxy.
     pub fn new(url: &str, credentials: Credentials, config: impl Fn() -> AgentConfig + Send + Sync + 'static) -> Self {
         let route = Route::to(url);
-        let trust = route.as_ref().ok().and_then(|route| trust_file(url, route, credentials.ca_file()));
+        let trust = trust_file(url, &route, credentials.ca_file());
         let (current, authorization) = (Mutex::default(), Mutex::default());
         Self { url: url.to_owned(), route, credentials, trust, config: Box::new(config), current, authorization }
     }
 
     /// The agent for the next request. It is replaced when the client certificate or the CA certificates change.
     pub fn agent(&self) -> Result<Agent, Error> {
-        let route = self.route.as_ref().map_err(Clone::clone)?;
         let certificate = self.credentials.certificate()?;
         let trusted = self.trust.as_ref().map(TrustFile::current).transpose()?;
         let mut current = locked(&self.current);
@@ -57,14 +56,14 @@ impl HttpClient {
         {
             return Ok(current.agent.clone());
         }
-        let agent = agent((self.config)(), (&self.url, route), trusted.as_deref(), certificate.as_deref());
+        let agent = agent((self.config)(), (&self.url, &self.route), trusted.as_deref(), certificate.as_deref());
         *current = Some(CurrentAgent { agent: agent.clone(), certificate, trusted });
         Ok(agent)
     }
 
     /// How the server is reached.
     pub fn route(&self) -> Route {
-        self.route.clone().unwrap_or_default()
+        self.route.clone()
     }
 
     /// Removes the token, the password and the values of headers from a message of the server, which may echo them.

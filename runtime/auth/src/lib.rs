@@ -54,20 +54,6 @@ pub enum Error {
         /// The cause: a phrase.
         reason: String,
     },
-    /// The proxy that the environment selects cannot be used.
-    #[error(
-        "cannot reach {host} through the proxy {proxy}, from {variable}: {reason}; correct it, or add the host to NO_PROXY"
-    )]
-    Proxy {
-        /// Its URL, without a login.
-        proxy: String,
-        /// The variable that names it.
-        variable: &'static str,
-        /// The host of the server.
-        host: String,
-        /// The cause: a phrase.
-        reason: &'static str,
-    },
     /// The token source has no valid token.
     #[error("cannot get a token from {origin}: {reason}")]
     Token {

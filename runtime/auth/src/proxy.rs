@@ -3,16 +3,24 @@
 //! `ureq` reads the same variables by rules of its own, so every client of a registry, an identity provider or a collector is
 //! configured here. Requests to the instances of a service never use a proxy.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::{Mutex, OnceLock};
 
 use ureq::config::ConfigBuilder;
 use ureq::http::Uri;
 use ureq::typestate::AgentScope;
 use ureq::{Proxy, ProxyProtocol};
 
-use crate::{Error, Url};
+use crate::locked;
 
 const MALFORMED: &str = "it is not a URL such as http://proxy:3128, with a percent-encoded login";
+
+type Reporter = Box<dyn Fn(&str) + Send + Sync>;
+
+static REPORTER: OnceLock<Reporter> = OnceLock::new();
+/// The warnings that this process has reported.
+static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// How a server is reached. The default is a direct connection.
 #[derive(Clone, Debug, Default)]
@@ -24,9 +32,22 @@ pub struct Route {
 }
 
 impl Route {
-    /// The route to a URL, by the environment of this process. Fails if its proxy cannot be used.
-    pub fn to(url: &str) -> Result<Self, Error> {
-        Self::choose(url, |name| std::env::var(name).ok())
+    /// The route to a URL, by the environment of this process. A variable whose proxy cannot be used is ignored, with one warning.
+    pub fn to(url: &str) -> Self {
+        let (route, warnings) = Self::choose(url, |name| std::env::var(name).ok());
+        for warning in warnings.into_iter().filter(|warning| locked(&REPORTED).insert(warning.clone())) {
+            if let Some(report) = REPORTER.get() {
+                report(&warning);
+            } else {
+                tracing::warn!("{warning}");
+            }
+        }
+        route
+    }
+
+    /// Passes the warnings of this process to `report` instead of the log. Only the first call has an effect.
+    pub fn warn_through(report: impl Fn(&str) + Send + Sync + 'static) {
+        REPORTER.get_or_init(|| Box::new(report));
     }
 
     /// Makes a client take this route.
@@ -55,42 +76,54 @@ impl Route {
         self.proxy.as_ref().is_some_and(|(proxy, _)| proxy.protocol() == ProxyProtocol::Https)
     }
 
-    fn choose(url: &str, lookup: impl Fn(&str) -> Option<String>) -> Result<Self, Error> {
-        let first = |names: &[&'static str]| {
-            names.iter().find_map(|name| Some((*name, lookup(name).filter(|value| !value.trim().is_empty())?)))
-        };
+    /// The route, and a warning for each variable that it ignores. No message has a value, which may contain a password.
+    fn choose(url: &str, lookup: impl Fn(&str) -> Option<String>) -> (Self, Vec<String>) {
+        let read = |name: &'static str| Some((name, lookup(name).filter(|value| !value.trim().is_empty())?));
+        let first = |names: &[&'static str]| names.iter().copied().find_map(read);
         let url: Uri = url.parse().unwrap_or_default();
-        let variables: &[&str] = match url.scheme_str() {
+        let variables: &[&'static str] = match url.scheme_str() {
             Some("https") => &["https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"],
             // A CGI server sets `HTTP_PROXY` from the request header `Proxy`, so curl ignores it.
             _ => &["http_proxy", "all_proxy", "ALL_PROXY"],
         };
-        let Some(host) = url.host().map(normalized) else { return Ok(Self::default()) };
+        let (mut route, mut ignored) = (Self::default(), Vec::new());
+        let Some(host) = url.host().map(normalized) else { return (route, Vec::new()) };
         let exempt = first(&["no_proxy", "NO_PROXY"]).map(|(_, list)| list).unwrap_or_default();
         if is_loopback(&host) || exempt.split([',', ' ', '\t']).any(|entry| covers(&normalized(entry), &host)) {
-            return Ok(Self::default());
+            return (route, Vec::new());
         }
-        let Some((variable, value)) = first(variables) else {
+        for (variable, value) in variables.iter().copied().filter_map(read) {
+            match usable(value.trim()) {
+                Ok(proxy) => {
+                    route.proxy = Some((proxy, variable));
+                    break;
+                }
+                Err(reason) => ignored.push(format!("{variable} is ignored, because {reason}")),
+            }
+        }
+        let unused = ignored.first().cloned().or_else(|| {
             // Released versions used any of these for every URL.
-            let unused = first(&["HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy"]).map(|(name, _)| {
-                format!("without a proxy: {name} does not apply to this URL; set {} to use one", variables[0])
-            });
-            return Ok(Self { proxy: None, unused: unused.map(String::into_boxed_str) });
-        };
-        let address = Url::from(value.trim()).to_string();
-        let reason = match Proxy::new(value.trim()) {
-            // With an unencoded `/` in the password, the user name would be taken for the host.
-            Ok(proxy) if proxy.uri().path().contains('@') => MALFORMED,
-            Ok(proxy) if proxy.protocol() == ProxyProtocol::Https && !cfg!(feature = "https") => {
-                "an https:// proxy needs the cargo feature `tls`"
-            }
-            Ok(proxy) if matches!(proxy.protocol(), ProxyProtocol::Http | ProxyProtocol::Https) => {
-                return Ok(Self { proxy: Some((proxy, variable)), unused: None });
-            }
-            Ok(_) => "SOCKS is not supported",
-            Err(_) => MALFORMED,
-        };
-        Err(Error::Proxy { proxy: address, variable, host, reason })
+            let (name, _) = first(&["HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy"])?;
+            Some(format!("{name} does not apply to this URL; set {} to use one", variables[0]))
+        });
+        route.unused = unused.map(|unused| format!("without a proxy: {unused}").into_boxed_str());
+        let instead = route.proxy.as_ref().map_or_else(|| "directly".to_owned(), |(_, name)| format!("through {name}"));
+        let warning = |cause: &String| format!("{cause}; connecting {instead}. Set it to an HTTP proxy, or unset it");
+        (route, ignored.iter().map(warning).collect())
+    }
+}
+
+/// The proxy of a variable, or why it cannot be used.
+fn usable(value: &str) -> Result<Proxy, &'static str> {
+    let proxy = Proxy::new(value).map_err(|_| MALFORMED)?;
+    // With an unencoded `/` in the password, the user name would be taken for the host.
+    if proxy.uri().path().contains('@') {
+        return Err(MALFORMED);
+    }
+    match proxy.protocol() {
+        ProxyProtocol::Https if !cfg!(feature = "https") => Err("an https:// proxy needs the cargo feature `tls`"),
+        ProxyProtocol::Http | ProxyProtocol::Https => Ok(proxy),
+        _ => Err("SOCKS is not supported"),
     }
 }
 

@@ -106,7 +106,7 @@ impl Registry {
         Self { server }
     }
 
-    /// Checks that the certificate files and the proxy can be used.
+    /// Checks that the certificate files can be used.
     pub(crate) fn check_certificates(&self) -> Result<(), auth::Error> {
         self.server.iter().try_for_each(|server| server.http.agent().map(drop))
     }

@@ -1,9 +1,15 @@
 //! Tests of the choice of a proxy. They open no connection.
 
-use super::{Error, Route};
+use super::Route;
 
-fn route(url: &str, variables: &[(&str, &str)]) -> Result<Route, Error> {
+fn choose(url: &str, variables: &[(&str, &str)]) -> (Route, Vec<String>) {
     Route::choose(url, |name| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned()))
+}
+
+fn route(url: &str, variables: &[(&str, &str)]) -> Route {
+    let (route, warnings) = choose(url, variables);
+    assert!(warnings.is_empty(), "{warnings:?}");
+    route
 }
 
 #[test]
@@ -12,7 +18,7 @@ fn the_scheme_selects_the_variable() {
     let chosen = |url, from: usize| {
         let variables: Vec<_> =
             all.iter().enumerate().map(|(at, name)| (*name, if at < from { "" } else { "p:1" })).collect();
-        route(url, &variables).unwrap().proxy.map(|(_, variable)| variable)
+        route(url, &variables).proxy.map(|(_, variable)| variable)
     };
     assert_eq!([0, 1, 2, 5].map(|from| chosen("https://a.test", from)), [0, 1, 4, 5].map(|at| Some(all[at])));
     assert_eq!([0, 3, 6].map(|from| chosen("http://a.test", from)), [Some("http_proxy"), Some("all_proxy"), None]);
@@ -39,27 +45,35 @@ fn loopback_and_listed_hosts_are_reached_directly() {
         ("[2001:db8::1]", "2001:db8::/32", true),
         ("[2001:db8::1]", "::/0", true),
     ] {
-        let route = route(&format!("https://{host}/a"), &[("HTTPS_PROXY", "p:1"), ("NO_PROXY", list)]).unwrap();
+        let route = route(&format!("https://{host}/a"), &[("HTTPS_PROXY", "p:1"), ("NO_PROXY", list)]);
         assert_eq!(route.is_direct(), is_direct, "{host} with {list}");
     }
 }
 
 #[test]
 fn messages_name_the_proxy_and_its_variable_but_not_its_login() {
-    let through = |proxy| route("https://a.test", &[("HTTPS_PROXY", proxy)]);
-    let usable = through("http://ada:hunter2@p:1").unwrap();
+    let usable = route("https://a.test", &[("HTTPS_PROXY", "http://ada:hunter2@p:1")]);
     assert_eq!(usable.explain("refused"), "refused (through the proxy p:1, from HTTPS_PROXY)");
     assert!(!format!("{usable:?}").contains("hunter2"));
+}
+
+#[test]
+fn an_unusable_variable_is_ignored_with_a_warning() {
     for proxy in ["socks5://ada:hunter2@p:1", "http://ada:hunter2 @p:1", "http://ada:hunter2/x@p:1"] {
-        let error = through(proxy).unwrap_err().to_string();
-        assert!(error.contains("p:1") && error.contains("HTTPS_PROXY") && !error.contains("hunter2"), "{error}");
+        let (direct, warnings) = choose("https://a.test", &[("HTTPS_PROXY", proxy)]);
+        assert!(direct.is_direct() && warnings.len() == 1 && warnings[0].contains("directly"), "{warnings:?}");
+        for message in [&warnings[0], &direct.explain("refused")] {
+            assert!(message.contains("HTTPS_PROXY is ignored") && !message.contains("hunter2"), "{message}");
+        }
+        let (next, warnings) = choose("https://a.test", &[("HTTPS_PROXY", proxy), ("ALL_PROXY", "q:1")]);
+        assert!(!next.is_direct() && warnings[0].contains("through ALL_PROXY"), "{warnings:?}");
+        assert!(route("https://localhost", &[("HTTPS_PROXY", proxy)]).is_direct());
     }
 }
 
 #[test]
 fn a_failed_direct_connection_names_the_variable_to_set() {
-    let explained =
-        |url, variable| route(url, &[(variable, "p:1"), ("NO_PROXY", "b.test")]).unwrap().explain("refused");
+    let explained = |url, variable| route(url, &[(variable, "p:1"), ("NO_PROXY", "b.test")]).explain("refused");
     for (url, ignored, needed) in [
         ("http://a.test", "HTTP_PROXY", "http_proxy"),
         ("http://a.test", "HTTPS_PROXY", "http_proxy"),

@@ -36,18 +36,13 @@ impl OidcClient {
         ];
         let encoded = encode(&self.secret);
         let basic = BASE64_STANDARD.encode(format!("{}:{encoded}", encode(&self.id)));
-        let route = route(&self.endpoint)?;
+        let route = Route::to(&self.endpoint);
         let response = agent(&self.endpoint, &route, self.ca_file.as_deref())?
             .post(&self.endpoint)
             .header("Authorization", format!("Basic {basic}"))
             .send_form(fields.into_iter().filter_map(|(name, value)| Some((name, value?))));
         json(response, &route, &[&self.secret, &encoded, &basic]).map(|body| body.to_string())
     }
-}
-
-/// The route to a token source.
-pub(super) fn route(url: &str) -> Result<Route, String> {
-    Route::to(url).map_err(|error| error.to_string())
 }
 
 /// A client for one request. It follows no redirect, which would send credentials elsewhere.

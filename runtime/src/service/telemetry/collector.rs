@@ -41,7 +41,7 @@ impl Collector {
         check_supported()?;
         let (endpoint, written) = endpoint();
         let client = Arc::new(CollectorClient {
-            route: Route::to(&endpoint).map_err(|error| error.to_string())?,
+            route: Route::to(&endpoint),
             url: written,
             timeout: timeout()?,
             trust: trust_file()?,

@@ -10,7 +10,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use serde_json::Value;
 
 use crate::Route;
-use crate::token::oidc::{agent, json, route};
+use crate::token::oidc::{agent, json};
 use crate::token::{Program, seconds};
 
 pub(super) struct AccessKey {
@@ -61,7 +61,7 @@ fn of_web_identity(file: &str, region: &str) -> Result<Value, String> {
     let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
     let url = variable("AWS_ENDPOINT_URL_STS").or_else(|| variable("AWS_ENDPOINT_URL"));
     let url = url.unwrap_or_else(|| format!("https://sts.{region}.{domain}/"));
-    let route = route(&url)?;
+    let route = Route::to(&url);
     let response = agent(&url, &route, variable("AWS_CA_BUNDLE").as_deref())?.post(&url).send_form([
         ("Action", "AssumeRoleWithWebIdentity"),
         ("Version", "2011-06-15"),
