@@ -4,7 +4,7 @@
 //! configured here. Requests to the instances of a service never use a proxy.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::{Mutex, OnceLock};
 
 use ureq::config::ConfigBuilder;
@@ -88,6 +88,7 @@ impl Route {
         };
         let (mut route, mut ignored) = (Self::default(), Vec::new());
         let Some(host) = url.host().map(normalized) else { return (route, Vec::new()) };
+        let host = numeric_address(&host).map_or(host, |address| address.to_string());
         let exempt = first(&["no_proxy", "NO_PROXY"]).map(|(_, list)| list).unwrap_or_default();
         if is_loopback(&host) || exempt.split([',', ' ', '\t']).any(|entry| covers(&normalized(entry), &host)) {
             return (route, Vec::new());
@@ -120,6 +121,12 @@ fn usable(value: &str) -> Result<Proxy, &'static str> {
     if proxy.uri().path().contains('@') {
         return Err(MALFORMED);
     }
+    // `ureq` takes the default port in place of one that is not a number.
+    let address = proxy.uri().authority().and_then(|authority| authority.as_str().rsplit(['@', ']']).next());
+    let port = address.and_then(|address| address.split_once(':')).map_or("", |(_, port)| port);
+    if !port.is_empty() && port.parse::<u16>().is_err() {
+        return Err("its port is not a number up to 65535");
+    }
     match proxy.protocol() {
         ProxyProtocol::Https if !cfg!(feature = "https") => Err("an https:// proxy needs the cargo feature `tls`"),
         ProxyProtocol::Http | ProxyProtocol::Https => Ok(proxy),
@@ -129,6 +136,25 @@ fn usable(value: &str) -> Result<Proxy, &'static str> {
 
 fn normalized(host: &str) -> String {
     host.trim().trim_end_matches('.').replace(['[', ']'], "").to_ascii_lowercase()
+}
+
+/// An IPv4 address in any form that the resolver accepts, such as `127.1`, `0x7f.0.0.1` or `2130706433`.
+fn numeric_address(host: &str) -> Option<Ipv4Addr> {
+    let number = |part: &str| match part.strip_prefix("0x") {
+        Some(digits) => u32::from_str_radix(digits, 16).ok(),
+        None => u32::from_str_radix(part, if part.starts_with('0') { 8 } else { 10 }).ok(),
+    };
+    let parts: Vec<u32> = host.split('.').map(number).collect::<Option<_>>()?;
+    // The last part fills all remaining bytes.
+    let (last, leading) = parts.split_last()?;
+    let mut octets = last.to_be_bytes();
+    for (index, part) in leading.iter().enumerate() {
+        if index == 3 || octets[index] != 0 {
+            return None;
+        }
+        octets[index] = u8::try_from(*part).ok()?;
+    }
+    Some(Ipv4Addr::from(octets))
 }
 
 fn is_loopback(host: &str) -> bool {

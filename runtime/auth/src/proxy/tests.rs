@@ -28,6 +28,13 @@ fn the_scheme_selects_the_variable() {
 fn loopback_and_listed_hosts_are_reached_directly() {
     for (host, list, is_direct) in [
         ("127.8.0.1:8081", "", true),
+        ("127.1:8081", "", true),
+        ("2130706433", "", true),
+        ("0x7F.0.0.01", "", true),
+        ("0177.1", "", true),
+        ("127.0.0.256", "", false),
+        ("127.0.0.0.1", "", false),
+        ("192.0.513", "192.0.2.1", true),
         ("LOCALHOST.", "", true),
         ("registry.localhost", "", true),
         ("[::1]:1", "", true),
@@ -59,7 +66,13 @@ fn messages_name_the_proxy_and_its_variable_but_not_its_login() {
 
 #[test]
 fn an_unusable_variable_is_ignored_with_a_warning() {
-    for proxy in ["socks5://ada:hunter2@p:1", "http://ada:hunter2 @p:1", "http://ada:hunter2/x@p:1"] {
+    for proxy in [
+        "socks5://ada:hunter2@p:1",
+        "http://ada:hunter2 @p:1",
+        "http://ada:hunter2/x@p:1",
+        "http://ada:hunter2@p:x",
+        "http://[::1]:65536",
+    ] {
         let (direct, warnings) = choose("https://a.test", &[("HTTPS_PROXY", proxy)]);
         assert!(direct.is_direct() && warnings.len() == 1 && warnings[0].contains("directly"), "{warnings:?}");
         for message in [&warnings[0], &direct.explain("refused")] {
