@@ -266,6 +266,8 @@ fn unanswered(error: &ureq::Error) -> Refusal {
             ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted | ErrorKind::UnexpectedEof => Reason::Closed,
             // A failed handshake, in the words of the TLS library.
             ErrorKind::InvalidData => Reason::Tls(error.to_string()),
+            // The standard library has no kind for an error of the resolver.
+            _ if error.to_string().contains("failed to lookup address") => Reason::UnknownHost,
             _ => Reason::Other(error.to_string()),
         },
         ureq::Error::Tls(_) | ureq::Error::Rustls(_) | ureq::Error::Pem(_) => Reason::Tls(error.to_string()),
@@ -277,4 +279,15 @@ fn unanswered(error: &ureq::Error) -> Refusal {
 
 fn basic(username: &str, password: &str) -> String {
     format!("Basic {}", BASE64.encode(format!("{username}:{password}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Reason, unanswered};
+
+    #[test]
+    fn a_failed_lookup_is_an_unknown_host() {
+        let error = std::io::Error::other("failed to lookup address information: Name or service not known");
+        assert_eq!(unanswered(&ureq::Error::Io(error)).reason, Reason::UnknownHost);
+    }
 }
