@@ -8,6 +8,9 @@ use std::thread;
 use serde_json::json;
 use topology_tests::poll;
 
+/// The secret that no output may contain. The target of a redirect has it in its query.
+pub(crate) const MARKER: &str = "s3cret-marker";
+
 pub(crate) struct RefusingServer {
     /// `host:port`.
     pub(crate) address: String,
@@ -56,5 +59,6 @@ fn refuse(mut stream: &TcpStream, status: u16, requests: &Mutex<String>) -> io::
     requests.lock().expect("no thread panics with it").push_str(&head);
     let body = if head.contains("/v1/traces") { json!({}) } else { json!({ "error_code": status, "message": head }) }
         .to_string();
-    write!(stream, "HTTP/1.1 {status} No\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len())
+    write!(stream, "HTTP/1.1 {status} No\r\nLocation: /login?token={MARKER}\r\n")?;
+    write!(stream, "Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len())
 }

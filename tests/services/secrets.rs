@@ -12,10 +12,9 @@ use topology_tests::binary::{self, Outcome};
 use topology_tests::{poll, ports, project};
 
 use crate::process::Service;
-use crate::refusing_server::RefusingServer;
+use crate::refusing_server::{MARKER, RefusingServer};
 use crate::{accounts, admin, outbox};
 
-const MARKER: &str = "s3cret-marker";
 /// `ada:` and the marker in Base64.
 const BASIC: &str = "YWRhOnMzY3JldC1tYXJrZXI=";
 
@@ -205,11 +204,13 @@ fn commands_print_no_secret(cluster: &Cluster) {
     shell.run("cluster status");
     shell.run("cluster down").expect_code(0);
 
-    for url in [with_login(&registry), with_login(&refusing.address)] {
-        shell.variables.push(("TOPOLOGY_SCHEMA_REGISTRY_URL", url));
+    let redirecting = RefusingServer::start(302);
+    for address in [&registry, &refusing.address, &redirecting.address] {
+        shell.variables.push(("TOPOLOGY_SCHEMA_REGISTRY_URL", format!("{}/?api_key={MARKER}", with_login(address))));
         shell.run_all("plan; schema check; registry export backup; registry import backup --dry-run", "variables");
+        shell.variables.pop();
     }
-    shell.variables.truncate(shell.variables.len() - 2);
+    redirecting.wait_for(&["GET /"]);
     shell.run(&format!(
         "import imported --bootstrap-servers {} --registry-url {}",
         cluster.bootstrap_servers(),
@@ -253,17 +254,19 @@ fn services_print_no_secret(cluster: &Cluster) {
         ("TOPOLOGY_SASL_PASSWORD", MARKER),
         ("TOPOLOGY_KAFKA_SSL_KEY_PASSWORD", MARKER),
         ("TOPOLOGY_KAFKA_DEBUG", "conf,security"),
-        ("TOPOLOGY_SCHEMA_REGISTRY_URL", &url),
+        ("TOPOLOGY_SCHEMA_REGISTRY_URL", &format!("{url}?api_key={MARKER}")),
         ("TOPOLOGY_SCHEMA_REGISTRY_HEADERS", &format!("X-Api-Key={MARKER}")),
         ("TOPOLOGY_HTTP_TOKEN", &MARKER.repeat(3)),
-        ("OTEL_EXPORTER_OTLP_ENDPOINT", &url),
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", &format!("{url}?token={MARKER}")),
         ("OTEL_EXPORTER_OTLP_HEADERS", &format!("api-key={MARKER}")),
         ("OTEL_BSP_SCHEDULE_DELAY", "50"),
         (outbox::DATABASE, &database),
     ];
     admin::create(cluster, "orders", 1, &[]);
     admin::write(cluster, "orders", 0, &["traced"]);
-    for (role, request) in [("till", Some("/subjects/")), ("reader", Some("POST /v1/traces")), ("bank", None)] {
+    for (role, request) in
+        [("till", Some("/subjects/")), ("reader", Some("POST /v1/traces?token=s3cret")), ("bank", None)]
+    {
         let service = Service::start(role, &cluster.bootstrap_servers_of("SASL_PLAINTEXT"), &variables);
         match request {
             Some(request) => server.wait_for(&[request, &format!("authorization: Basic {BASIC}")]),

@@ -103,7 +103,8 @@ fn authentication(
             Failure::usage(missing.to_string())
                 .help(format!("set it: environment `{}` uses it for {name}", environment.name))
         })?;
-        let text = if name.ends_with("_ENDPOINT") { Url::from(&text).to_string() } else { text };
+        let url = name.ends_with("_ENDPOINT").then(|| Url::from(&text));
+        let text = url.map_or(text, |url| format!("{url}{}", url.reveal_query()));
         Ok((name, if kind == AuthVariableKind::File { root.join(text).display().to_string() } else { text }))
     };
     let mut variables = environment.authentication.variables();

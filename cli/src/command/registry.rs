@@ -28,6 +28,8 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     let filter = EnvFilter::try_from_env("TOPOLOGY_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
     // At the level `trace`, the HTTP client logs the bytes of requests, including their credentials.
     let filter = filter.add_directive("ureq_proto=off".parse().expect("it is a directive"));
+    // The level of this target decides whether it logs the queries of URLs.
+    let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false).init();
     let no_registry = crate::args::Endpoints { bootstrap_servers: None, registry_url: None };
     let connection =

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use auth::{Credentials, HttpClient};
+use auth::{Credentials, HttpClient, Url};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::Deserialize;
@@ -205,7 +205,7 @@ fn read(mut answer: Response<ureq::Body>, http: &HttpClient) -> Result<String, R
     let status = answer.status();
     if status.is_redirection() {
         let place = answer.headers().get("location").and_then(|place| place.to_str().ok()).unwrap_or("nowhere");
-        let reason = Reason::Elsewhere(place.to_owned());
+        let reason = Reason::Elsewhere(http.redact(Url::from(place).address()));
         return Err(Refusal { status: status.as_u16(), code: 0, message: String::new(), reason });
     }
     let text = answer

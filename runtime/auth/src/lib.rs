@@ -4,7 +4,7 @@
 //! * [`Certificate`]: a client certificate, read again for each new connection.
 //! * [`Token`]: a bearer token, which a background thread refreshes.
 //! * [`TrustFile`]: CA certificates, read again for each new connection.
-//! * [`Url`]: a URL whose login is never printed. [`Route`]: the proxy for a URL.
+//! * [`Url`]: a URL whose login and query are never printed. [`Route`]: the proxy for a URL.
 //! * [`HttpClient`], `kafka`: the clients that present them.
 //!
 //! No message and no `Debug` output of this crate contains a secret.

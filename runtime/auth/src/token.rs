@@ -189,7 +189,7 @@ impl fmt::Display for Source {
             Self::Static(_) => f.write_str("its environment variable"),
             Self::File(path) => write!(f, "the file `{path}`"),
             Self::Command(program) => write!(f, "the command `{}`", program.name),
-            Self::Oidc(client) => write!(f, "{} as client `{}`", client.endpoint, client.id),
+            Self::Oidc(client) => write!(f, "{} as client `{}`", crate::Url::from(&client.endpoint), client.id),
             #[cfg(feature = "tls")]
             Self::MskIam { .. } => f.write_str("AWS credentials"),
         }

@@ -1,4 +1,4 @@
-//! Separates the login in a URL from its address, as soon as the URL is read.
+//! Separates the login and the query of a URL from its address, as soon as the URL is read.
 
 use std::fmt;
 
@@ -6,17 +6,28 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use percent_encoding::percent_decode_str;
 
-/// A URL that was written with or without `USER:PASSWORD@`. It is printed without them.
+/// A URL that is printed without `USER:PASSWORD@` and without its query, which may contain a key.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Url {
     address: String,
+    query: String,
     login: Option<(String, String)>,
 }
 
 impl Url {
-    /// The URL without its login.
+    fn new(text: &str, login: Option<(String, String)>) -> Self {
+        let (address, query) = text.split_at(text.find(['?', '#']).unwrap_or(text.len()));
+        Self { address: address.to_owned(), query: query.to_owned(), login }
+    }
+
+    /// The URL without its login and its query.
     pub fn address(&self) -> &str {
         &self.address
+    }
+
+    /// What follows the path, from its `?` or `#` on. It may be empty.
+    pub fn reveal_query(&self) -> &str {
+        &self.query
     }
 
     /// The user name and the password, percent-decoded.
@@ -41,9 +52,9 @@ impl From<&str> for Url {
         let has_port = |(_, port): (&str, &str)| port.bytes().all(|byte| byte.is_ascii_digit()) || port.ends_with(']');
         // Generated passwords contain `/`, which users rarely encode.
         let searched = if host.rsplit_once(':').is_none_or(has_port) { authority } else { rest };
-        let Some(end) = searched.rfind('@') else { return Self { address: text.to_owned(), login: None } };
+        let Some(end) = searched.rfind('@') else { return Self::new(text, None) };
         let (user, password) = rest[..end].split_once(':').unwrap_or((&rest[..end], ""));
-        Self { address: format!("{scheme}{}", &rest[end + 1..]), login: Some((decoded(user), decoded(password))) }
+        Self::new(&format!("{scheme}{}", &rest[end + 1..]), Some((decoded(user), decoded(password))))
     }
 }
 

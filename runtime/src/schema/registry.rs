@@ -214,7 +214,8 @@ impl Registry {
                 .and_then(|place| place.to_str().ok())
                 .unwrap_or("an unspecified location");
             // The configured URL is the part before the request path.
-            let place = place.strip_suffix(path).unwrap_or(place).to_owned();
+            let (place, path) = (auth::Url::from(place), path.split('?').next().unwrap_or(path));
+            let place = server.http.redact(place.address().strip_suffix(path).unwrap_or(place.address()));
             return Err(RegistryError::Moved { url: server.url.clone(), status, place });
         }
         let text = answer.body_mut().read_to_string().map_err(unreachable)?;

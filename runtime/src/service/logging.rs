@@ -23,6 +23,8 @@ pub(crate) fn begin_test() {
 pub(crate) fn begin(filter: EnvFilter, format: LogFormat) {
     // At the level `trace`, the HTTP client logs the bytes of requests, including their credentials.
     let filter = filter.add_directive("ureq_proto=off".parse().expect("it is a directive"));
+    // The level of this target decides whether it logs the queries of URLs.
+    let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
     // A store on disk reports these errors itself, with its path and what follows.
     let filter = filter.add_directive("lsm_tree=off".parse().expect("it is a directive"));
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);

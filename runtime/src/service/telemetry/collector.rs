@@ -80,7 +80,7 @@ impl SpanExporter for Collector {
 /// Blocks the SDK's export thread, which has no other work.
 #[derive(Debug)]
 struct CollectorClient {
-    /// The exporter logs its endpoint, so only this client knows the login in it.
+    /// The exporter logs its endpoint, so only this client knows the login and the query.
     url: Url,
     route: Route,
     timeout: Duration,
@@ -112,6 +112,8 @@ impl CollectorClient {
 #[async_trait::async_trait]
 impl HttpClient for CollectorClient {
     async fn send_bytes(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        let uri: Uri = format!("{}{}", request.uri(), self.url.reveal_query()).parse()?;
+        *request.uri_mut() = uri;
         if let Some(login) = self.url.reveal_authorization() {
             request.headers_mut().entry(AUTHORIZATION).or_insert(HeaderValue::try_from(login)?);
         }
@@ -125,7 +127,7 @@ impl HttpClient for CollectorClient {
     }
 }
 
-/// The URL for traces without a login, and the URL as it is written.
+/// The URL for traces without a login and a query, and the URL as it is written.
 fn endpoint() -> (String, Url) {
     let (name, text) = exporter_option("ENDPOINT").unwrap_or_else(|| (String::new(), DEFAULT_ENDPOINT.to_owned()));
     let url = Url::from(text.as_str());
