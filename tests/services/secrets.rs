@@ -40,7 +40,7 @@ environments:
     services: &services { log: { settings: { salt: MARKER, database: "postgres://ada:MARKER@db/shop", jdbc: "jdbc:postgresql://db/shop?password=MARKER" } } }
   variables:
     cluster: *cluster
-    registry: { url: "${REFUSING_URL}", headers: { X-Api-Key: "${SECRET}" } }
+    registry: { url: "${REFUSING_URL}", headers: { X-Api-Key: "${SECRET}", X-Token: "${SHORT}" } }
     services: { log: { settings: { salt: "${SECRET}" } } }
   proxied:
     cluster: *cluster
@@ -155,6 +155,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
     let manifest = manifest.replace("REFUSING/", &format!("{}/", refusing.address));
     let variables = vec![
         ("SECRET", MARKER.to_owned()),
+        ("SHORT", MARKER[..6].to_owned()),
         ("REGISTRY_URL", with_login(&registry)),
         ("REFUSING_URL", with_login(&refusing.address)),
         ("http_proxy", with_login(&refusing.address)),

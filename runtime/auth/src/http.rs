@@ -14,8 +14,11 @@ use crate::{Certificate, Credentials, Error, Route, TrustFile, locked};
 
 type AgentConfig = ConfigBuilder<AgentScope>;
 
-/// Shorter passwords and header values are not removed from messages, where they would match ordinary words.
+/// Shorter values would match parts of ordinary words, so they are removed from messages only as whole words.
 const MIN_REDACTED_BYTES: usize = 8;
+/// The words in the names of headers that carry credentials, as in the manifest. Other short values stay in messages.
+const SECRET_HEADERS: [&str; 10] =
+    ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
 
 /// The connections to one server. It trusts the system's CA certificates and those of the credentials.
 pub struct HttpClient {
@@ -73,10 +76,12 @@ impl HttpClient {
         let sent = authorization.split_once(' ').map_or("", |(_, sent)| sent);
         let login = String::from_utf8(BASE64_STANDARD.decode(sent).unwrap_or_default()).unwrap_or_default();
         let password = login.split_once(':').map_or("", |(_, password)| password);
-        let headers = self.credentials.extensions.iter().map(|(_, value)| value.as_str());
-        let others = [sent, password].into_iter().chain(headers).filter(|secret| secret.len() >= MIN_REDACTED_BYTES);
-        let secrets = token.iter().map(crate::Token::reveal).chain(others);
-        secrets.fold(message.to_owned(), |message, secret| message.replace(secret, "***"))
+        let headers = self.credentials.extensions.iter().filter(|(name, value)| {
+            value.len() >= MIN_REDACTED_BYTES || SECRET_HEADERS.iter().any(|word| name.to_lowercase().contains(word))
+        });
+        let others = [sent, password].into_iter().chain(headers.map(|(_, value)| value.as_str()));
+        let secrets = token.iter().map(crate::Token::reveal).chain(others).filter(|secret| !secret.is_empty());
+        secrets.fold(message.to_owned(), |message, secret| without(&message, secret))
     }
 
     /// Starts a request with the configured headers, and with the token or else `authorization`. May wait for a token.
@@ -87,6 +92,19 @@ impl HttpClient {
         let headers = self.credentials.extensions.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         Ok(headers.chain(authorization).fold(Builder::new(), |request, (name, value)| request.header(name, value)))
     }
+}
+
+fn without(message: &str, secret: &str) -> String {
+    let (mut redacted, mut copied) = (String::new(), 0);
+    for (start, _) in message.match_indices(secret) {
+        let (before, after) = (&message[..start], &message[start + secret.len()..]);
+        let is_word = !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric);
+        if is_word || secret.len() >= MIN_REDACTED_BYTES {
+            redacted.extend([&message[copied..start], "***"]);
+            copied = start + secret.len();
+        }
+    }
+    redacted + &message[copied..]
 }
 
 /// The file of CA certificates, if a connection on this route uses TLS.
@@ -143,5 +161,19 @@ pub(crate) fn agent(
 impl fmt::Debug for HttpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("HttpClient").field("url", &self.url).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Agent, Credentials, HttpClient};
+    use crate::Server;
+
+    #[test]
+    fn a_short_secret_is_removed_as_a_whole_word() {
+        let headers = |name: &str| name.ends_with("HEADERS").then(|| "X-Api-Key=red,X-Team=sales".to_owned());
+        let credentials = Credentials::read(Server::Registry, headers).unwrap();
+        let client = HttpClient::new("http://localhost", credentials, Agent::config_builder);
+        assert_eq!(client.redact("bad credentials red for sales"), "bad credentials *** for sales");
     }
 }
