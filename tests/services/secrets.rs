@@ -48,8 +48,11 @@ environments:
   oidc:
     cluster: *cluster
     registry:
-      url: http://REGISTRY
-      token: { endpoint: "http://ada:MARKER@REFUSING/token", client_id: ada, client_secret: MARKER }
+      url: http://REFUSING/?api_key=MARKER
+      token: { endpoint: "http://ada:MARKER@REFUSING/token?client_secret=MARKER", client_id: ada, client_secret: MARKER }
+  command:
+    cluster: *cluster
+    registry: { url: "http://REFUSING/", token: { command: ["false", "http://ada:MARKER@idp"] } }
   local:
     cluster: { provider: embedded, brokers: 1, ephemeral: true }
     registry: { url: "${REGISTRY_URL}" }
@@ -150,8 +153,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
     let (refusing, registry) = (RefusingServer::start(401), ports::free_address().to_string());
     let manifest =
         MANIFEST.replace("MARKER", MARKER).replace("BROKERS", &cluster.bootstrap_servers_of("SASL_PLAINTEXT"));
-    let manifest =
-        manifest.replace("REGISTRY\"", &format!("{registry}\"")).replace("REGISTRY\n", &format!("{registry}\n"));
+    let manifest = manifest.replace("REGISTRY\"", &format!("{registry}\""));
     let manifest = manifest.replace("REFUSING/", &format!("{}/", refusing.address));
     let variables = vec![
         ("SECRET", MARKER.to_owned()),
@@ -187,7 +189,8 @@ fn commands_print_no_secret(cluster: &Cluster) {
     shell.run_all(RESOLVING, "proxied");
     refusing.wait_for(&["CONNECT registry.invalid:80", &format!("Proxy-Authorization: Basic {BASIC}")]);
     shell.run_all(RESOLVING, "oidc");
-    refusing.wait_for(&["POST /token"]);
+    refusing.wait_for(&[&format!("POST /token?client_secret={MARKER}")]);
+    shell.run_all(RESOLVING, "command");
     shell.run_all(CONNECTING, "variables");
     shell.run_all(CONNECTING, "written");
     shell.run_all(PROCESSING, "written");

@@ -77,3 +77,4 @@ pub use diagnostic::{Diagnostic, Severity};
 pub use ir::Topology;
 pub use lint::{POLICY_VIOLATION, UPDATES_AS_RECORDS, lint};
 pub use load::{Loaded, load, load_project};
+pub use secret::mask_passwords;

@@ -47,10 +47,29 @@ pub(crate) fn has_password(url: &str) -> bool {
     UrlLogin::find(url).is_some() || !secret_parameters(url).is_empty()
 }
 
+/// Replaces the logins and the secret parameters of all URLs in a string with `<secret>`.
+pub fn mask_passwords(text: &str) -> String {
+    let mut places = url_passwords(text);
+    places.sort_by_key(|place| place.start);
+    let (mut masked, mut copied) = (String::new(), 0);
+    for place in places {
+        if place.start >= copied {
+            masked.extend([&text[copied..place.start], "<secret>"]);
+        }
+        copied = copied.max(place.end);
+    }
+    masked + &text[copied..]
+}
+
+/// Whether any word of a string is a URL with a password.
+pub(crate) fn contains_password(text: &str) -> bool {
+    !url_passwords(text).is_empty()
+}
+
 /// The values of parameters such as `?password=`, unless they consist of `${VARIABLE}`s.
 fn secret_parameters(url: &str) -> Vec<Range<usize>> {
     const SUFFIXES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "apikey", "api_key"];
-    let Some(mut start) = url.find("://") else { return Vec::new() };
+    let Some(mut start) = url.find("://").or_else(|| url.find("${")) else { return Vec::new() };
     let mut found = Vec::new();
     for parameter in url[start..].split(['?', '&', ';']) {
         let (name, value) = parameter.split_once('=').unwrap_or_default();
@@ -108,20 +127,25 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
         let doubtful_from = doubtful_indent.map(|_| 0).or(after_key).unwrap_or(line.len());
         doubtful_indent = doubtful_indent.or(after_key.map(|_| indent));
         let values = has_credentials.then(|| secret_values(line, doubtful_from)).into_iter().flatten();
-        let passwords = line.contains("://").then(|| url_passwords(line)).into_iter().flatten();
+        let passwords =
+            (line.contains("://") || line.contains("${")).then(|| url_passwords(line)).into_iter().flatten();
         found.extend(values.chain(passwords).map(|range| start + range.start..start + range.end));
         start += line.len();
     }
     found
 }
 
-fn url_passwords(line: &str) -> Vec<Range<usize>> {
-    let (mut found, mut start) = (Vec::new(), 0);
-    for word in line.split_inclusive(char::is_whitespace) {
-        let url = word.trim_end().trim_end_matches(['"', '\'', ',']);
-        let places = UrlLogin::find(url).map(|login| login.range).into_iter().chain(secret_parameters(url));
-        found.extend(places.map(|place| start + place.start..start + place.end));
-        start += word.len();
+/// The places may overlap: a comma can separate two URLs, or be part of a password.
+fn url_passwords(text: &str) -> Vec<Range<usize>> {
+    let mut found = Vec::new();
+    for separator in [' ', ','] {
+        let mut start = 0;
+        for word in text.split_inclusive(|c: char| c.is_whitespace() || c == separator) {
+            let url = word.trim_end().trim_end_matches(['"', '\'', ',']);
+            let places = UrlLogin::find(url).map(|login| login.range).into_iter().chain(secret_parameters(url));
+            found.extend(places.map(|place| start + place.start..start + place.end));
+            start += word.len();
+        }
     }
     found
 }

@@ -98,22 +98,27 @@ fn authentication(
     root: &Path,
     format: EnvFormat,
 ) -> Result<BTreeMap<String, String>, Failure> {
-    let filled = |AuthVariable { name, value, kind }| {
-        let text = value.fill(lookup).map_err(|missing| {
-            Failure::usage(missing.to_string())
-                .help(format!("set it: environment `{}` uses it for {name}", environment.name))
-        })?;
-        let url = name.ends_with("_ENDPOINT").then(|| Url::from(&text));
-        let text = url.map_or(text, |url| format!("{url}{}", url.reveal_query()));
-        Ok((name, if kind == AuthVariableKind::File { root.join(text).display().to_string() } else { text }))
-    };
     let mut variables = environment.authentication.variables();
     if let Some(headers) = environment.authentication.redacted_headers() {
         variables.retain(|variable| variable.name != headers.name);
         // A client would send the placeholder of a dotenv file. The other formats list such headers in notes.
         variables.extend((format != EnvFormat::Dotenv).then_some(headers));
     }
-    variables.into_iter().filter(|variable| variable.kind != AuthVariableKind::Secret).map(filled).collect()
+    variables.retain(|variable| variable.kind != AuthVariableKind::Secret || variable.is_partly_secret());
+    let mut values = BTreeMap::new();
+    for AuthVariable { name, value, kind } in variables {
+        let text = value.fill(lookup).map_err(|missing| {
+            Failure::usage(missing.to_string())
+                .help(format!("set it: environment `{}` uses it for {name}", environment.name))
+        })?;
+        let masked = topology::mask_passwords(&text);
+        if kind == AuthVariableKind::File {
+            values.insert(name, root.join(text).display().to_string());
+        } else if masked == text || format != EnvFormat::Dotenv {
+            values.insert(name, masked);
+        }
+    }
+    Ok(values)
 }
 
 /// Other commands follow the variables that override an environment. This one prints their values, so it must not read them.

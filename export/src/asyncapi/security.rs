@@ -40,7 +40,8 @@ pub(super) fn scheme(environment: &Environment) -> Option<(String, Value)> {
 fn add_flow(scheme: &mut Value, client: &OidcClient) {
     let scope = client.scope.as_ref().map(shown).unwrap_or_default();
     let available: Value = scope.split_whitespace().map(|scope| (scope, "Required by the brokers.")).collect();
-    let flow = literal(&client.endpoint).map(|url| json!({ "tokenUrl": url, "availableScopes": available }));
+    let url = literal(&client.endpoint).filter(|url| topology::mask_passwords(url) == *url);
+    let flow = url.map(|url| json!({ "tokenUrl": url, "availableScopes": available }));
     scheme["flows"] = flow.map(|flow| ("clientCredentials", flow)).into_iter().collect();
     scheme["scopes"] = scope.split_whitespace().collect();
 }
@@ -57,5 +58,5 @@ fn origin(token: &TokenSource) -> String {
 }
 
 fn shown(template: &Template) -> String {
-    substituted(template, |name| format!("<{name}>"))
+    topology::mask_passwords(&substituted(template, |name| format!("<{name}>")))
 }

@@ -3,7 +3,7 @@
 //! The CLI, `up` and the exports all configure clients from [`Authentication::variables`], so they cannot disagree. Passwords
 //! are in [`Sasl`](super::Sasl) and [`Registry`](super::Registry).
 
-use crate::secret::is_secret_header;
+use crate::secret::{contains_password, is_secret_header};
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -97,6 +97,14 @@ pub enum AuthVariableKind {
     File,
 }
 
+impl AuthVariable {
+    /// Whether it is a secret only because the manifest has a password in a part of its value.
+    pub fn is_partly_secret(&self) -> bool {
+        self.kind == AuthVariableKind::Secret
+            && ["_ENDPOINT", "_COMMAND", "_HEADERS"].iter().any(|suffix| self.name.ends_with(suffix))
+    }
+}
+
 impl Authentication {
     /// The variables for the brokers, followed by those for the registry.
     pub fn variables(&self) -> Vec<AuthVariable> {
@@ -165,14 +173,16 @@ impl Variables {
 
     fn token(&mut self, token: &Spanned<TokenSource>) {
         use AuthVariableKind::{File, Plain, Secret};
+        let kind = |has_password: bool| if has_password { Secret } else { Plain };
         match &token.value {
             TokenSource::Static(value) => self.add("OAUTH_TOKEN", value, Secret),
             TokenSource::File(path) => self.add("OAUTH_TOKEN_FILE", path, File),
             TokenSource::Command(words) => {
-                self.text("OAUTH_TOKEN_COMMAND", &serde_json::Value::from(words.clone()).to_string(), token.location);
+                let json = Template::new(serde_json::Value::from(words.clone()).to_string(), token.location);
+                self.add("OAUTH_TOKEN_COMMAND", &json, kind(words.iter().any(|word| contains_password(word))));
             }
             TokenSource::Oidc(client) => {
-                self.add("OAUTH_TOKEN_ENDPOINT", &client.endpoint, Plain);
+                self.add("OAUTH_TOKEN_ENDPOINT", &client.endpoint, kind(contains_password(client.endpoint.written())));
                 self.add("OAUTH_CLIENT_ID", &client.client_id, Plain);
                 self.add("OAUTH_CLIENT_SECRET", &client.client_secret, Secret);
                 self.add("OAUTH_SCOPE", &client.scope, Plain);

@@ -136,7 +136,13 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(passwords(environment).filter_map(written_password));
         let secrets =
             environment.authentication.variables().into_iter().filter(|it| it.kind == AuthVariableKind::Secret);
-        findings.extend(secrets.filter_map(|secret| written_password(&secret.value)));
+        findings.extend(secrets.filter_map(|secret| {
+            if secret.is_partly_secret() {
+                Some(plain_text(secret.value.location()))
+            } else {
+                written_password(&secret.value)
+            }
+        }));
         findings.extend(secret_settings(topology, environment).filter_map(written_setting));
         findings.extend(unencrypted_endpoints(environment));
     }
@@ -267,12 +273,14 @@ fn passwords(environment: &Environment) -> impl Iterator<Item = &Template> {
 }
 
 fn written_password(password: &Template) -> Option<Diagnostic> {
-    password.variables().next().is_none().then(|| {
-        WRITTEN_SECRET
-            .finding("the manifest contains a password in plain text")
-            .label(password.location(), "visible to anyone who can read this file")
-            .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
-    })
+    password.variables().next().is_none().then(|| plain_text(password.location()))
+}
+
+fn plain_text(password: Location) -> Diagnostic {
+    WRITTEN_SECRET
+        .finding("the manifest contains a password in plain text")
+        .label(password, "visible to anyone who can read this file")
+        .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
 }
 
 fn secret_settings<'t>(

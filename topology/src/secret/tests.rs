@@ -16,6 +16,9 @@ fn no_source_has_a_secret_whatever_else_is_wrong() {
         "registry: { url: 'https://r', username: ada, password: 'MARKER${REST}' }",
         "registry: { url: 'https://r', headers: { X-Auth-User: MARKER, Authorization: Basic MARKER } }",
         "registry: { url: 'https://r', token: { endpoint: 'https://a:MARKER@i', client_id: a, client_secret: MARKER } }",
+        "registry: { url: 'https://r/?api_key=MARKER' }",
+        "registry: { url: 'https://r', token: { endpoint: '${IDP}/t?client_secret=MARKER', client_id: a, client_secret: b } }",
+        "registry: { url: 'https://r', token: { command: [curl, 'https://a:MARKER@i'] } }",
         "registry: ]\n    password: a,MARKER # rest",
         "services: { log: { settings: { salt: MARKER, slat: MARKER, database: 'postgres://a:MARKER@d' } } }",
         "services: { log: { settings: { database: 'jdbc:postgresql://d/shop?user=a&password=MARKER&ssl=true' } } }",
@@ -49,10 +52,22 @@ fn a_parameter_of_a_url_can_be_its_password() {
 }
 
 #[test]
+fn every_url_of_a_string_is_masked() {
+    for (text, masked) in [
+        ("https://i/t?p=1&client_secret=a,b&q=2", "https://i/t?p=1&client_secret=<secret>&q=2"),
+        ("A=https://a/b,B=https://ada:c@b", "A=https://a/b,B=https://<secret>@b"),
+        ("psql postgres://d:5432 -U a@b", "psql postgres://d:5432 -U a@b"),
+    ] {
+        assert_eq!(super::mask_passwords(text), masked);
+    }
+}
+
+#[test]
 fn a_written_login_moves_from_the_url_to_the_credentials() {
     for (written, kept, password) in [
         ("https://ada:p%40w@r:1/a", "https://r:1/a", Some("p@w")),
         ("https://ada:${PASSWORD}@r", "https://ada:${PASSWORD}@r", None),
+        ("https://r/a/?api_key=b", "https://r/a", None),
         ("https://r:${PORT}/a@b", "https://r:${PORT}/a@b", None),
     ] {
         let loaded =

@@ -7,7 +7,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::REGISTRY;
 use crate::ir::{ExternalCluster, Registry, SecurityProtocol};
-use crate::secret::UrlLogin;
+use crate::secret::{UrlLogin, has_password};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 use crate::template::Template;
@@ -81,6 +81,16 @@ fn external_registry(
             credentials = Some((user, password));
         }
         url.value = login.removed_from(&url.value);
+    }
+    if has_password(&url.value) {
+        let finding =
+            Diagnostic::warning("cluster::written-password", "the manifest contains a password in plain text");
+        findings.push(
+            finding
+                .label(url.location, "in a parameter that is never sent")
+                .help("remove the parameters from the URL, and use `headers`, `token`, or `username` and `password`"),
+        );
+        url.value = url.value.split(['?', '&', ';']).next().unwrap_or_default().trim_end_matches('/').to_owned();
     }
     Some(Registry::External { url, credentials })
 }
