@@ -44,7 +44,7 @@ environments:
     services: { log: { settings: { salt: "${SECRET}" } } }
   proxied:
     cluster: *cluster
-    registry: { url: "http://registry.invalid", username: ada, password: MARKER, headers: { X-Api-Key: "${SECRET}" } }
+    registry: { url: "http://registry.invalid", username: ada, password: MARKER, headers: { X-Api-Key: "MARKER${SECRET}" } }
   oidc:
     cluster: *cluster
     registry:
@@ -52,7 +52,7 @@ environments:
       token: { endpoint: "http://ada:MARKER@REFUSING/token?client_secret=MARKER", client_id: ada, client_secret: MARKER }
   command:
     cluster: *cluster
-    registry: { url: "http://REFUSING/", token: { command: ["false", "http://ada:MARKER@idp"] } }
+    registry: { url: "http://REFUSING/", headers: { X-Upstream: "http://ada:MARKER@up", X-Other: "${REFUSING_URL}" }, token: { command: ["false", "http://ada:MARKER@idp"] } }
   local:
     cluster: { provider: embedded, brokers: 1, ephemeral: true }
     registry: { url: "${REGISTRY_URL}" }

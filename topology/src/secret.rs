@@ -82,11 +82,18 @@ fn secret_parameters(url: &str) -> Vec<Range<usize>> {
     found
 }
 
-/// Whether the name of an HTTP header says that it carries credentials.
-pub(crate) fn is_secret_header(name: &str) -> bool {
+/// Whether an HTTP header carries credentials, by its name or because its value is a URL with a password.
+pub(crate) fn is_secret_header(name: &str, value: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let words = ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
-    words.iter().any(|word| name.contains(word))
+    words.iter().any(|word| name.contains(word)) || contains_password(value)
+}
+
+/// Whether any part of a header's secret is written in the manifest. A scheme, as in `Bearer ${TOKEN}`, is not part of it.
+pub(crate) fn is_written_secret(name: &str, value: &str) -> bool {
+    let literal: String = literal_text(value).filter(char::is_ascii_alphanumeric).collect();
+    let is_scheme = ["", "apikey", "basic", "bearer", "token"].contains(&literal.to_ascii_lowercase().as_str());
+    is_secret_header(name, value) && !(is_scheme && value.contains("${"))
 }
 
 /// The characters of a template outside its variables.

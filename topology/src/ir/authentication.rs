@@ -3,7 +3,7 @@
 //! The CLI, `up` and the exports all configure clients from [`Authentication::variables`], so they cannot disagree. Passwords
 //! are in [`Sasl`](super::Sasl) and [`Registry`](super::Registry).
 
-use crate::secret::{contains_password, is_secret_header};
+use crate::secret::{contains_password, is_secret_header, is_written_secret};
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -126,8 +126,8 @@ impl Authentication {
     pub fn registry_variables(&self) -> Vec<AuthVariable> {
         let mut variables = Variables { prefix: "TOPOLOGY_SCHEMA_REGISTRY_", list: Vec::new() };
         variables.credentials(&self.registry, "HEADERS");
-        let written = self.secret_headers().find(|value| value.variables().next().is_none());
-        if let Some((written, headers)) = written.zip(variables.list.last_mut()) {
+        let written = self.registry.extensions.iter().find(|(name, value)| is_written_secret(name, value.written()));
+        if let Some(((_, written), headers)) = written.zip(variables.list.last_mut()) {
             headers.value = Template::new(headers.value.written(), written.location());
             headers.kind = AuthVariableKind::Secret;
         }
@@ -136,16 +136,13 @@ impl Authentication {
 
     /// The variable of the registry's headers with `<secret>` in place of credentials, if any header carries them.
     pub fn redacted_headers(&self) -> Option<AuthVariable> {
-        let location = self.secret_headers().next()?.location();
-        let pairs = self.registry.extensions.iter().map(|(name, value)| {
-            format!("{name}={}", if is_secret_header(name) { "<secret>" } else { value.written() })
+        let headers = &self.registry.extensions;
+        let location = headers.iter().find(|(name, value)| is_secret_header(name, value.written()))?.1.location();
+        let pairs = headers.iter().map(|(name, value)| {
+            format!("{name}={}", if is_secret_header(name, value.written()) { "<secret>" } else { value.written() })
         });
         let value = Template::new(pairs.collect::<Vec<_>>().join(","), location);
         Some(AuthVariable { name: "TOPOLOGY_SCHEMA_REGISTRY_HEADERS".to_owned(), value, kind: AuthVariableKind::Plain })
-    }
-
-    fn secret_headers(&self) -> impl Iterator<Item = &Template> {
-        self.registry.extensions.iter().filter(|(name, _)| is_secret_header(name)).map(|(_, value)| value)
     }
 }
 

@@ -77,3 +77,20 @@ fn a_written_login_moves_from_the_url_to_the_credentials() {
         assert_eq!((&*url.value, credentials.as_ref().map(|(_, password)| password.written())), (kept, password));
     }
 }
+
+#[test]
+fn a_header_with_any_written_secret_is_reported_and_not_exported() {
+    for (header, is_written) in [
+        ("X-Api-Key: 'abc${REST}'", true),
+        ("X-Api-Key: abc, X-Team: '${TEAM}'", true),
+        ("X-Upstream: 'https://ada:abc@u'", true),
+        ("X-Auth: 'Bearer ${TOKEN}'", false),
+        ("X-Upstream: 'https://u/${TEAM}'", false),
+    ] {
+        let registry = format!("registry: {{ url: 'https://r', headers: {{ {header} }} }}");
+        let loaded = load_section(&format!("environments: {{ prod: {{ {CLUSTER}, {registry} }} }}\n"));
+        let is_reported = crate::check(&loaded).iter().any(|finding| finding.code == "cluster::written-password");
+        let variables = loaded.topology.unwrap().environments[0].authentication.registry_variables();
+        assert_eq!((is_reported, variables[0].is_partly_secret()), (is_written, is_written), "{header}");
+    }
+}

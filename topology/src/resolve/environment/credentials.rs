@@ -6,7 +6,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::TOKEN;
 use crate::ir::{ClientCertificate, ClientCredentials, OidcClient, Registry, TokenSource};
-use crate::secret::{UrlLogin, is_secret_header, literal_text};
+use crate::secret::{UrlLogin, is_written_secret, literal_text};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 use crate::template::Template;
@@ -62,7 +62,7 @@ impl<'a> CredentialsReader<'a> {
             _ => ("auth", "", "A name consists of letters"),
         };
         for entry in field.named_entries(findings).unwrap_or_default() {
-            if is_secret_header(entry.key_name()) && !entry.value.text().contains("${") {
+            if is_written_secret(entry.key_name(), entry.value.text()) {
                 findings.conceal(entry.value.location());
             }
             let (name, Some(value)) = (entry.key_name(), template(&entry, findings)) else { continue };
