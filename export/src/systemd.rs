@@ -13,7 +13,7 @@ use topology::Topology;
 use topology::ir::{Command, Environment, Port, Service};
 
 use crate::login::{self, Client};
-use crate::service::{self, Variable};
+use crate::service::{self, SecretScope, Variable};
 use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, console, text};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
@@ -140,6 +140,9 @@ impl System<'_> {
         let directory = format!("{}/{}", self.programs, command.directory);
         let directory = directory.trim_end_matches("/.").trim_end_matches('/');
         let word = |(position, word): (usize, &String)| {
+            if command.secret_arguments().any(|secret| secret == position) {
+                return format!("${{TOPOLOGY_ARGUMENT_{position}}}");
+            }
             let escaped = match position {
                 // systemd resolves no relative paths, and expands no variables in the program.
                 0 if word.contains('/') && !word.starts_with('/') => format!("{directory}/{word}"),
@@ -163,6 +166,9 @@ impl System<'_> {
         let listen = service::http_port(service).map(|_| Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
         let mut own = Vec::from_iter(listen);
         own.push(Variable::text("INSTANCE", (number - 1).to_string()));
+        for position in service.command().into_iter().flat_map(Command::secret_arguments) {
+            own.push(Variable::external(&format!("ARGUMENT_{position}"), SecretScope::Service, "argument"));
+        }
         let state = service::has_state_dir(service).then(|| format!("{system}/{name}{suffix}"));
         own.extend(state.iter().flat_map(|state| Variable::state_dir(&format!("/var/lib/{state}"))));
         let client = Client::of(self.topology, service);

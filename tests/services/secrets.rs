@@ -24,7 +24,7 @@ defaults: { topics: { replication_factor: 1, partitions: 1 } }
 schemas: { order: order.avsc }
 topics: { sales: { key: string, value: order, traffic: { rate: 1/s, size: 100B } } }
 producers:
-  web: { topics: [sales], command: [sh, -c, 'test "$TOPOLOGY_SCHEMA_REGISTRY_PASSWORD" && exec sleep 600'] }
+  web: { topics: [sales], command: [sh, -c, 'test "$TOPOLOGY_SCHEMA_REGISTRY_PASSWORD" && exec sleep 600', "postgres://ada:MARKER@db"] }
 consumers:
   log:
     topics: [sales]
@@ -181,6 +181,8 @@ fn commands_print_no_secret(cluster: &Cluster) {
     let findings = shell.run("lint").expect_code(0).stderr;
     assert!(findings.contains("the secret of setting `salt`"), "{findings}");
     assert!(findings.contains("the default of setting `cache`"), "{findings}");
+    assert!(findings.contains("the `command` of `web`"), "{findings}");
+    assert!(shell.run("export systemd").stdout.contains(" ${TOPOLOGY_ARGUMENT_3}\n"));
     for outcome in shell.run_all(RESOLVING, "written") {
         outcome.expect_code(0);
     }

@@ -66,6 +66,14 @@ pub(crate) fn contains_password(text: &str) -> bool {
     !url_passwords(text).is_empty()
 }
 
+/// Whether an argument of a program contains a URL with a password. A shell expands `$PASSWORD`, so that is none.
+pub(crate) fn is_secret_argument(argument: &str) -> bool {
+    url_passwords(argument).into_iter().any(|place| {
+        let password = argument[place].rsplit(':').next().unwrap_or_default();
+        !password.trim_start_matches('"').starts_with('$')
+    })
+}
+
 /// The values of parameters such as `?password=`, unless they consist of `${VARIABLE}`s.
 fn secret_parameters(url: &str) -> Vec<Range<usize>> {
     const SUFFIXES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "apikey", "api_key"];

@@ -3,7 +3,7 @@
 //! The CLI, `up` and the exports all configure clients from [`Authentication::variables`], so they cannot disagree. Passwords
 //! are in [`Sasl`](super::Sasl) and [`Registry`](super::Registry).
 
-use crate::secret::{contains_password, is_secret_header, is_written_secret};
+use crate::secret::{contains_password, is_secret_argument, is_secret_header, is_written_secret};
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -176,7 +176,7 @@ impl Variables {
             TokenSource::File(path) => self.add("OAUTH_TOKEN_FILE", path, File),
             TokenSource::Command(words) => {
                 let json = Template::new(serde_json::Value::from(words.clone()).to_string(), token.location);
-                self.add("OAUTH_TOKEN_COMMAND", &json, kind(words.iter().any(|word| contains_password(word))));
+                self.add("OAUTH_TOKEN_COMMAND", &json, kind(words.iter().any(|word| is_secret_argument(word))));
             }
             TokenSource::Oidc(client) => {
                 self.add("OAUTH_TOKEN_ENDPOINT", &client.endpoint, kind(contains_password(client.endpoint.written())));

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::{InternalRetention, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
 use crate::name::{GroupId, PrincipalName, ServiceName};
+use crate::secret::is_secret_argument;
 use crate::source::{Location, Spanned};
 
 /// A service, which runs as one or more instances.
@@ -64,6 +65,13 @@ pub struct Command {
     pub directory: String,
     /// The HTTP path at which it reports readiness, if it does.
     pub ready: Option<String>,
+}
+
+impl Command {
+    /// The positions in `words` of the arguments that contain a URL with a password.
+    pub fn secret_arguments(&self) -> impl Iterator<Item = usize> {
+        (1..self.words.value.len()).filter(move |position| is_secret_argument(&self.words.value[*position]))
+    }
 }
 
 /// The kind of a service.

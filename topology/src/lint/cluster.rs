@@ -4,7 +4,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
     AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
-    SaslMechanism, SecurityProtocol, Setting, SettingKind, TokenSource, Topic, Topology,
+    SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topic, Topology,
 };
 use crate::secret::has_password;
 use crate::source::Location;
@@ -147,6 +147,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(unencrypted_endpoints(environment));
     }
     findings.extend(topology.services.iter().flat_map(|service| &service.settings).filter_map(written_default));
+    findings.extend(topology.services.iter().filter_map(written_argument));
 }
 
 fn has_schema(topic: &Topic) -> bool {
@@ -313,4 +314,14 @@ fn written_default(setting: &Setting) -> Option<Diagnostic> {
             .label(setting.declared, "visible to anyone who can read this file or the generated code")
             .help("declare it as `{ type: secret }`, and give it the value `\"${VARIABLE}\"` in each environment")
     })
+}
+
+fn written_argument(service: &Service) -> Option<Diagnostic> {
+    let command = service.command().filter(|command| command.secret_arguments().next().is_some())?;
+    Some(
+        WRITTEN_SECRET
+            .finding(format!("the `command` of `{}` contains a password in plain text", service.name))
+            .label(command.words.location, "visible to anyone who can read this file or the process list")
+            .help("declare a setting of the type `secret`, and read its variable `TOPOLOGY_SETTING_<NAME>` in the program"),
+    )
 }

@@ -63,6 +63,12 @@ fn every_url_of_a_string_is_masked() {
 }
 
 #[test]
+fn a_shell_variable_in_an_argument_is_no_password() {
+    let arguments = ["psql postgres://ada:abc@d", "psql postgres://ada:$PASSWORD@d", "curl https://i?token=$(cat t)"];
+    assert_eq!(arguments.map(super::is_secret_argument), [true, false, false]);
+}
+
+#[test]
 fn a_written_login_moves_from_the_url_to_the_credentials() {
     for (written, kept, password) in [
         ("https://ada:p%40w@r:1/a", "https://r:1/a", Some("p@w")),
