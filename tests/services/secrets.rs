@@ -226,6 +226,8 @@ fn commands_print_no_secret(cluster: &Cluster) {
     assert_clean("the registry's log", &server.said());
     for (old, new) in [
         ("password:", "pasword:"),
+        ("password: ", "password: *"),
+        ("password: ", "password: a,"),
         ("    registry: { url", "    registry: ] url"),
         ("{ type: secret }", "{ type: secrt }"),
     ] {

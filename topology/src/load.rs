@@ -108,6 +108,7 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     for place in secrets {
         sources.conceal(place);
     }
+    let diagnostics = diagnostics.into_iter().map(|found| crate::secret::without_secret(found, &sources)).collect();
     Loaded { sources, topology, diagnostics }
 }
 

@@ -127,6 +127,26 @@ pub(crate) fn conceal_written(sources: &mut Sources, diagnostics: &[Diagnostic])
     }
 }
 
+/// Replaces a finding that names a part of a concealed secret, which YAML has read as an alias, a tag or a key.
+pub(crate) fn without_secret(finding: Diagnostic, sources: &Sources) -> Diagnostic {
+    let Some(place) = finding.labels.first().map(|label| label.location) else { return finding };
+    let before = sources.get(place.file).text.get(..place.span.range().start).unwrap_or_default();
+    let is_part = match finding.code {
+        "yaml::unknown-alias" => true,
+        "yaml::unknown-tag" | "yaml::duplicate-key" | "manifest::unknown-key" | "manifest::wrong-type" => {
+            before.trim_end_matches(' ').ends_with('*')
+        }
+        _ => false,
+    };
+    if !is_part || sources.slice(place).bytes().any(|byte| byte != b'*') {
+        return finding;
+    }
+    Diagnostic::error(finding.code, "a value that may be a secret is read as an alias, a tag or a key")
+        .label(place, "not shown")
+        .note("In a value without quotes, a leading `*` or `!` is YAML syntax, and so is a `,` inside `{ }`.")
+        .help("write `\"${VARIABLE}\"`, or quote the value; if you mean an alias, define its anchor above this line")
+}
+
 /// Every string under one of the `doubtful` keys counts as a secret.
 fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     let mut doubtful_indent = None;
@@ -188,9 +208,13 @@ fn secret_values(line: &str, doubtful_from: usize) -> Vec<Range<usize>> {
 }
 
 /// The scalar at the start of `text`, with its quotes; empty if there is something else. A plain one stops at one of `ends`.
+///
+/// An unquoted password may start with `*`, `[` or `#`, and contain `,` or `}`, so this reads more than YAML does.
 fn scalar<'t>(text: &'t str, ends: &[char]) -> &'t str {
     let end = match text.chars().next() {
-        None | Some('{' | '[' | '*' | '#' | '|' | '>') => Some(0),
+        None => Some(0),
+        Some('{' | '[') if !is_bare_word(&text[1..]) => Some(0),
+        Some('#') if text[1..].starts_with(char::is_whitespace) => Some(0),
         Some(quote @ ('"' | '\'')) => {
             let is_escaped = |at: &usize| {
                 text[..*at].ends_with('\\')
@@ -201,10 +225,18 @@ fn scalar<'t>(text: &'t str, ends: &[char]) -> &'t str {
         }
         Some(_) => text
             .char_indices()
-            .find(|(at, c)| ends.contains(c) || (*c == '#' && text[..*at].ends_with(' ')))
+            .find(|(at, c)| {
+                (ends.contains(c) && !is_bare_word(&text[at + 1..])) || (*c == '#' && text[..*at].ends_with(' '))
+            })
             .map(|(at, _)| at),
     };
     text[..end.unwrap_or(text.len())].trim_end()
+}
+
+/// Whether the rest of a line starts with a word that is neither quoted nor a key.
+fn is_bare_word(rest: &str) -> bool {
+    let entry = rest.split([',', '}']).next().unwrap_or_default().trim();
+    !(entry.is_empty() || entry.starts_with(['#', '"', '\'', ']']) || entry.ends_with(':') || entry.contains(": "))
 }
 
 fn is_secret_key(key: &str) -> bool {
