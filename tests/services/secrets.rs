@@ -193,6 +193,11 @@ fn commands_print_no_secret(cluster: &Cluster) {
     shell.run_all(RESOLVING, "oidc");
     refusing.wait_for(&[&format!("POST /token?client_secret={MARKER}")]);
     shell.run_all(RESOLVING, "command");
+    let dotenv = shell.run("env log --format dotenv --env command").expect_code(0).stdout;
+    assert!(
+        dotenv.contains("SALT yourself: it is required") && dotenv.contains("CACHE yourself: its value"),
+        "{dotenv}"
+    );
     shell.run_all(CONNECTING, "variables");
     shell.run_all(CONNECTING, "written");
     shell.run_all(PROCESSING, "written");

@@ -37,8 +37,16 @@ impl ClientSettings<'_> {
         };
         match template.and_then(only_variable) {
             Some(variable) => format!("{name}=\"${{{variable}}}\"\n"),
+            None if template.is_none() && self.is_required_setting(value) => {
+                format!("# Set {name} yourself: it is required, and the environment gives it no value.\n")
+            }
             None => format!("# Set {name} yourself: its value is not printed.\n"),
         }
+    }
+
+    fn is_required_setting(&self, value: &Value) -> bool {
+        let Value::External(SecretScope::Service, key) = value else { return false };
+        self.service.settings.iter().any(|setting| setting.name.as_str() == key && setting.default.is_none())
     }
 
     /// What the manifest gives as an external value.
