@@ -80,7 +80,7 @@ pub enum Action {
 }
 
 /// An action as forms and addresses have it, behind its name.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Asked {
     pub(crate) name: String,

@@ -21,7 +21,6 @@ use crate::supervisor::exit_in_words;
 const KEPT_LINES: usize = 30;
 
 /// A helper process to be run.
-#[derive(Debug)]
 pub struct Helper {
     program: OsString,
     arguments: Vec<OsString>,
@@ -29,6 +28,13 @@ pub struct Helper {
     folder: Option<PathBuf>,
     input: Option<mpsc::UnboundedReceiver<Vec<u8>>>,
     run: RunId,
+}
+
+/// Omits the arguments and the variables, which may be secrets.
+impl std::fmt::Debug for Helper {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Helper").field("program", &self.program).finish_non_exhaustive()
+    }
 }
 
 /// How a helper ended.

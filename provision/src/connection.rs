@@ -260,9 +260,7 @@ impl fmt::Debug for SaslLogin {
 
 impl fmt::Debug for RegistryEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RegistryEndpoint")
-            .field("url", &self.url)
-            .field("username", &self.credentials.as_ref().map(|(username, _)| username))
-            .finish_non_exhaustive()
+        // A user name without a password is a token.
+        f.debug_struct("RegistryEndpoint").field("url", &Url::from(&self.url)).finish_non_exhaustive()
     }
 }

@@ -82,13 +82,19 @@ pub(crate) enum Denied {
 }
 
 /// One reading of the file. Proofs belong to it: a changed file forgets them.
-#[derive(Debug)]
 struct Loaded {
     modified: Option<SystemTime>,
     entries: BTreeMap<String, Entry>,
     proofs: RwLock<BTreeMap<String, [u8; 32]>>,
     /// Makes proofs useless to whoever reads this process's memory later.
     salt: [u8; 32],
+}
+
+/// Omits the hashes and their salt.
+impl std::fmt::Debug for Loaded {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Loaded").field("entries", &self.entries.keys()).finish_non_exhaustive()
+    }
 }
 
 #[derive(Debug, PartialEq, Eq)]

@@ -34,13 +34,20 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A client's request as it goes to the leader.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Forwarded {
     pub(crate) method: Method,
     /// With the query.
     pub(crate) path: String,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Vec<u8>,
+}
+
+/// Omits the headers, which have the client's password.
+impl std::fmt::Debug for Forwarded {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Forwarded").field("method", &self.method).field("path", &self.path).finish_non_exhaustive()
+    }
 }
 
 impl Forwarded {

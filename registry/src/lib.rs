@@ -53,7 +53,7 @@ use crate::service::Service;
 const GRACE: Duration = Duration::from_secs(5);
 
 /// How a registry runs.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Config {
     /// Where the Kafka cluster is: `host:port`, comma-separated.
     pub bootstrap_servers: String,
@@ -79,6 +79,19 @@ pub struct Config {
     pub authorities: Option<PathBuf>,
     /// Whether this registry may write by itself. One that may not forwards all writes to one that may. Default: true.
     pub leader_eligible: bool,
+}
+
+/// Omits the values of client properties, which may be secrets.
+impl std::fmt::Debug for Config {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Config")
+            .field("bootstrap_servers", &self.bootstrap_servers)
+            .field("listen", &self.listen)
+            .field("topic", &self.topic)
+            .field("http", &self.http)
+            .field("client_properties", &self.client_properties.keys())
+            .finish_non_exhaustive()
+    }
 }
 
 /// A [`Config`] with the credentials for the brokers. Callers construct `Config`, so it cannot gain a field.
@@ -418,6 +431,13 @@ async fn finish(mut server: JoinHandle<Result<(), std::io::Error>>) -> Result<()
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn debug_output_has_no_secret() {
+        let mut config = Config::new("localhost:9092");
+        config.client_properties.insert("sasl.password".to_owned(), "hunter2".to_owned());
+        assert!(!format!("{config:?}").contains("hunter2"));
+    }
 
     #[test]
     fn the_address_is_advertised_as_it_is_listened_on() {

@@ -84,7 +84,7 @@ fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterato
 }
 
 /// What all services share.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Surroundings<'a> {
     pub(crate) root: &'a Path,
     pub(crate) built: &'a Built,

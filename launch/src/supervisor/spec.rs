@@ -75,7 +75,7 @@ pub struct Port {
 }
 
 /// One process to be supervised.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct ProcessSpec {
     /// Its name: also that of its log file. Letters, digits, `-`, `_` and `.`.
     pub name: String,
@@ -131,9 +131,29 @@ impl ProcessSpec {
     }
 }
 
+/// Omits the arguments and the values of variables, which may be secrets.
+impl std::fmt::Debug for ProcessSpec {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ProcessSpec")
+            .field("name", &self.name)
+            .field("kind", &self.kind)
+            .field("program", &self.program)
+            .field("env", &self.env.keys())
+            .finish_non_exhaustive()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn debug_output_has_no_secret() {
+        let mut spec = ProcessSpec::new("web", Kind::Service, "sh");
+        spec.args.push("postgres://ada:hunter2@db".to_owned());
+        spec.env.insert("TOPOLOGY_SASL_PASSWORD".to_owned(), "hunter2".to_owned());
+        assert!(!format!("{spec:?}").contains("hunter2"));
+    }
 
     #[test]
     fn a_service_is_not_killed_while_it_ends_by_itself() {

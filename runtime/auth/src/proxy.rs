@@ -23,7 +23,7 @@ static REPORTER: OnceLock<Reporter> = OnceLock::new();
 static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// How a server is reached. The default is a direct connection.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub struct Route {
     /// The proxy, and the variable that names it.
     proxy: Option<(Proxy, &'static str)>,
@@ -111,6 +111,15 @@ impl Route {
         let instead = route.proxy.as_ref().map_or_else(|| "directly".to_owned(), |(_, name)| format!("through {name}"));
         let warning = |cause: &String| format!("{cause}; connecting {instead}. Set it to an HTTP proxy, or unset it");
         (route, ignored.iter().map(warning).collect())
+    }
+}
+
+/// Omits the proxy, which would show the start of its password.
+impl std::fmt::Debug for Route {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Route")
+            .field("variable", &self.proxy.as_ref().map(|(_, variable)| variable))
+            .finish_non_exhaustive()
     }
 }
 

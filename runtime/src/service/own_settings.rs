@@ -16,7 +16,7 @@ pub(crate) const PREFIX: &str = "TOPOLOGY_SETTING_";
 /// The unread settings, and the problems found so far.
 #[derive(Debug)]
 pub struct OwnSettings {
-    variables: BTreeMap<String, String>,
+    variables: BTreeMap<String, Secret>,
     problems: SettingsError,
 }
 
@@ -58,13 +58,15 @@ values! {
 impl OwnSettings {
     fn of(variables: impl Iterator<Item = (String, String)>) -> Self {
         let own = variables.filter_map(|(name, value)| Some((name.strip_prefix(PREFIX)?.to_owned(), value)));
-        Self { variables: own.filter(|(_, value)| !value.is_empty()).collect(), problems: SettingsError::default() }
+        let own = own.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name, Secret::new(value)));
+        Self { variables: own.collect(), problems: SettingsError::default() }
     }
 
     /// Reads a setting from its variable or its file, or else uses the default.
     pub fn take<T: Value>(&mut self, name: &str, default: Option<&str>) -> T {
         let upper = name.to_uppercase();
-        let (variable, file) = (self.variables.remove(&upper), self.variables.remove(&format!("{upper}_FILE")));
+        let mut remove = |name: &str| self.variables.remove(name).map(|value| value.reveal().to_owned());
+        let (variable, file) = (remove(&upper), remove(&format!("{upper}_FILE")));
         let text = match (variable, file) {
             (Some(_), Some(_)) => {
                 self.problems.add(&format!("{PREFIX}{upper}"), "set together with its `_FILE` variable; set only one");
@@ -152,6 +154,7 @@ mod tests {
     fn names_everything_that_is_wrong_and_no_value() {
         let mut own =
             own(&[("RATE", "hush"), ("RTAE", "5"), ("KEY_FILE", "/nowhere"), ("BOTH", "a"), ("BOTH_FILE", "b")]);
+        assert!(!format!("{own:?}").contains("hush"));
         own.take::<i64>("rate", Some("10"));
         own.take::<Secret>("key", None);
         own.take::<String>("host", None);

@@ -43,7 +43,7 @@ pub struct ClientCertificate {
 }
 
 /// Where bearer tokens come from.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub enum TokenSource {
     /// A token that does not change.
     Static(Template),
@@ -58,6 +58,19 @@ pub enum TokenSource {
         /// The cluster's region.
         region: Template,
     },
+}
+
+/// Omits the arguments of a command, which may contain a password.
+impl std::fmt::Debug for TokenSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Static(token) => f.debug_tuple("Static").field(token).finish(),
+            Self::File(path) => f.debug_tuple("File").field(path).finish(),
+            Self::Command(words) => f.debug_tuple("Command").field(&words.first()).finish(),
+            Self::Oidc(client) => f.debug_tuple("Oidc").field(client).finish(),
+            Self::AwsMskIam { region } => f.debug_struct("AwsMskIam").field("region", region).finish(),
+        }
+    }
 }
 
 /// A client of an identity provider.

@@ -57,7 +57,7 @@ pub enum Implementation {
 }
 
 /// The program of a service that is not generated.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Command {
     /// The program and its arguments; not empty. The location is that of the program.
     pub words: Spanned<Vec<String>>,
@@ -71,6 +71,16 @@ impl Command {
     /// The positions in `words` of the arguments that contain a URL with a password.
     pub fn secret_arguments(&self) -> impl Iterator<Item = usize> {
         (1..self.words.value.len()).filter(move |position| is_secret_argument(&self.words.value[*position]))
+    }
+}
+
+/// Omits the arguments, which may contain a password.
+impl std::fmt::Debug for Command {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Command")
+            .field("program", &self.words.value.first())
+            .field("directory", &self.directory)
+            .finish_non_exhaustive()
     }
 }
 

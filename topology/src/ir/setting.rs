@@ -8,7 +8,7 @@ use crate::secret::has_password;
 use crate::source::Location;
 
 /// A configuration value that a service reads at startup.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Setting {
     /// Its name, which is also the name of a Rust field.
     pub name: SettingName,
@@ -34,6 +34,18 @@ impl Setting {
     /// Whether its default must never be shown: the setting is a secret, or the default is a URL with a password.
     pub fn has_secret_default(&self) -> bool {
         self.default.as_deref().is_some_and(|default| self.kind == SettingKind::Secret || has_password(default))
+    }
+}
+
+/// Omits a default that is a secret.
+impl std::fmt::Debug for Setting {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let default = if self.has_secret_default() { Some("<secret>") } else { self.default.as_deref() };
+        f.debug_struct("Setting")
+            .field("name", &self.name)
+            .field("kind", &self.kind)
+            .field("default", &default)
+            .finish_non_exhaustive()
     }
 }
 

@@ -108,3 +108,14 @@ fn a_header_with_any_written_secret_is_reported_and_not_exported() {
         assert_eq!((is_reported, variables[0].is_partly_secret()), (is_written, is_written), "{header}");
     }
 }
+
+#[test]
+fn debug_output_has_no_secret() {
+    let loaded = load_section(&format!(
+        "topics: {{ a: {{ value: string }} }}\n\
+         consumers: {{ log: {{ topics: [a], command: [p, 'db://a:MARKER@d'], settings: {{ b: 'db://a:MARKER@d' }} }} }}\n\
+         environments:\n  prod:\n    {CLUSTER}\n    \
+         registry: {{ url: 'https://r?token=MARKER', token: {{ command: [p, 'https://a:MARKER@i'] }} }}\n"
+    ));
+    assert!(loaded.is_whole() && !format!("{loaded:?}").contains("MARKER"), "{loaded:?}");
+}

@@ -10,7 +10,7 @@ use crate::confirmations;
 use crate::ui::{Page, Section, Tone, View, card, json, notice, topic_link};
 
 /// The fields of the form.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct ProduceForm {
     pub(crate) key: String,

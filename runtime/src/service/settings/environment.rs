@@ -22,7 +22,7 @@ const KAFKA_PREFIX: &str = "TOPOLOGY_KAFKA_";
 const DEFAULT_STUCK_AFTER: Duration = Duration::from_mins(1);
 
 /// The unread variables, and the problems found so far.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Environment {
     variables: BTreeMap<String, String>,
     /// The names of variables without the prefix, which may be misspelt.

@@ -28,7 +28,6 @@ const DEFAULT_ENDPOINT: &str = "http://localhost:4318";
 type Pem = Arc<[u8]>;
 
 /// The destination of spans.
-#[derive(Debug)]
 pub(super) struct Collector {
     exporter: opentelemetry_otlp::SpanExporter,
     client: Arc<CollectorClient>,
@@ -52,6 +51,13 @@ impl Collector {
         let builder = builder.with_endpoint(endpoint);
         let exporter = builder.build().map_err(|error| error.to_string())?;
         Ok(Self { exporter, client, is_failing: AtomicBool::new(false) })
+    }
+}
+
+/// Omits the exporter, which would show the values of its headers.
+impl std::fmt::Debug for Collector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Collector").field("client", &self.client).finish_non_exhaustive()
     }
 }
 
