@@ -42,11 +42,66 @@ impl<'u> UrlLogin<'u> {
     }
 }
 
-/// Whether the name of an HTTP header says that it carries credentials.
-pub(crate) fn is_secret_header(name: &str) -> bool {
+/// Whether a string is a URL with a password that is written into it, as its login or as a parameter.
+pub(crate) fn has_password(url: &str) -> bool {
+    UrlLogin::find(url).is_some() || !secret_parameters(url).is_empty()
+}
+
+/// Replaces the logins and the secret parameters of all URLs in a string with `<secret>`.
+pub fn mask_passwords(text: &str) -> String {
+    let mut places = url_passwords(text);
+    places.sort_by_key(|place| place.start);
+    let (mut masked, mut copied) = (String::new(), 0);
+    for place in places {
+        if place.start >= copied {
+            masked.extend([&text[copied..place.start], "<secret>"]);
+        }
+        copied = copied.max(place.end);
+    }
+    masked + &text[copied..]
+}
+
+/// Whether any word of a string is a URL with a password.
+pub(crate) fn contains_password(text: &str) -> bool {
+    !url_passwords(text).is_empty()
+}
+
+/// Whether an argument of a program contains a URL with a password. A shell expands `$PASSWORD`, so that is none.
+pub(crate) fn is_secret_argument(argument: &str) -> bool {
+    url_passwords(argument).into_iter().any(|place| {
+        let password = argument[place].rsplit(':').next().unwrap_or_default();
+        !password.trim_start_matches('"').starts_with('$')
+    })
+}
+
+/// The values of parameters such as `?password=`, unless they consist of `${VARIABLE}`s.
+fn secret_parameters(url: &str) -> Vec<Range<usize>> {
+    const SUFFIXES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "apikey", "api_key"];
+    let Some(mut start) = url.find("://").or_else(|| url.find("${")) else { return Vec::new() };
+    let mut found = Vec::new();
+    for parameter in url[start..].split(['?', '&', ';']) {
+        let (name, value) = parameter.split_once('=').unwrap_or_default();
+        let name = name.to_ascii_lowercase().replace('-', "_");
+        if SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) && literal_text(value).next().is_some() {
+            found.push(start + name.len() + 1..start + parameter.len());
+        }
+        start += parameter.len() + 1;
+    }
+    found
+}
+
+/// Whether an HTTP header carries credentials, by its name or because its value is a URL with a password.
+pub(crate) fn is_secret_header(name: &str, value: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let words = ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
-    words.iter().any(|word| name.contains(word))
+    words.iter().any(|word| name.contains(word)) || contains_password(value)
+}
+
+/// Whether any part of a header's secret is written in the manifest. A scheme, as in `Bearer ${TOKEN}`, is not part of it.
+pub(crate) fn is_written_secret(name: &str, value: &str) -> bool {
+    let literal: String = literal_text(value).filter(char::is_ascii_alphanumeric).collect();
+    let is_scheme = ["", "apikey", "basic", "bearer", "token"].contains(&literal.to_ascii_lowercase().as_str());
+    is_secret_header(name, value) && !(is_scheme && value.contains("${"))
 }
 
 /// The characters of a template outside its variables.
@@ -72,6 +127,26 @@ pub(crate) fn conceal_written(sources: &mut Sources, diagnostics: &[Diagnostic])
     }
 }
 
+/// Replaces a finding that names a part of a concealed secret, which YAML has read as an alias, a tag or a key.
+pub(crate) fn without_secret(finding: Diagnostic, sources: &Sources) -> Diagnostic {
+    let Some(place) = finding.labels.first().map(|label| label.location) else { return finding };
+    let before = sources.get(place.file).text.get(..place.span.range().start).unwrap_or_default();
+    let is_part = match finding.code {
+        "yaml::unknown-alias" => true,
+        "yaml::unknown-tag" | "yaml::duplicate-key" | "manifest::unknown-key" | "manifest::wrong-type" => {
+            before.trim_end_matches(' ').ends_with('*')
+        }
+        _ => false,
+    };
+    if !is_part || sources.slice(place).bytes().any(|byte| byte != b'*') {
+        return finding;
+    }
+    Diagnostic::error(finding.code, "a value that may be a secret is read as an alias, a tag or a key")
+        .label(place, "not shown")
+        .note("In a value without quotes, a leading `*` or `!` is YAML syntax, and so is a `,` inside `{ }`.")
+        .help("write `\"${VARIABLE}\"`, or quote the value; if you mean an alias, define its anchor above this line")
+}
+
 /// Every string under one of the `doubtful` keys counts as a secret.
 fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     let mut doubtful_indent = None;
@@ -87,18 +162,25 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
         let doubtful_from = doubtful_indent.map(|_| 0).or(after_key).unwrap_or(line.len());
         doubtful_indent = doubtful_indent.or(after_key.map(|_| indent));
         let values = has_credentials.then(|| secret_values(line, doubtful_from)).into_iter().flatten();
-        let logins = line.contains('@').then(|| logins(line)).into_iter().flatten();
-        found.extend(values.chain(logins).map(|range| start + range.start..start + range.end));
+        let passwords =
+            (line.contains("://") || line.contains("${")).then(|| url_passwords(line)).into_iter().flatten();
+        found.extend(values.chain(passwords).map(|range| start + range.start..start + range.end));
         start += line.len();
     }
     found
 }
 
-fn logins(line: &str) -> Vec<Range<usize>> {
-    let (mut found, mut start) = (Vec::new(), 0);
-    for word in line.split_inclusive(char::is_whitespace) {
-        found.extend(UrlLogin::find(word).map(|login| start + login.range.start..start + login.range.end));
-        start += word.len();
+/// The places may overlap: a comma can separate two URLs, or be part of a password.
+fn url_passwords(text: &str) -> Vec<Range<usize>> {
+    let mut found = Vec::new();
+    for separator in [' ', ','] {
+        let mut start = 0;
+        for word in text.split_inclusive(|c: char| c.is_whitespace() || c == separator) {
+            let url = word.trim_end().trim_end_matches(['"', '\'', ',']);
+            let places = UrlLogin::find(url).map(|login| login.range).into_iter().chain(secret_parameters(url));
+            found.extend(places.map(|place| start + place.start..start + place.end));
+            start += word.len();
+        }
     }
     found
 }
@@ -126,9 +208,13 @@ fn secret_values(line: &str, doubtful_from: usize) -> Vec<Range<usize>> {
 }
 
 /// The scalar at the start of `text`, with its quotes; empty if there is something else. A plain one stops at one of `ends`.
+///
+/// An unquoted password may start with `*`, `[` or `#`, and contain `,` or `}`, so this reads more than YAML does.
 fn scalar<'t>(text: &'t str, ends: &[char]) -> &'t str {
     let end = match text.chars().next() {
-        None | Some('{' | '[' | '*' | '#' | '|' | '>') => Some(0),
+        None => Some(0),
+        Some('{' | '[') if !is_bare_word(&text[1..]) => Some(0),
+        Some('#') if text[1..].starts_with(char::is_whitespace) => Some(0),
         Some(quote @ ('"' | '\'')) => {
             let is_escaped = |at: &usize| {
                 text[..*at].ends_with('\\')
@@ -139,10 +225,18 @@ fn scalar<'t>(text: &'t str, ends: &[char]) -> &'t str {
         }
         Some(_) => text
             .char_indices()
-            .find(|(at, c)| ends.contains(c) || (*c == '#' && text[..*at].ends_with(' ')))
+            .find(|(at, c)| {
+                (ends.contains(c) && !is_bare_word(&text[at + 1..])) || (*c == '#' && text[..*at].ends_with(' '))
+            })
             .map(|(at, _)| at),
     };
     text[..end.unwrap_or(text.len())].trim_end()
+}
+
+/// Whether the rest of a line starts with a word that is neither quoted nor a key.
+fn is_bare_word(rest: &str) -> bool {
+    let entry = rest.split([',', '}']).next().unwrap_or_default().trim();
+    !(entry.is_empty() || entry.starts_with(['#', '"', '\'', ']']) || entry.ends_with(':') || entry.contains(": "))
 }
 
 fn is_secret_key(key: &str) -> bool {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use auth::{Credentials, HttpClient};
+use auth::{Credentials, HttpClient, Url};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::Deserialize;
@@ -168,9 +168,10 @@ impl Transport {
             }
             Err(error) => {
                 let (mut refusal, route) = (unanswered(&error), self.http.route());
-                if !route.is_direct() {
-                    let explained = route.explain(&refusal.reason);
-                    refusal.reason = Reason::Proxy { explained, cause: Box::new(refusal.reason) };
+                let (plain, explained) = (refusal.reason.to_string(), route.explain(&refusal.reason));
+                if explained != plain {
+                    let (cause, is_direct) = (Box::new(refusal.reason), route.is_direct());
+                    refusal.reason = Reason::Proxy { explained, cause, is_direct };
                 }
                 (Err(refusal), None)
             }
@@ -204,7 +205,7 @@ fn read(mut answer: Response<ureq::Body>, http: &HttpClient) -> Result<String, R
     let status = answer.status();
     if status.is_redirection() {
         let place = answer.headers().get("location").and_then(|place| place.to_str().ok()).unwrap_or("nowhere");
-        let reason = Reason::Elsewhere(place.to_owned());
+        let reason = Reason::Elsewhere(http.redact(Url::from(place).address()));
         return Err(Refusal { status: status.as_u16(), code: 0, message: String::new(), reason });
     }
     let text = answer
@@ -265,6 +266,8 @@ fn unanswered(error: &ureq::Error) -> Refusal {
             ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted | ErrorKind::UnexpectedEof => Reason::Closed,
             // A failed handshake, in the words of the TLS library.
             ErrorKind::InvalidData => Reason::Tls(error.to_string()),
+            // The standard library has no kind for an error of the resolver.
+            _ if error.to_string().contains("failed to lookup address") => Reason::UnknownHost,
             _ => Reason::Other(error.to_string()),
         },
         ureq::Error::Tls(_) | ureq::Error::Rustls(_) | ureq::Error::Pem(_) => Reason::Tls(error.to_string()),
@@ -276,4 +279,15 @@ fn unanswered(error: &ureq::Error) -> Refusal {
 
 fn basic(username: &str, password: &str) -> String {
     format!("Basic {}", BASE64.encode(format!("{username}:{password}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Reason, unanswered};
+
+    #[test]
+    fn a_failed_lookup_is_an_unknown_host() {
+        let error = std::io::Error::other("failed to lookup address information: Name or service not known");
+        assert_eq!(unanswered(&ureq::Error::Io(error)).reason, Reason::UnknownHost);
+    }
 }

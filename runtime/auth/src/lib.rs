@@ -4,7 +4,7 @@
 //! * [`Certificate`]: a client certificate, read again for each new connection.
 //! * [`Token`]: a bearer token, which a background thread refreshes.
 //! * [`TrustFile`]: CA certificates, read again for each new connection.
-//! * [`Url`]: a URL whose login is never printed. [`Route`]: the proxy for a URL.
+//! * [`Url`]: a URL whose login and query are never printed. [`Route`]: the proxy for a URL.
 //! * [`HttpClient`], `kafka`: the clients that present them.
 //!
 //! No message and no `Debug` output of this crate contains a secret.
@@ -53,20 +53,6 @@ pub enum Error {
         file: String,
         /// The cause: a phrase.
         reason: String,
-    },
-    /// The proxy that the environment selects cannot be used.
-    #[error(
-        "cannot reach {host} through the proxy {proxy}, from {variable}: {reason}; correct it, or add the host to NO_PROXY"
-    )]
-    Proxy {
-        /// Its URL, without a login.
-        proxy: String,
-        /// The variable that names it.
-        variable: &'static str,
-        /// The host of the server.
-        host: String,
-        /// The cause: a phrase.
-        reason: &'static str,
     },
     /// The token source has no valid token.
     #[error("cannot get a token from {origin}: {reason}")]

@@ -3,7 +3,7 @@
 //! The CLI, `up` and the exports all configure clients from [`Authentication::variables`], so they cannot disagree. Passwords
 //! are in [`Sasl`](super::Sasl) and [`Registry`](super::Registry).
 
-use crate::secret::is_secret_header;
+use crate::secret::{contains_password, is_secret_argument, is_secret_header, is_written_secret};
 use crate::source::{Location, Spanned};
 use crate::template::Template;
 
@@ -43,7 +43,7 @@ pub struct ClientCertificate {
 }
 
 /// Where bearer tokens come from.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub enum TokenSource {
     /// A token that does not change.
     Static(Template),
@@ -58,6 +58,19 @@ pub enum TokenSource {
         /// The cluster's region.
         region: Template,
     },
+}
+
+/// Omits the arguments of a command, which may contain a password.
+impl std::fmt::Debug for TokenSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Static(token) => f.debug_tuple("Static").field(token).finish(),
+            Self::File(path) => f.debug_tuple("File").field(path).finish(),
+            Self::Command(words) => f.debug_tuple("Command").field(&words.first()).finish(),
+            Self::Oidc(client) => f.debug_tuple("Oidc").field(client).finish(),
+            Self::AwsMskIam { region } => f.debug_struct("AwsMskIam").field("region", region).finish(),
+        }
+    }
 }
 
 /// A client of an identity provider.
@@ -97,6 +110,14 @@ pub enum AuthVariableKind {
     File,
 }
 
+impl AuthVariable {
+    /// Whether it is a secret only because the manifest has a password in a part of its value.
+    pub fn is_partly_secret(&self) -> bool {
+        self.kind == AuthVariableKind::Secret
+            && ["_ENDPOINT", "_COMMAND", "_HEADERS"].iter().any(|suffix| self.name.ends_with(suffix))
+    }
+}
+
 impl Authentication {
     /// The variables for the brokers, followed by those for the registry.
     pub fn variables(&self) -> Vec<AuthVariable> {
@@ -118,8 +139,8 @@ impl Authentication {
     pub fn registry_variables(&self) -> Vec<AuthVariable> {
         let mut variables = Variables { prefix: "TOPOLOGY_SCHEMA_REGISTRY_", list: Vec::new() };
         variables.credentials(&self.registry, "HEADERS");
-        let written = self.secret_headers().find(|value| value.variables().next().is_none());
-        if let Some((written, headers)) = written.zip(variables.list.last_mut()) {
+        let written = self.registry.extensions.iter().find(|(name, value)| is_written_secret(name, value.written()));
+        if let Some(((_, written), headers)) = written.zip(variables.list.last_mut()) {
             headers.value = Template::new(headers.value.written(), written.location());
             headers.kind = AuthVariableKind::Secret;
         }
@@ -128,16 +149,13 @@ impl Authentication {
 
     /// The variable of the registry's headers with `<secret>` in place of credentials, if any header carries them.
     pub fn redacted_headers(&self) -> Option<AuthVariable> {
-        let location = self.secret_headers().next()?.location();
-        let pairs = self.registry.extensions.iter().map(|(name, value)| {
-            format!("{name}={}", if is_secret_header(name) { "<secret>" } else { value.written() })
+        let headers = &self.registry.extensions;
+        let location = headers.iter().find(|(name, value)| is_secret_header(name, value.written()))?.1.location();
+        let pairs = headers.iter().map(|(name, value)| {
+            format!("{name}={}", if is_secret_header(name, value.written()) { "<secret>" } else { value.written() })
         });
         let value = Template::new(pairs.collect::<Vec<_>>().join(","), location);
         Some(AuthVariable { name: "TOPOLOGY_SCHEMA_REGISTRY_HEADERS".to_owned(), value, kind: AuthVariableKind::Plain })
-    }
-
-    fn secret_headers(&self) -> impl Iterator<Item = &Template> {
-        self.registry.extensions.iter().filter(|(name, _)| is_secret_header(name)).map(|(_, value)| value)
     }
 }
 
@@ -165,14 +183,16 @@ impl Variables {
 
     fn token(&mut self, token: &Spanned<TokenSource>) {
         use AuthVariableKind::{File, Plain, Secret};
+        let kind = |has_password: bool| if has_password { Secret } else { Plain };
         match &token.value {
             TokenSource::Static(value) => self.add("OAUTH_TOKEN", value, Secret),
             TokenSource::File(path) => self.add("OAUTH_TOKEN_FILE", path, File),
             TokenSource::Command(words) => {
-                self.text("OAUTH_TOKEN_COMMAND", &serde_json::Value::from(words.clone()).to_string(), token.location);
+                let json = Template::new(serde_json::Value::from(words.clone()).to_string(), token.location);
+                self.add("OAUTH_TOKEN_COMMAND", &json, kind(words.iter().any(|word| is_secret_argument(word))));
             }
             TokenSource::Oidc(client) => {
-                self.add("OAUTH_TOKEN_ENDPOINT", &client.endpoint, Plain);
+                self.add("OAUTH_TOKEN_ENDPOINT", &client.endpoint, kind(contains_password(client.endpoint.written())));
                 self.add("OAUTH_CLIENT_ID", &client.client_id, Plain);
                 self.add("OAUTH_CLIENT_SECRET", &client.client_secret, Secret);
                 self.add("OAUTH_SCOPE", &client.scope, Plain);

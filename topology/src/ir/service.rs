@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::{InternalRetention, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
 use crate::name::{GroupId, PrincipalName, ServiceName};
+use crate::secret::is_secret_argument;
 use crate::source::{Location, Spanned};
 
 /// A service, which runs as one or more instances.
@@ -56,7 +57,7 @@ pub enum Implementation {
 }
 
 /// The program of a service that is not generated.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Command {
     /// The program and its arguments; not empty. The location is that of the program.
     pub words: Spanned<Vec<String>>,
@@ -64,6 +65,23 @@ pub struct Command {
     pub directory: String,
     /// The HTTP path at which it reports readiness, if it does.
     pub ready: Option<String>,
+}
+
+impl Command {
+    /// The positions in `words` of the arguments that contain a URL with a password.
+    pub fn secret_arguments(&self) -> impl Iterator<Item = usize> {
+        (1..self.words.value.len()).filter(move |position| is_secret_argument(&self.words.value[*position]))
+    }
+}
+
+/// Omits the arguments, which may contain a password.
+impl std::fmt::Debug for Command {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Command")
+            .field("program", &self.words.value.first())
+            .field("directory", &self.directory)
+            .finish_non_exhaustive()
+    }
 }
 
 /// The kind of a service.

@@ -4,9 +4,9 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
     AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
-    SaslMechanism, SecurityProtocol, TokenSource, Topic, Topology,
+    SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topic, Topology,
 };
-use crate::secret::UrlLogin;
+use crate::secret::has_password;
 use crate::source::Location;
 use crate::template::Template;
 
@@ -136,10 +136,18 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(passwords(environment).filter_map(written_password));
         let secrets =
             environment.authentication.variables().into_iter().filter(|it| it.kind == AuthVariableKind::Secret);
-        findings.extend(secrets.filter_map(|secret| written_password(&secret.value)));
+        findings.extend(secrets.filter_map(|secret| {
+            if secret.is_partly_secret() {
+                Some(plain_text(secret.value.location()))
+            } else {
+                written_password(&secret.value)
+            }
+        }));
         findings.extend(secret_settings(topology, environment).filter_map(written_setting));
         findings.extend(unencrypted_endpoints(environment));
     }
+    findings.extend(topology.services.iter().flat_map(|service| &service.settings).filter_map(written_default));
+    findings.extend(topology.services.iter().filter_map(written_argument));
 }
 
 fn has_schema(topic: &Topic) -> bool {
@@ -266,12 +274,14 @@ fn passwords(environment: &Environment) -> impl Iterator<Item = &Template> {
 }
 
 fn written_password(password: &Template) -> Option<Diagnostic> {
-    password.variables().next().is_none().then(|| {
-        WRITTEN_SECRET
-            .finding("the manifest contains a password in plain text")
-            .label(password.location(), "visible to anyone who can read this file")
-            .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
-    })
+    password.variables().next().is_none().then(|| plain_text(password.location()))
+}
+
+fn plain_text(password: Location) -> Diagnostic {
+    WRITTEN_SECRET
+        .finding("the manifest contains a password in plain text")
+        .label(password, "visible to anyone who can read this file")
+        .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
 }
 
 fn secret_settings<'t>(
@@ -287,11 +297,31 @@ fn secret_settings<'t>(
 }
 
 fn written_setting(EnvironmentSetting { service, setting, value, .. }: &EnvironmentSetting) -> Option<Diagnostic> {
-    let is_written = value.variables().next().is_none() || UrlLogin::find(value.written()).is_some();
+    let is_written = value.variables().next().is_none() || has_password(value.written());
     (is_written && !value.written().is_empty()).then(|| {
         WRITTEN_SECRET
             .finding(format!("the manifest contains the secret of setting `{setting}` of `{service}` in plain text"))
             .label(value.location(), "visible to anyone who can read this file")
             .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
     })
+}
+
+/// The default of a setting of the type `secret` is an error of the resolver.
+fn written_default(setting: &Setting) -> Option<Diagnostic> {
+    (setting.kind != SettingKind::Secret && setting.has_secret_default()).then(|| {
+        WRITTEN_SECRET
+            .finding(format!("the default of setting `{}` contains a password in plain text", setting.name))
+            .label(setting.declared, "visible to anyone who can read this file or the generated code")
+            .help("declare it as `{ type: secret }`, and give it the value `\"${VARIABLE}\"` in each environment")
+    })
+}
+
+fn written_argument(service: &Service) -> Option<Diagnostic> {
+    let command = service.command().filter(|command| command.secret_arguments().next().is_some())?;
+    Some(
+        WRITTEN_SECRET
+            .finding(format!("the `command` of `{}` contains a password in plain text", service.name))
+            .label(command.words.location, "visible to anyone who can read this file or the process list")
+            .help("declare a setting of the type `secret`, and read its variable `TOPOLOGY_SETTING_<NAME>` in the program"),
+    )
 }

@@ -16,8 +16,20 @@ fn no_source_has_a_secret_whatever_else_is_wrong() {
         "registry: { url: 'https://r', username: ada, password: 'MARKER${REST}' }",
         "registry: { url: 'https://r', headers: { X-Auth-User: MARKER, Authorization: Basic MARKER } }",
         "registry: { url: 'https://r', token: { endpoint: 'https://a:MARKER@i', client_id: a, client_secret: MARKER } }",
+        "registry: { url: 'https://r/?api_key=MARKER' }",
+        "registry: { url: 'https://r', token: { endpoint: '${IDP}/t?client_secret=MARKER', client_id: a, client_secret: b } }",
+        "registry: { url: 'https://r', token: { command: [curl, 'https://a:MARKER@i'] } }",
+        "registry: { url: 'https://r', username: ada, password: *MARKER }",
+        "registry: { url: 'https://r', username: ada, password: a,MARKER }",
+        "registry: { url: 'https://r', username: ada, password: a}MARKER }",
+        "registry: { url: 'https://r', headers: { X-Api-Key: a,MARKER } }",
+        "registry:\n      password: !MARKER",
+        "registry:\n      password: |MARKER",
+        "registry:\n      password: [MARKER",
+        "registry:\n      password: #MARKER",
         "registry: ]\n    password: a,MARKER # rest",
         "services: { log: { settings: { salt: MARKER, slat: MARKER, database: 'postgres://a:MARKER@d' } } }",
+        "services: { log: { settings: { database: 'jdbc:postgresql://d/shop?user=a&password=MARKER&ssl=true' } } }",
         "settings: { log: { salt: [MARKER] } }",
         "services: { lgo: { settings: { salt: MARKER } } }",
         "registry: ]\n    settings:\n      log:\n\n        rate: 5\n        salt: MARKER",
@@ -34,10 +46,42 @@ fn no_source_has_a_secret_whatever_else_is_wrong() {
 }
 
 #[test]
+fn a_parameter_of_a_url_can_be_its_password() {
+    for (url, has_password) in [
+        ("postgres://d/shop?user=a&password=b", true),
+        ("jdbc:sqlserver://d;Password=b;user=a", true),
+        ("https://hooks.test/a?Api-Key=b", true),
+        ("postgres://d/shop?password=${PASSWORD}&user=a", false),
+        ("https://a.test/token?sort_key=id", false),
+        ("password=b", false),
+    ] {
+        assert_eq!(super::has_password(url), has_password, "{url}");
+    }
+}
+
+#[test]
+fn every_url_of_a_string_is_masked() {
+    for (text, masked) in [
+        ("https://i/t?p=1&client_secret=a,b&q=2", "https://i/t?p=1&client_secret=<secret>&q=2"),
+        ("A=https://a/b,B=https://ada:c@b", "A=https://a/b,B=https://<secret>@b"),
+        ("psql postgres://d:5432 -U a@b", "psql postgres://d:5432 -U a@b"),
+    ] {
+        assert_eq!(super::mask_passwords(text), masked);
+    }
+}
+
+#[test]
+fn a_shell_variable_in_an_argument_is_no_password() {
+    let arguments = ["psql postgres://ada:abc@d", "psql postgres://ada:$PASSWORD@d", "curl https://i?token=$(cat t)"];
+    assert_eq!(arguments.map(super::is_secret_argument), [true, false, false]);
+}
+
+#[test]
 fn a_written_login_moves_from_the_url_to_the_credentials() {
     for (written, kept, password) in [
         ("https://ada:p%40w@r:1/a", "https://r:1/a", Some("p@w")),
         ("https://ada:${PASSWORD}@r", "https://ada:${PASSWORD}@r", None),
+        ("https://r/a/?api_key=b", "https://r/a", None),
         ("https://r:${PORT}/a@b", "https://r:${PORT}/a@b", None),
     ] {
         let loaded =
@@ -46,4 +90,32 @@ fn a_written_login_moves_from_the_url_to_the_credentials() {
         let Registry::External { url, credentials } = &topology.environments[0].registry else { panic!("{written}") };
         assert_eq!((&*url.value, credentials.as_ref().map(|(_, password)| password.written())), (kept, password));
     }
+}
+
+#[test]
+fn a_header_with_any_written_secret_is_reported_and_not_exported() {
+    for (header, is_written) in [
+        ("X-Api-Key: 'abc${REST}'", true),
+        ("X-Api-Key: abc, X-Team: '${TEAM}'", true),
+        ("X-Upstream: 'https://ada:abc@u'", true),
+        ("X-Auth: 'Bearer ${TOKEN}'", false),
+        ("X-Upstream: 'https://u/${TEAM}'", false),
+    ] {
+        let registry = format!("registry: {{ url: 'https://r', headers: {{ {header} }} }}");
+        let loaded = load_section(&format!("environments: {{ prod: {{ {CLUSTER}, {registry} }} }}\n"));
+        let is_reported = crate::check(&loaded).iter().any(|finding| finding.code == "cluster::written-password");
+        let variables = loaded.topology.unwrap().environments[0].authentication.registry_variables();
+        assert_eq!((is_reported, variables[0].is_partly_secret()), (is_written, is_written), "{header}");
+    }
+}
+
+#[test]
+fn debug_output_has_no_secret() {
+    let loaded = load_section(&format!(
+        "topics: {{ a: {{ value: string }} }}\n\
+         consumers: {{ log: {{ topics: [a], command: [p, 'db://a:MARKER@d'], settings: {{ b: 'db://a:MARKER@d' }} }} }}\n\
+         environments:\n  prod:\n    {CLUSTER}\n    \
+         registry: {{ url: 'https://r?token=MARKER', token: {{ command: [p, 'https://a:MARKER@i'] }} }}\n"
+    ));
+    assert!(loaded.is_whole() && !format!("{loaded:?}").contains("MARKER"), "{loaded:?}");
 }

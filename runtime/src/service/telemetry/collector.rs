@@ -28,7 +28,6 @@ const DEFAULT_ENDPOINT: &str = "http://localhost:4318";
 type Pem = Arc<[u8]>;
 
 /// The destination of spans.
-#[derive(Debug)]
 pub(super) struct Collector {
     exporter: opentelemetry_otlp::SpanExporter,
     client: Arc<CollectorClient>,
@@ -41,7 +40,7 @@ impl Collector {
         check_supported()?;
         let (endpoint, written) = endpoint();
         let client = Arc::new(CollectorClient {
-            route: Route::to(&endpoint).map_err(|error| error.to_string())?,
+            route: Route::to(&endpoint),
             url: written,
             timeout: timeout()?,
             trust: trust_file()?,
@@ -52,6 +51,13 @@ impl Collector {
         let builder = builder.with_endpoint(endpoint);
         let exporter = builder.build().map_err(|error| error.to_string())?;
         Ok(Self { exporter, client, is_failing: AtomicBool::new(false) })
+    }
+}
+
+/// Omits the exporter, which would show the values of its headers.
+impl std::fmt::Debug for Collector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Collector").field("client", &self.client).finish_non_exhaustive()
     }
 }
 
@@ -80,7 +86,7 @@ impl SpanExporter for Collector {
 /// Blocks the SDK's export thread, which has no other work.
 #[derive(Debug)]
 struct CollectorClient {
-    /// The exporter logs its endpoint, so only this client knows the login in it.
+    /// The exporter logs its endpoint, so only this client knows the login and the query.
     url: Url,
     route: Route,
     timeout: Duration,
@@ -112,6 +118,8 @@ impl CollectorClient {
 #[async_trait::async_trait]
 impl HttpClient for CollectorClient {
     async fn send_bytes(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        let uri: Uri = format!("{}{}", request.uri(), self.url.reveal_query()).parse()?;
+        *request.uri_mut() = uri;
         if let Some(login) = self.url.reveal_authorization() {
             request.headers_mut().entry(AUTHORIZATION).or_insert(HeaderValue::try_from(login)?);
         }
@@ -125,7 +133,7 @@ impl HttpClient for CollectorClient {
     }
 }
 
-/// The URL for traces without a login, and the URL as it is written.
+/// The URL for traces without a login and a query, and the URL as it is written.
 fn endpoint() -> (String, Url) {
     let (name, text) = exporter_option("ENDPOINT").unwrap_or_else(|| (String::new(), DEFAULT_ENDPOINT.to_owned()));
     let url = Url::from(text.as_str());
