@@ -70,21 +70,22 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     // These rules read values that an environment can override.
     findings.extend(environments::in_each(topology, |view| {
         let mut findings = Vec::new();
-        environments::check(view, topology, &mut findings);
-        topics::check(view, &mut findings);
-        external::check(view, &mut findings);
-        internal::check(view, &mut findings);
-        replication::check(view, &mut findings);
-        config::check(view, &mut findings);
+        let existing = &*view.without_prefix();
+        environments::check(existing, topology, &mut findings);
+        topics::check(existing, &mut findings);
+        external::check(existing, &mut findings);
+        internal::check(existing, &mut findings);
+        replication::check(existing, &mut findings);
+        config::check(existing, &mut findings);
         services::check(view, &mut findings);
-        time::check(view, &mut findings);
-        ordering::check(view, &mut findings);
-        sources::check(view, &mut findings);
-        aggregates::check(view, &flows, &mut findings);
-        joins::check(view, &mut findings);
-        platform::check(view, &mut findings);
-        access::check(view, &mut findings);
-        budget::check(view, &mut findings);
+        time::check(existing, &mut findings);
+        ordering::check(existing, &mut findings);
+        sources::check(existing, &mut findings);
+        aggregates::check(existing, &flows::Flows::of(existing), &mut findings);
+        joins::check(existing, &mut findings);
+        platform::check(existing, &mut findings);
+        access::check(existing, &mut findings);
+        budget::check(existing, &mut findings);
         policies.check(view, &mut findings);
         findings
     }));

@@ -162,6 +162,20 @@ impl Topology {
         topology
     }
 
+    /// What exists in the selected environment, with the declared names. As after [`Topology::select`], the ids of services can differ.
+    pub(crate) fn without_prefix(&self) -> Cow<'_, Self> {
+        let declared = self.as_declared();
+        let lacks_any = |index: &usize| {
+            let namespace = &declared.environments[*index].overrides.namespace;
+            !namespace.absent_topics.is_empty() || !namespace.absent_services.is_empty()
+        };
+        let Some(index) = declared.selected.filter(lacks_any) else { return Cow::Borrowed(declared) };
+        let mut view = declared.clone();
+        Arc::make_mut(&mut view.environments[index].overrides).namespace.prefix = None;
+        view.apply_namespace();
+        Cow::Owned(view)
+    }
+
     /// The environments that have the current values of topics and services, with their positions.
     pub(crate) fn current_environments(&self) -> impl Iterator<Item = (usize, &Environment)> {
         let has_values = |(index, environment): &(usize, &Environment)| match self.selected {

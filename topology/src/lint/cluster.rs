@@ -119,8 +119,9 @@ pub(super) const RULES: &[Rule] =
 const LAST_MINOR: [(u32, u32); 2] = [(3, 9), (4, 4)];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    let contract = topology.topics.iter().find(|topic| has_schema(topic));
     for environment in &topology.environments {
+        let absent = &environment.overrides.namespace.absent_topics;
+        let contract = topology.topics().find(|(id, topic)| has_schema(topic) && !absent.contains_key(id));
         match &environment.cluster {
             Cluster::Kafka(cluster) => {
                 findings.extend(version(cluster));
@@ -129,7 +130,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             Cluster::Embedded(_) => {}
             Cluster::External(_) => findings.extend(unencrypted_cluster(environment)),
         }
-        if let (Registry::Absent, Some(topic)) = (&environment.registry, contract) {
+        if let (Registry::Absent, Some((_, topic))) = (&environment.registry, contract) {
             findings.push(no_registry(environment, topic));
         }
         findings.extend(unencrypted_registry(environment));

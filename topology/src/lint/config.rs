@@ -79,7 +79,7 @@ const VENDORS: [&str; 3] = ["confluent.", "redpanda.", "automq."];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut groups: BTreeMap<(Location, &str), Vec<&Topic>> = BTreeMap::new();
-    for topic in &topology.topics {
+    for topic in topology.existing_topics() {
         for (key, value) in &topic.config {
             groups.entry((value.location, key)).or_default().push(topic);
         }

@@ -94,7 +94,7 @@ pub(super) fn suffix(names: &[String]) -> String {
 /// Checks that the current environment has the same client configuration as `base`, which has no overrides.
 pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Diagnostic>) {
     let limit = |topic: &Topic| topic.config.get("max.message.bytes").map(|limit| limit.value.clone());
-    for (topic, declared) in topology.topics.iter().zip(&base.topics) {
+    for (topic, declared) in topology.topics.iter().zip(&base.topics).filter(|(topic, _)| topic.exists) {
         let differences = [
             ("cleanup.policy", "compaction", topic.tombstones != declared.tombstones),
             ("max.message.bytes", "`max.message.bytes`", limit(topic) != limit(declared)),

@@ -133,17 +133,20 @@ struct Reader<'t> {
 }
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    let readers = topology.services.iter().filter_map(|service| {
+    let readers = topology.services().filter_map(|(id, service)| {
         let topics = service.reads().map(|topic| &topology[topic.value]).collect();
-        Some(Reader { service, reading: service.reading()?, topics })
+        Some((id, Reader { service, reading: service.reading()?, topics }))
     });
     let topics: BTreeMap<&str, &Topic> = topology.topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
     let mut groups: BTreeMap<&GroupId, &Service> = BTreeMap::new();
-    for reader in readers {
-        findings.extend(idle_instances(topology, &reader));
-        findings.extend(brief_retention(&reader));
-        let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
-        findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
+    for (id, reader) in readers {
+        if topology.has_service(id) {
+            findings.extend(idle_instances(topology, &reader));
+            findings.extend(brief_retention(&reader));
+            let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
+            findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
+        }
+        // Names must differ even between environments, which may share a cluster.
         findings.extend(taken_names(&topics, &reader));
         findings.extend(long_group(&reader));
         findings.extend(exactly_once(reader.service));

@@ -124,7 +124,7 @@ const MANY_PARTITIONS: u32 = 1000;
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     name_collisions(topology, findings);
-    for topic in &topology.topics {
+    for topic in topology.existing_topics() {
         findings.extend(internal_name(topic));
         findings.extend(compacted_without_key(topic));
         findings.extend(unused_retention(topic));
@@ -218,7 +218,7 @@ fn too_many_partitions(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 }
 
 fn unclean_election(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    let unclean = topology.topics.iter().filter_map(|topic| {
+    let unclean = topology.existing_topics().filter_map(|topic| {
         let setting = topic.config.get("unclean.leader.election.enable")?;
         setting.value.eq_ignore_ascii_case("true").then_some((setting.location, topic))
     });

@@ -15,10 +15,10 @@ use crate::source::Location;
 
 pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
     let (Some(rules), Some(access)) = (&policy.acls, &topology.access) else { return Vec::new() };
-    let needs = needs(topology);
+    let needs = needs(&topology.without_prefix());
     let mut known: BTreeSet<(Resource, &str)> =
         needs.iter().map(|need| (need.right.resource, need.right.name.as_str())).collect();
-    known.extend(topology.topics.iter().map(|topic| (Resource::Topic, topic.name.as_str())));
+    known.extend(topology.existing_topics().map(|topic| (Resource::Topic, topic.name.as_str())));
     let derived = needs
         .iter()
         .map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), need.place, need.service.as_ref()));

@@ -24,7 +24,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
             (None, Some(bounds)) => Constraint::Retention(Bounds { min: None, ..bounds }),
             (None, None) => continue,
         };
-        for (id, service) in topology.services() {
+        for (id, service) in topology.services().filter(|(id, _)| topology.has_service(*id)) {
             for topic in topology.internal_topics(service).iter().filter(|topic| is_selected(topology, rules, topic)) {
                 let Some(breach) = breach(topology, (service, topic), &checked) else { continue };
                 let mut finding = breach.finding(policy, scope);

@@ -95,3 +95,45 @@ fn reports_what_an_environment_cannot_have() {
         assert!(matches!(&found[..], [one] if one.ends_with(expected)), "{new}: {found:?}");
     }
 }
+
+#[test]
+fn rules_and_policies_skip_what_an_environment_lacks() {
+    let text = r#"environments:
+  dev: { cluster: {}, prefix: dev. }
+  prod:
+    cluster: { provider: external, bootstrap_servers: kafka:9092 }
+    topics: { a: { partitions: 8 } }
+schemas: { order: schemas/order.avsc }
+topics:
+  a: { key: string, value: string, retention: 2d }
+  b: { key: string, value: string, cleanup: compact, environments: [dev] }
+  c: { key: string, value: string, environments: [dev] }
+  d: { value: order, environments: [dev] }
+processors:
+  joiner:
+    environments: [dev]
+    principal: "User:me"
+    on_error: { then: dead_letter }
+    flow:
+      left: { source: a }
+      right: { table: b }
+      both: { from: left, join: right, into: string, map: other }
+      out: { from: both, sink: c }
+access: { grants: [{ principal: "User:me", write: [b] }] }
+policies:
+  strict:
+    reason: Production is strict.
+    environments: [prod]
+    topics: { retention: { max: 3d }, internal: true }
+    acls: { principal: { not: "User:me" } }
+"#;
+    let errors = |text: &str| -> Vec<&str> {
+        let found = crate::check(&load_section(text)).into_iter();
+        found.filter(|found| found.severity == crate::Severity::Error).map(|found| found.code).collect()
+    };
+    assert_eq!(errors(text), [""; 0]);
+    let everywhere = errors(&text.replace("environments: [dev]", "environments: [dev, prod]"));
+    for code in ["registry::missing", "flow::not-co-partitioned", "policy::violation"] {
+        assert!(everywhere.contains(&code), "{code}: {everywhere:?}");
+    }
+}
