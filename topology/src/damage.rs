@@ -66,6 +66,11 @@ impl Damage {
         !self.is_total && !keys.iter().any(is_broken)
     }
 
+    /// Whether one of these keys of a declaration, or of its overrides, is broken. `declared` is the location of its name.
+    pub(crate) fn is_broken(&self, declared: Location, keys: &[&str]) -> bool {
+        self.broken_keys.get(&declared).is_some_and(|broken| keys.iter().any(|key| broken.contains(*key)))
+    }
+
     /// Whether a finding depends on an affected part.
     pub(crate) fn affects(&self, finding: &Diagnostic) -> bool {
         self.is_total
@@ -74,17 +79,31 @@ impl Damage {
             || finding.labels.iter().any(|label| self.covers(label.location))
     }
 
-    /// Whether a finding of `lint` is withheld. An error is about values that are written, except for a policy violation at the
-    /// name of a declaration, which is about a value that it lacks, and may have under a broken key.
+    /// Whether a finding of `lint` is withheld. An error is about values that are written, except for some policy violations.
     pub(crate) fn withholds(&self, finding: &Diagnostic) -> bool {
         if finding.severity < Severity::Error {
             return self.affects(finding);
         }
-        let keys = finding.labels.first().and_then(|label| self.broken_keys.get(&label.location));
-        let is_cause = |key: &String| {
-            ["config", "cleanup"].contains(&key.as_str()) || finding.message.contains(&format!("`{key}"))
+        finding.code == crate::POLICY_VIOLATION && self.may_cause(finding)
+    }
+
+    /// Whether a broken key may be the cause of a policy violation: it decides whether the policy applies, or it was meant to set the
+    /// value. A violation of a value that is not set is at the name of the declaration, or for a service setting at its default.
+    fn may_cause(&self, violation: &Diagnostic) -> bool {
+        let says = |text: &str| violation.message.contains(text);
+        let is_unknown = |declared: Location| {
+            self.is_broken(declared, &["environments", "external"])
+                || (says("setting `") && self.is_broken(declared, &["settings"]))
         };
-        finding.code == crate::POLICY_VIOLATION && keys.is_some_and(|keys| keys.iter().any(is_cause))
+        let sets_value = |key: &String| match key.as_str() {
+            "config" | "cleanup" => true,
+            "protected" => says("is not protected"),
+            "internal_topics" => says("`retention"),
+            key => says(&format!("`{key}")),
+        };
+        let keys = violation.labels.first().and_then(|label| self.broken_keys.get(&label.location));
+        violation.labels.iter().any(|label| is_unknown(label.location))
+            || keys.is_some_and(|keys| keys.iter().any(sets_value))
     }
 }
 

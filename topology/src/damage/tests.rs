@@ -69,3 +69,42 @@ fn a_broken_reference_withholds_the_findings_about_absences() {
 fn a_syntax_error_withholds_every_warning() {
     assert_codes("consumers:", "\tconsumers:", &["yaml::syntax"]);
 }
+
+#[test]
+fn a_broken_key_causes_no_policy_violation() {
+    let text = "\
+environments:
+  dev: { cluster: {}, settings: { log: { level: info } } }
+  prod: { cluster: {}, services: { log: { settings: { level: info } } } }
+defaults: { internal_topics: { dead_letter: { retention: 3d } } }
+policies:
+  all:
+    reason: All are alike.
+    topics: { require: [protected], retention: { max: 9d }, internal: [dead_letter] }
+    services: { settings: { level: [info] } }
+  small: { reason: Production is small., environments: [prod], topics: { partitions: { max: 3 } } }
+topics:
+  a: { value: string, retention: 2d, protected: true }
+  b: { value: string, retention: 2d, protected: true, partitions: 9, environments: [dev] }
+  c: { value: string, external: true }
+producers: { web: { topics: [a] }, probe: { environments: [dev], topics: [b] } }
+consumers: { log: { topics: [a, c], settings: { level: debug }, on_error: { then: dead_letter } } }
+";
+    let errors = |text: &str| -> Vec<String> {
+        let found = crate::check(&load_section(text)).into_iter();
+        found.filter(|found| found.severity == crate::Severity::Error).map(|found| found.message).collect()
+    };
+    assert_eq!(errors(text), [""; 0]);
+    for (old, new) in [
+        ("protected: true", "protected: yes"),
+        ("external: true", "external: yes"),
+        ("retention: 3d", "retention: soon"),
+        ("log: { level: info", "log: { level: [info]"),
+        ("settings: { level: info", "settings: { level: [info]"),
+        ("9, environments: [dev]", "9, environments: [dve]"),
+        ("[dev], topics", "[dve], topics"),
+    ] {
+        let found = errors(&text.replacen(old, new, 1));
+        assert_eq!(found.len(), 1, "{new}: {found:?}");
+    }
+}

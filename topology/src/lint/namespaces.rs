@@ -120,7 +120,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 }
 
 fn missing_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    for (id, service) in topology.services() {
+    for (id, service) in
+        topology.services().filter(|(_, it)| !topology.damage.is_broken(it.declared, &["environments"]))
+    {
         let mut seen = BTreeSet::new();
         for used in service.reads().chain(service.writes()).filter(|topic| seen.insert(topic.value)) {
             let lacking = topology.environments.iter().filter_map(|environment| {

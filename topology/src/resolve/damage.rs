@@ -152,6 +152,11 @@ impl<'t> Assessor<'_, 't> {
         for entry in self.at(&["environments", "*", "services", "*"]) {
             overridden.entry(entry.0.text()).or_default().extend(self.broken_keys(entry));
         }
+        for entry in self.at(&["environments", "*", "settings", "*"]) {
+            overridden.entry(entry.0.text()).or_default().extend(self.has_error(entry).then_some("settings"));
+        }
+        let mut defaults = self.at(&["defaults"]).into_iter().chain(self.at(&["environments", "*", "defaults"]));
+        let has_broken_default = defaults.any(|entry| self.broken_keys(entry).contains(&"internal_topics"));
         let entries: Vec<Entry<'t>> = SERVICES.into_iter().flat_map(|key| self.at(&[key, "*"])).collect();
         for entry @ (name, value) in entries {
             let mut keys = self.broken_keys(entry);
@@ -163,6 +168,7 @@ impl<'t> Assessor<'_, 't> {
             self.damage.lacks_references |=
                 !resolved.contains(&name.location()) || keys.iter().any(|key| REFERRING_KEYS.contains(key));
             keys.extend(overridden.get(name.text()).into_iter().flatten());
+            keys.extend(has_broken_default.then_some("internal_topics"));
             self.damage.broken_keys.insert(name.location(), owned(&keys));
             if fields.iter().any(|(key, value)| keys.contains(key) || self.names_broken(*value)) {
                 self.damage.add(extent(entry));
