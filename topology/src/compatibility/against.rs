@@ -97,7 +97,7 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             let earlier = old.with_environment(Some(earlier.name.as_str()));
             found.push((
                 environment,
-                super::state::changes(new.with_environment(name).as_declared(), earlier.as_declared()),
+                super::state::changes(&new.with_environment(name).without_prefix(), &earlier.without_prefix()),
             ));
         }
     }

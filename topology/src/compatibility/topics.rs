@@ -1,5 +1,6 @@
 //! Finds topics that lose partitions or records since an earlier revision: through a lower partition count, a shorter retention, or a
-//! new name without `was`. Effective values are compared, in each environment.
+//! new name without `was`. Effective values are compared, in each environment. Topics are paired by their names on the cluster, and
+//! findings have the declared names.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
@@ -70,7 +71,12 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let found = pairs.map(|(now, before)| {
         let (new, old) =
             (new.with_environment(Some(now.name.as_str())), old.with_environment(Some(before.name.as_str())));
-        (vec![&now.name], [reductions(&new, &old), renames(&new, &old)].concat())
+        let mut found = reductions(&new, &old);
+        // `was` cannot name a topic with another prefix.
+        if new.prefix() == old.prefix() {
+            found.extend(renames(new.as_declared(), old.as_declared()));
+        }
+        (vec![&now.name], found)
     });
     merged(new, found)
 }
@@ -93,10 +99,12 @@ fn earlier_environment<'o>(now: &Environment, new: &Topology, old: &'o Topology)
 }
 
 fn reductions(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let earlier: BTreeMap<&TopicName, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();
+    let earlier: BTreeMap<&TopicName, &Topic> =
+        old.topics().map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect();
     let mut found: BTreeMap<Reduction, (&Rule, Vec<&Topic>)> = BTreeMap::new();
-    for now in new.managed_topics() {
-        let Some(before) = earlier.get(&now.name).or_else(|| earlier.get(&now.was.as_ref()?.value)) else { continue };
+    for (id, Topic { name, was, .. }) in new.topics().filter(|(_, topic)| topic.external.is_none()) {
+        let Some(before) = earlier.get(name).or_else(|| earlier.get(&was.as_ref()?.value)) else { continue };
+        let now = &new.as_declared()[id];
         let is_intact = |keys: &[&str]| new.damage.is_intact(now, keys) && old.damage.is_intact(before, keys);
         let mut add = |rule, reduction| found.entry(reduction).or_insert((rule, Vec::new())).1.push(now);
         if let Some(reduction) = fewer_partitions(now, before).filter(|_| is_intact(&["partitions", "external"])) {

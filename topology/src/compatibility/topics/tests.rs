@@ -19,11 +19,15 @@ environments:
 
 /// The messages of the findings after these replacements.
 fn messages(edits: &[(&str, &str)]) -> Vec<String> {
-    let edited = edits.iter().fold(MANIFEST.to_owned(), |text, (old, new)| {
+    messages_since(MANIFEST, edits)
+}
+
+fn messages_since(manifest: &str, edits: &[(&str, &str)]) -> Vec<String> {
+    let edited = edits.iter().fold(manifest.to_owned(), |text, (old, new)| {
         assert!(text.contains(old), "{old}");
         text.replace(old, new)
     });
-    let [new, old] = [&edited, MANIFEST].map(|text| load_section(text).topology.expect("it is a mapping"));
+    let [new, old] = [edited.as_str(), manifest].map(|text| load_section(text).topology.expect("it is a mapping"));
     against(&new, &old, Promise::default(), &mut |file| file).into_iter().map(|found| found.message).collect()
 }
 
@@ -96,4 +100,24 @@ fn an_error_neither_hides_a_change_nor_counts_as_one() {
     {
         assert_eq!(messages(&[broken]), NONE, "{broken:?}");
     }
+}
+
+const SHARED: &str = "\
+environments:
+  dev: { cluster: {}, prefix: dev. }
+  prod: { cluster: {}, topics: { orders: { partitions: 8 } } }
+topics:
+  orders: { key: string, value: string, partitions: 4, retention: 9d }
+  traces: { value: string, partitions: 2, environments: [dev] }
+producers: { web: { topics: [orders] } }
+consumers: { log: { topics: [orders], on_error: { then: dead_letter } } }
+";
+
+#[test]
+fn only_existing_topics_are_compared_and_findings_have_their_declared_names() {
+    let found = |edits: &[(&str, &str)]| messages_since(SHARED, edits);
+    assert_eq!(found(&[("9d", "1d")]), ["the retention of topic `orders` is reduced from 9d to 1d"]);
+    assert_eq!(found(&[("orders", "sales")]), ["topic `sales` appears to be `orders`, renamed without `was`"]);
+    assert_eq!(found(&[("partitions: 4", "partitions: many")]), NONE);
+    assert_eq!(found(&[(", environments: [dev]", ""), ("8 }", "8 }, traces: { partitions: 1 }")]), NONE);
 }
