@@ -11,6 +11,7 @@ mod declared;
 mod formats;
 mod identity;
 mod inherited;
+mod namespace;
 mod partitioning;
 mod pending;
 mod progress;
@@ -33,6 +34,8 @@ pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
 pub use formats::PRIMITIVE_CHANGED;
 pub use identity::StateIdentities;
+pub(crate) use namespace::RULES as NAMESPACE_RULES;
+pub use namespace::{NO_LONGER_DEPLOYED, PREFIX_CHANGED};
 pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
 pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
@@ -42,7 +45,7 @@ pub use topics::{FEWER_PARTITIONS, RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
-pub(crate) const CODES: [&str; 12] = [
+pub(crate) const CODES: [&str; 14] = [
     PRIMITIVE_CHANGED,
     ROLL_OUT,
     SUBJECT_REMOVED,
@@ -55,6 +58,8 @@ pub(crate) const CODES: [&str; 12] = [
     FEWER_PARTITIONS,
     SHORTER_RETENTION,
     RENAMED_WITHOUT_WAS,
+    PREFIX_CHANGED,
+    NO_LONGER_DEPLOYED,
 ];
 
 /// The code for two schemas with different formats.

@@ -76,6 +76,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         if new.prefix() == old.prefix() {
             found.extend(renames(new.as_declared(), old.as_declared()));
         }
+        found.extend(super::namespace::changes((&*new, now), (&*old, before)));
         (vec![&now.name], found)
     });
     merged(new, found)

@@ -8,7 +8,8 @@ use schema::compatibility::{Level, Older, Policy, check};
 use schema::{Document, Strictness};
 use serde_json::json;
 use topology::compatibility::{
-    Audience, FEWER_PARTITIONS, Promise, RENAMED_WITHOUT_WAS, SHORTER_RETENTION, Texts, findings,
+    Audience, FEWER_PARTITIONS, NO_LONGER_DEPLOYED, PREFIX_CHANGED, Promise, RENAMED_WITHOUT_WAS, SHORTER_RETENTION,
+    Texts, findings,
 };
 use topology::source::Sources;
 use topology::{Diagnostic, POLICY_VIOLATION, Severity};
@@ -101,8 +102,7 @@ fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Res
     project.diagnostics.retain(|found| found.severity == Severity::Error && found.code != POLICY_VIOLATION);
     let promise = Promise { level: args.level.map(Level::from), policy: args.policy.map(Policy::from) };
     baseline::add_findings(&mut project, revision, promise)?;
-    project
-        .diagnostics
-        .retain(|found| ![FEWER_PARTITIONS, SHORTER_RETENTION, RENAMED_WITHOUT_WAS].contains(&found.code));
+    let of_topics = [FEWER_PARTITIONS, SHORTER_RETENTION, RENAMED_WITHOUT_WAS, PREFIX_CHANGED, NO_LONGER_DEPLOYED];
+    project.diagnostics.retain(|found| !of_topics.contains(&found.code));
     Ok(Checked { sources: project.sources, diagnostics: project.diagnostics, level: None })
 }

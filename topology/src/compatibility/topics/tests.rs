@@ -121,3 +121,37 @@ fn only_existing_topics_are_compared_and_findings_have_their_declared_names() {
     assert_eq!(found(&[("partitions: 4", "partitions: many")]), NONE);
     assert_eq!(found(&[(", environments: [dev]", ""), ("8 }", "8 }, traces: { partitions: 1 }")]), NONE);
 }
+
+#[test]
+fn another_prefix_is_one_finding() {
+    for (old, new, expected) in [
+        ("prefix: dev.", "prefix: qa.", "environment `dev` had the prefix `dev.` and now has the prefix `qa.`"),
+        (", prefix: dev.", "", "environment `dev` had the prefix `dev.` and now has no prefix"),
+        ("{}, topics", "{}, prefix: live., topics", "environment `prod` had no prefix and now has the prefix `live.`"),
+        (
+            "prefix: dev.",
+            "prefix: dev., topics: { orders: { prefixed: false } }",
+            "the name of topic `orders` on the cluster changes from `dev.orders` to `orders` in environment `dev`",
+        ),
+    ] {
+        assert_eq!(messages_since(SHARED, &[(old, new)]), [expected]);
+        let allow = ("producers:", "allow: { environment::prefix-changed: moving }\nproducers:");
+        assert_eq!(messages_since(SHARED, &[(old, new), allow]), NONE, "{new}");
+    }
+    for harmless in
+        [("prefix: dev.", "prefix: dev"), ("prefix: dev.", "prefix: dev., topics: { orders: { prefixed: true } }")]
+    {
+        assert_eq!(messages_since(SHARED, &[harmless]), NONE, "{harmless:?}");
+    }
+}
+
+#[test]
+fn leaving_an_environment_is_reported() {
+    let found = |old, new| messages_since(SHARED, &[(old, new)]);
+    assert_eq!(found("[dev]", "[prod]"), ["topic `traces` is no longer deployed in environment `dev`"]);
+    assert_eq!(
+        found("log: {", "log: { environments: [dev],"),
+        ["consumer `log` is no longer deployed in environment `prod`"]
+    );
+    assert_eq!(found("[dev]", "[dve]"), NONE);
+}
