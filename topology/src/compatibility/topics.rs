@@ -2,6 +2,8 @@
 //! new name without `was`. Effective values are compared, in each environment. Topics are paired by their names on the cluster, and
 //! findings have the declared names.
 
+mod internal;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::time::Duration;
@@ -71,7 +73,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let found = pairs.map(|(now, before)| {
         let (new, old) =
             (new.with_environment(Some(now.name.as_str())), old.with_environment(Some(before.name.as_str())));
-        let mut found = reductions(&new, &old);
+        let mut found = [reductions(&new, &old), internal::reductions(&new, &old)].concat();
         // `was` cannot name a topic with another prefix.
         if new.prefix() == old.prefix() {
             found.extend(renames(new.as_declared(), old.as_declared()));
@@ -142,14 +144,7 @@ fn fewer_partitions(now: &Topic, before: &Topic) -> Option<Reduction> {
 
 fn shorter_retention(now: &Topic, before: &Topic) -> Vec<Reduction> {
     let location = |key: &str| now.config.get(key).map_or(now.declared, |value| value.location);
-    let reduction = |location, what, how| Reduction {
-        location,
-        what,
-        how,
-        help: format!(
-            "revert the change; if no consumer needs those records, add `allow: {{ {SHORTER_RETENTION}: REASON }}`"
-        ),
-    };
+    let reduction = |location, what, how| Reduction { location, what, how, help: revert_or_allow() };
     let mut found = Vec::new();
     for (key, what) in [("retention.ms", "retention"), ("retention.bytes", "size limit (`retention.bytes`)")] {
         let Some((limit, earlier)) = limit(now, key).zip(limit(before, key)).filter(|(now, before)| now < before)
@@ -165,6 +160,10 @@ fn shorter_retention(now: &Topic, before: &Topic) -> Vec<Reduction> {
         found.push(reduction(location("cleanup.policy"), "cleanup policy", how));
     }
     found
+}
+
+fn revert_or_allow() -> String {
+    format!("revert the change; if no consumer needs those records, add `allow: {{ {SHORTER_RETENTION}: REASON }}`")
 }
 
 fn deletes(topic: &Topic) -> bool {

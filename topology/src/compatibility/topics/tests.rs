@@ -155,3 +155,20 @@ fn leaving_an_environment_is_reported() {
     );
     assert_eq!(found("[dev]", "[dve]"), NONE);
 }
+
+#[test]
+fn a_shorter_retention_of_dead_letters_is_reported() {
+    let with = |retention: &str| {
+        format!("defaults: {{ internal_topics: {{ dead_letter: {{ retention: {retention} }} }} }}\nproducers:")
+    };
+    let found = |retention: &str| messages_since(SHARED, &[("producers:", with(retention).as_str())]);
+    let reduced = "the retention of dead-letter topic `shop-log-dead-letters` is reduced from";
+    assert_eq!(found("1h"), [format!("{reduced} 30d to 1h")]);
+    assert_eq!(found("90d"), NONE);
+    let forever = SHARED.replace("producers:", &with("forever"));
+    assert_eq!(
+        messages_since(&forever, &[(with("forever").as_str(), "producers:")]),
+        [format!("{reduced} unlimited to 30d")]
+    );
+    assert_eq!(messages_since(&forever, &[("forever", "soon")]), NONE);
+}
