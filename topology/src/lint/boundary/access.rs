@@ -1,11 +1,12 @@
 //! Finds where an included file gives access to, or takes over, the Kafka resources and principals of other files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Checker, Effect, Target};
 use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::ir::{
-    Access, Action, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, Topology, Trait,
+    Access, Action, Cluster, Declaration, Environment, FailureRole, Reading, Service, ServiceId, ServiceKind, Topology,
+    Trait,
 };
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
@@ -26,6 +27,7 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     let needs = if topology.access.is_some() { needs(topology) } else { Vec::new() };
     let resources = Resources::of(topology, &needs);
     renames(checker, &resources);
+    prefixed_topics(checker, &resources);
     groups(checker, &resources);
     let Some(access) = &topology.access else { return };
     for need in &needs {
@@ -46,9 +48,16 @@ const DENIES: &str = "denies access to";
 impl Resources {
     fn of(topology: &Topology, needs: &[Need]) -> Self {
         let mut all: BTreeMap<Resource, Vec<Known>> = BTreeMap::new();
+        // An environment reaches the resources of another whose prefix begins with its own, by the rest of that prefix.
+        let (prefixes, mut rests) = (prefixes(topology), BTreeSet::from([""]));
+        for own in &prefixes {
+            rests.extend(prefixes.iter().filter_map(|other| other.strip_prefix(*own)));
+        }
         let mut add = |resource, name: String, pattern, target: Target| {
-            let topic = (resource == Resource::Topic).then(|| name.clone());
-            all.entry(resource).or_default().push(Known { name, pattern, target: Target { topic, ..target } });
+            let names: Vec<String> = rests.iter().map(|rest| format!("{rest}{name}")).collect();
+            let target = Target { topic: (resource == Resource::Topic).then_some(name), ..target };
+            let known = names.into_iter().map(|name| Known { name, pattern, target: target.clone() });
+            all.entry(resource).or_default().extend(known);
         };
         for (id, topic) in topology.topics() {
             let mut target = Target::topic(topology, id);
@@ -99,6 +108,12 @@ impl Resources {
     }
 }
 
+/// The prefixes of the environments that may share a cluster; the empty one stands for those without a prefix.
+fn prefixes(topology: &Topology) -> BTreeSet<&str> {
+    let external = topology.environments.iter().filter(|it| matches!(it.cluster, Cluster::External(_)));
+    external.map(|environment| environment.overrides.namespace.prefix()).collect()
+}
+
 fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
@@ -113,6 +128,32 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
         for known in resources.of_type(Resource::Topic) {
             if known.name == was.value.as_str() && !is_declared() {
                 checker.check(Effect::new(Action::Override, &verb, was.location), &known.target);
+            }
+        }
+    }
+}
+
+/// Wherever a topic has no prefix, its name can be the one that another topic has in an environment with a prefix.
+fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
+    let topology = checker.topology;
+    for prefix in prefixes(topology).into_iter().filter(|prefix| !prefix.is_empty()) {
+        for (id, topic) in topology.topics() {
+            let was = topic.was.iter().map(|was| (&was.value, was.location));
+            for (name, location) in was.chain([(&topic.name, topic.declared)]) {
+                let Some(rest) = name.as_str().strip_prefix(prefix) else { continue };
+                let mut written = topology.services.iter().flat_map(Service::writes);
+                let (action, verb) = match topic.external {
+                    None => (Action::Override, format!("declares `{name}`, a prefixed name of")),
+                    Some(_) if written.any(|to| to.value == id) => {
+                        (Action::Write, format!("writes to `{name}`, a prefixed name of"))
+                    }
+                    Some(_) => continue,
+                };
+                for known in resources.of_type(Resource::Topic) {
+                    if known.name == rest && known.target.declared.is_some() {
+                        checker.check(Effect::new(action, &verb, location), &known.target);
+                    }
+                }
             }
         }
     }

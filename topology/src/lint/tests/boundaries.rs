@@ -263,3 +263,35 @@ fn says_who_crosses_which_boundary() {
         ("delegation", findings("delegations: [{ to: teams/adit/team.yaml, may: [overide] }, { may: write }]", "{}")),
     ]));
 }
+
+#[test]
+fn the_prefixed_names_of_another_file_are_beyond_the_boundary() {
+    let root = r#"include: [teams/*/team.yaml]
+environments:
+  dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
+  qa: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa. }
+  prod: { cluster: { provider: external, bootstrap_servers: kafka:9092 } }
+access: {}"#;
+    let count = |audit: &str| {
+        crossings(&test_project(root, &[("teams/audit/team.yaml", audit), ("teams/billing/team.yaml", BILLING)])).len()
+    };
+    let external = "topics: { qa.payments: { value: string, external: true, environments: [prod] } }\n";
+    let service =
+        |kind: &str| format!("{external}{kind}: {{ own: {{ topics: [qa.payments], environments: [prod] }} }}");
+    for audit in [
+        "topics: { qa.payments: { value: string, retention: 1h, environments: [dev] } }
+environments: { dev: { topics: { qa.payments: { prefixed: false } } } }"
+            .to_owned(),
+        "topics: { copy: { value: bytes, was: qa.shop-mailer-dead-letters } }".to_owned(),
+        service("producers"),
+        grant("read: [audits], group: qa.shop-mailer"),
+        consumer("group: qa.shop-mailer"),
+        "environments: { dev: { topics: { payments: { prefixed: false } } } }".to_owned(),
+        "environments: { dev: { services: { mailer: { kubernetes: { priority_class: low } } } } }".to_owned(),
+    ] {
+        assert_eq!(count(&audit), 1, "{audit}");
+    }
+    for audit in [service("consumers"), grant("read: [audits], group: qa.analytics")] {
+        assert_eq!(count(&audit), 0, "{audit}");
+    }
+}
