@@ -173,13 +173,20 @@ impl Checker<'_> {
         }
     }
 
-    /// The definition of an environment decides where every topic is created, and its `defaults` apply to all of them.
+    /// The definition of an environment decides where every topic is created, and its `defaults`, `kubernetes` and `prefix`
+    /// apply to all topics or services.
     fn definition(&mut self, index: usize, environment: &Environment, teams: &TeamFiles<'_>) {
         let (topology, name, file) = (self.topology, &environment.name, environment.declared.file);
-        let verb = match (teams.contains(file), environment.overrides.has_defaults()) {
-            (true, _) => format!("defines environment `{name}` for"),
-            (false, true) if file != topology.root_file() => format!("sets the defaults of environment `{name}` for"),
-            (false, _) => return,
+        let verb = if file == topology.root_file() {
+            return;
+        } else if teams.contains(file) {
+            format!("defines environment `{name}` for")
+        } else if environment.overrides.has_defaults() || environment.kubernetes.entries().next().is_some() {
+            format!("sets the defaults of environment `{name}` for")
+        } else if environment.overrides.namespace.prefix.is_some() {
+            format!("sets the prefix of environment `{name}` for")
+        } else {
+            return;
         };
         let effect = Effect::new(Action::DefineEnvironments, &verb, environment.declared).only_in(index);
         for declaration in topics_and_services(topology) {
@@ -188,15 +195,23 @@ impl Checker<'_> {
     }
 
     fn writes(&mut self) {
-        for service in &self.topology.services {
+        let topology = self.topology;
+        for (id, service) in topology.services() {
+            let has_service =
+                |index: &usize| !topology.environments[*index].overrides.namespace.absent_services.contains_key(&id);
+            let mut environments: Vec<Option<usize>> =
+                (0..topology.environments.len()).filter(has_service).map(Some).collect();
+            if environments.len() == topology.environments.len() {
+                environments = vec![None];
+            }
             let verb = format!("lets {} `{}` write to", service.noun(), service.name);
             // An aggregate writes the commands that it receives over HTTP.
             let commands = service.reads().next().filter(|_| service.is_aggregate());
             for topic in service.writes().chain(commands) {
-                self.check(
-                    Effect::new(Action::Write, &verb, topic.location),
-                    &Target::topic(self.topology, topic.value),
-                );
+                for &environment in &environments {
+                    let effect = Effect { environment, ..Effect::new(Action::Write, &verb, topic.location) };
+                    self.check(effect, &Target::topic(topology, topic.value));
+                }
             }
         }
     }

@@ -254,7 +254,8 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
             let target = Target::service(topology, id).part(&format!("principal `{principal}`"));
             services.entry(principal).or_default().push(target);
         }
-        for (id, service) in topology.services() {
+        let absent = &environment.overrides.namespace.absent_services;
+        for (id, service) in topology.services().filter(|(id, _)| !absent.contains_key(id)) {
             let Some(written) = written_principal(topology, id, environment) else { continue };
             let verb = format!("runs {} `{}` as", service.noun(), service.name);
             let others = services.get(written.value.as_str()).into_iter().flatten();

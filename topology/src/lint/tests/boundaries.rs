@@ -210,6 +210,8 @@ fn a_file_without_declarations_can_set_policies_and_define_environments_but_not_
     assert_eq!(count("policies: { p: { reason: All., topics: { partitions: { max: 9 } } } }"), 0);
     assert_eq!(count("environments: { prod: { cluster: {} } }"), 0);
     assert_eq!(count("environments: { prod: { cluster: {}, defaults: { topics: { retention: 1h } } } }"), 1);
+    assert_eq!(count("environments: { prod: { cluster: {}, prefix: prod. } }"), 1);
+    assert_eq!(count("environments: { prod: { cluster: {}, kubernetes: { priority_class: low } } }"), 1);
 }
 
 #[test]
@@ -294,4 +296,14 @@ environments: { dev: { topics: { qa.payments: { prefixed: false } } } }"
     for audit in [service("consumers"), grant("read: [audits], group: qa.analytics")] {
         assert_eq!(count(&audit), 0, "{audit}");
     }
+}
+
+#[test]
+fn a_service_writes_only_in_its_environments() {
+    let root = "delegations: [{ to: teams/audit/team.yaml, may: [write], environments: [local] }]";
+    let count = |environments: &str| {
+        let audit = format!("producers: {{ load: {{ topics: [payments], environments: [{environments}] }} }}");
+        messages(root, &audit, &[]).len()
+    };
+    assert_eq!(["local", "prod", "local, prod"].map(count), [0, 1, 1]);
 }
