@@ -24,6 +24,7 @@ const READING: &str = r#"{"type": "record", "name": "Reading", "fields": [{"name
   {"name": "voltage", "type": "double", "default": 230.0}]}"#;
 
 const ALIASED: &str = r#""volts", "aliases": ["voltage"]"#;
+const PREFIXED: &str = "environments: { local: { cluster: {}, prefix: dev. } }\n";
 const AGAINST: [&str; 5] = ["lint", "--against", "HEAD", "--format", "json"];
 const NONE: [&str; 0] = [];
 
@@ -75,6 +76,8 @@ fn against_follows_a_project_that_has_moved() {
     let project = repository.path().join("streaming");
     fs::rename(repository.path().join("kafka"), &project).expect("the directory is writable");
     assert_eq!(codes(&project), NONE);
+    write(&project, "topology.yaml", &format!("{}{PREFIXED}", MANIFEST.replace("meters", "grid")));
+    assert!(codes(&project).contains(&"environment::prefix-changed".to_owned()), "topics count without their prefix");
     write(&project, "topology.yaml", &MANIFEST.replace("meters", "grid").replace("partitions: 4", "partitions: 2"));
     assert!(codes(&project).contains(&"topic::fewer-partitions".to_owned()), "it is found by its topics");
     fs::rename(project.join("topology.yaml"), project.join("grid.yml")).expect("the directory is writable");

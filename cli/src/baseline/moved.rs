@@ -16,6 +16,8 @@ use crate::project::Project;
 /// paths of `files` relative to it.
 pub(super) fn find(project: &Project, revision: &str, files: &mut Revision) -> Result<Option<Loaded>, Failure> {
     let Some(now) = &project.topology else { return Ok(None) };
+    // The revision has no environment selected, so its topics have no prefix.
+    let now = &*now.with_environment(None);
     let own = format!("{}{}", files.base, project.manifest.display());
     let mut best: Option<(_, String, Loaded)> = None;
     for path in git::deleted_files(&project.root, revision)? {
