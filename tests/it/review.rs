@@ -170,11 +170,21 @@ fn every_sarif_result_is_in_a_file_of_the_checkout() {
 
 #[test]
 fn the_markdown_plan_has_every_finding_and_the_deployment_order() {
-    let repository = repository();
+    assert_markdown_plan(MANIFEST);
+}
+
+#[test]
+fn the_markdown_plan_of_an_environment_with_a_prefix_has_each_finding_once() {
+    assert_markdown_plan(&format!("{MANIFEST}{PREFIXED}"));
+}
+
+fn assert_markdown_plan(manifest: &str) {
+    let repository = folder(&[("kafka/topology.yaml", manifest), ("kafka/reading.avsc", READING)]);
+    committed(repository.path());
     let project = repository.path().join("kafka");
     let up = binary::run(&project, &["up", "--detach", "--wait", "--any-port", "--no-console"]);
     write(&project, "reading.avsc", &READING.replace("\"voltage\"", ALIASED));
-    write(&project, "topology.yaml", &MANIFEST.replace("35d }", "1h }, spare: { value: string }"));
+    write(&project, "topology.yaml", &manifest.replace("35d }", "1h }, spare: { value: string }"));
     let alone = binary::run(&project, &["plan", "--format", "markdown"]);
     let compared = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]);
     binary::run(&project, &["down"]).expect_code(0);

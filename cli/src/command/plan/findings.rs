@@ -4,7 +4,7 @@ use provision::render::Findings;
 use topology::compatibility::Promise;
 use topology::name::EnvironmentName;
 use topology::source::Sources;
-use topology::{Diagnostic, Severity};
+use topology::{Diagnostic, Severity, Topology};
 
 use crate::args::{PlanArgs, PlanFormat};
 use crate::baseline;
@@ -45,10 +45,11 @@ impl<'p> PlanFindings<'p> {
     pub(super) fn add_registered(&mut self, compared: &Compared) {
         let mut found = planning::schema_findings(self.project, compared, &mut self.sources);
         let location = |finding: &Diagnostic| finding.labels.first().map(|label| label.location);
+        // Registered subjects have the prefix of the environment, and those of a revision do not.
+        let prefixed = format!("`{}", self.project.topology.as_ref().map_or("", Topology::prefix));
+        let identity = |it: &Diagnostic| (it.severity, it.message.replace(&prefixed, "`"), location(it));
         found.retain(|new| {
-            let is_same = |old: &Diagnostic| {
-                (old.severity, &old.message, location(old)) == (new.severity, &new.message, location(new))
-            };
+            let is_same = |old: &Diagnostic| identity(old) == identity(new);
             !self.since_revision.iter().any(is_same)
         });
         self.since_registered = found;
