@@ -86,7 +86,9 @@ pub(crate) fn boolean(word: &str) -> Option<&'static str> {
 
 /// The safe fixes, in source order and without overlaps.
 fn safe_fixes(project: &Project) -> Vec<Fix> {
-    let findings: Vec<_> = project.loaded.diagnostics.iter().filter(|finding| finding.fix.is_some()).collect();
+    let of_lint: Vec<Diagnostic> = project.loaded.topology.iter().flat_map(crate::lint).collect();
+    let all = project.loaded.diagnostics.iter().chain(&of_lint);
+    let findings: Vec<_> = all.filter(|finding| finding.fix.is_some()).collect();
     if findings.is_empty() {
         return Vec::new();
     }
@@ -138,7 +140,7 @@ impl<'t> Judge<'t> {
         let is_certain = match finding.code {
             "manifest::unknown-key" => spelling::is_certain(old, new, &self.vocabulary.keys),
             "manifest::unknown-word" => spelling::is_certain(old, new, &self.vocabulary.words),
-            "manifest::wrong-type" => old == new || boolean(old) == Some(new.as_str()),
+            "manifest::wrong-type" | "topic::config-value" => old == new || boolean(old) == Some(new.as_str()),
             "allow::unknown-code" => is_same(old, new),
             "reference::unresolved" => is_same(old, new) && !self.has_namesake(new),
             _ => false,

@@ -35,6 +35,9 @@ fn other_spellings_of_booleans_are_replaced() {
         )
     };
     assert_eq!(fixed(&setting("off")), setting("false"));
+    let config =
+        |value: &str| format!("topics: {{ a: {{ value: int, config: {{ preallocate: {value}, flush.ms: no }} }} }}");
+    assert_eq!(fixed(&config("yes")), config("true"));
 }
 
 #[test]

@@ -142,6 +142,9 @@ fn wrong_value(setting: &settings::Setting, value: &str, location: Location, top
         .finding(format!("`{key}` of {} cannot be `{value}`", subject(topics)))
         .label(location, format!("expected {}", setting.kind))
         .note("Kafka refuses to create a topic with this value.");
+    if let Some(meant) = crate::fix::boolean(value).filter(|_| matches!(setting.kind, settings::Kind::Boolean)) {
+        return finding.help(format!("write `{meant}`")).fix(location, meant);
+    }
     match nearest(value, setting.kind.words().iter().copied()) {
         Some(near) => finding.help(format!("did you mean `{near}`?")),
         None if setting.default.is_empty() => finding,
