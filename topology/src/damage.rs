@@ -26,6 +26,8 @@ const ABSENCES: [&str; 8] = [
 pub(crate) struct Damage {
     /// Whether a file or a section could not be read, so that anything may be missing.
     pub(crate) is_total: bool,
+    /// The files that were read only up to a syntax error.
+    pub(crate) truncated: BTreeSet<FileId>,
     /// Whether a declaration, or a reference to one, is omitted.
     pub(crate) lacks_references: bool,
     /// Whether an environment has an error outside its overrides.
@@ -76,7 +78,10 @@ impl Damage {
         self.is_total
             || (self.lacks_references && ABSENCES.contains(&finding.code))
             || (finding.code == "policy::exemption" && !self.is_empty())
-            || finding.labels.iter().any(|label| self.covers(label.location))
+            || finding
+                .labels
+                .iter()
+                .any(|label| self.covers(label.location) || self.truncated.contains(&label.location.file))
     }
 
     /// Whether a finding of `lint` is withheld. An error is about values that are written, except for some policy violations.

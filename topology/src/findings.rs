@@ -7,7 +7,7 @@ use indexmap::IndexSet;
 use schema::near::Search;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::source::Location;
+use crate::source::{FileId, Location};
 use crate::syntax::limit;
 
 /// The findings so far.
@@ -18,6 +18,10 @@ pub(crate) struct Findings {
     uncounted: usize,
     near: Search,
     is_complete: bool,
+    /// The files that were read only up to a syntax error.
+    truncated: Vec<FileId>,
+    /// The findings about missing declarations that are not reported.
+    suppressed: Vec<Diagnostic>,
     concealed: Vec<Location>,
 }
 
@@ -25,13 +29,23 @@ impl Findings {
     /// Creates an empty collection for a manifest that is assumed to be complete.
     pub(crate) fn new() -> Self {
         let near = Search::default();
-        let (list, concealed) = (Vec::new(), Vec::new());
-        Self { list, seen: IndexSet::new(), uncounted: 0, near, is_complete: true, concealed }
+        let (list, truncated, suppressed, concealed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        Self { list, seen: IndexSet::new(), uncounted: 0, near, is_complete: true, truncated, suppressed, concealed }
     }
 
     /// From here on things may be missing that the person has written.
     pub(crate) fn break_off(&mut self) {
         self.is_complete = false;
+    }
+
+    /// Notes that the rest of a file is unread.
+    pub(crate) fn truncate(&mut self, file: FileId) {
+        self.truncated.push(file);
+    }
+
+    /// The files whose rest is unread.
+    pub(crate) fn truncated(&self) -> &[FileId] {
+        &self.truncated
     }
 
     /// Adds a finding, unless it is there already.
@@ -67,20 +81,22 @@ impl Findings {
         self.list.is_empty()
     }
 
-    /// The errors so far.
+    /// The errors so far, including the suppressed ones.
     pub(crate) fn errors(&self) -> impl Iterator<Item = &Diagnostic> {
-        self.list.iter().filter(|finding| finding.severity == Severity::Error)
+        self.list.iter().chain(&self.suppressed).filter(|finding| finding.severity == Severity::Error)
     }
 
-    /// Whether errors may have been suppressed, or dropped because there are too many.
+    /// Whether a whole file is unread, or errors were dropped because there are too many.
     pub(crate) fn may_lack_errors(&self) -> bool {
         !self.is_complete || self.uncounted > 0
     }
 
     /// Adds a finding about a missing declaration, unless a syntax error has cut the manifest short.
     pub(crate) fn push_absence(&mut self, finding: Diagnostic) {
-        if self.is_complete {
+        if self.is_complete && self.truncated.is_empty() {
             self.push(finding);
+        } else {
+            self.suppressed.push(finding);
         }
     }
 

@@ -204,7 +204,7 @@ struct Candidate<'t> {
 
 /// Pairs each new topic with the removed topic of the same types that has the most services in common with it.
 fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    if new.damage.is_total || old.damage.is_total {
+    if [new, old].iter().any(|it| it.damage.is_total || !it.damage.truncated.is_empty()) {
         return Vec::new();
     }
     let earlier: BTreeSet<&str> = old.topics.iter().map(|topic| topic.name.as_str()).collect();

@@ -1,5 +1,6 @@
 //! An error hides no other finding, and causes no false one.
 
+use crate::resolve::test_project;
 use crate::testing::load_section;
 
 const MANIFEST: &str = "\
@@ -106,5 +107,25 @@ consumers: { log: { topics: [a, c], settings: { level: debug }, on_error: { then
     ] {
         let found = errors(&text.replacen(old, new, 1));
         assert_eq!(found.len(), 1, "{new}: {found:?}");
+    }
+}
+
+#[test]
+fn a_syntax_error_in_an_included_file_withholds_only_what_that_file_may_affect() {
+    let root = "include: team.yaml
+topics: { wide: { value: string, partitions: 1001 } }
+consumers: { log: { topics: [later] } }";
+    let codes = |unread: &str| -> Vec<&str> {
+        let team =
+            format!("topics:\n  own: {{ value: string, partitions: 1001 }}\n\tlater: {{ value: string }}\n{unread}");
+        crate::check(&test_project(root, &[("team.yaml", team.as_str())])).iter().map(|found| found.code).collect()
+    };
+    assert_eq!(codes("producers: { web: { topics: [wide] } }"), [WIDE, "yaml::syntax"]);
+    for unread in [
+        "environments: { local: { topics: { wide: { partitions: 1 } } } }",
+        "environments: { prod: { cluster: {} } }",
+        "include: more.yaml",
+    ] {
+        assert_eq!(codes(unread), ["yaml::syntax"], "{unread}");
     }
 }

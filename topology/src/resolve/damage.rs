@@ -10,7 +10,7 @@ use crate::damage::Damage;
 use crate::editor::index::walk;
 use crate::findings::Findings;
 use crate::ir::{Schema, Topology};
-use crate::source::{FileId, Location};
+use crate::source::{FileId, Location, Sources};
 use crate::syntax::{Kind, Tree, Value};
 
 const SERVICES: [&str; 4] = ["producers", "consumers", "processors", "aggregates"];
@@ -29,6 +29,7 @@ type Starts = BTreeSet<(FileId, u32)>;
 
 struct Assessor<'a, 't> {
     topology: &'a Topology,
+    sources: &'a Sources,
     roots: Vec<Value<'t>>,
     /// The errors other than unknown keys.
     errors: Starts,
@@ -45,6 +46,7 @@ struct Assessor<'a, 't> {
 pub(crate) fn assess<'t>(
     (manifest, included): (&'t Tree<'t>, &'t [Included<'t>]),
     topology: &Topology,
+    sources: &Sources,
     findings: &'t Findings,
 ) -> Damage {
     if findings.errors().next().is_none() {
@@ -61,8 +63,10 @@ pub(crate) fn assess<'t>(
     }
     let roots = [manifest].into_iter().chain(included.iter().map(|file| &file.tree)).filter_map(Tree::root).collect();
     let (broken_names, damage) = (BTreeSet::new(), Damage::default());
-    let mut assessor = Assessor { topology, roots, errors, unknown, meant, broken_names, damage };
-    assessor.damage.is_total = findings.may_lack_errors() || assessor.lacks_sections();
+    let mut assessor = Assessor { topology, sources, roots, errors, unknown, meant, broken_names, damage };
+    assessor.damage.truncated.extend(findings.truncated());
+    assessor.damage.lacks_references = !findings.truncated().is_empty();
+    assessor.damage.is_total = findings.may_lack_errors() || assessor.lacks_sections() || assessor.may_lack_anything();
     assessor.environments();
     assessor.schemas();
     assessor.topics();
@@ -81,6 +85,24 @@ impl<'t> Assessor<'_, 't> {
             || self.at(&["topology"]).is_empty()
             || own.any(|(_, value)| starts_in(&self.errors, value))
             || self.meant.values().any(|key| *key == "include")
+    }
+
+    /// Whether a file with a syntax error may affect declarations that it does not name: it is the root manifest, or its text suggests
+    /// that it includes files or defines an environment.
+    fn may_lack_anything(&self) -> bool {
+        self.damage.truncated.iter().any(|file| {
+            let text = &self.sources.get(*file).text;
+            *file == self.topology.root_file() || text.contains("include") || text.contains("cluster")
+        })
+    }
+
+    /// Whether a file with a syntax error declares a topic or a service, or may override it. Its `external` then counts as broken,
+    /// on which every policy and comparison depends.
+    fn may_lack_values(&self, name: Value<'t>) -> bool {
+        self.damage.truncated.iter().any(|file| {
+            let text = &self.sources.get(*file).text;
+            *file == name.location().file || (text.contains("environments") && text.contains(name.text()))
+        })
     }
 
     fn environments(&mut self) {
@@ -132,6 +154,9 @@ impl<'t> Assessor<'_, 't> {
             self.damage.lacks_references |= keys.contains(&"key") || keys.contains(&"value");
             let dependent = children(value).filter(|(_, value)| self.names_broken(*value));
             keys.extend(dependent.map(|(key, _)| self.name(key)).filter(|key| ["key", "value"].contains(key)));
+            if self.may_lack_values(name) {
+                keys.extend(["partitions", "external"]);
+            }
             self.add_topic_keys(entry, &keys);
             let own = self.damage.topic_keys.get(name.text()).into_iter().flatten();
             let keys: BTreeSet<String> = own.chain(&self.damage.default_keys).cloned().collect();
@@ -169,8 +194,10 @@ impl<'t> Assessor<'_, 't> {
                 !resolved.contains(&name.location()) || keys.iter().any(|key| REFERRING_KEYS.contains(key));
             keys.extend(overridden.get(name.text()).into_iter().flatten());
             keys.extend(has_broken_default.then_some("internal_topics"));
+            let may_lack_values = self.may_lack_values(name);
+            keys.extend(may_lack_values.then_some("external"));
             self.damage.broken_keys.insert(name.location(), owned(&keys));
-            if fields.iter().any(|(key, value)| keys.contains(key) || self.names_broken(*value)) {
+            if may_lack_values || fields.iter().any(|(key, value)| keys.contains(key) || self.names_broken(*value)) {
                 self.damage.add(extent(entry));
             }
         }

@@ -328,7 +328,7 @@ impl<'t, 'f> Builder<'t, 'f> {
     /// are likely truncated or misread, and so is a scalar just before the error.
     fn break_off(&mut self) {
         const KEPT: usize = 2;
-        self.findings.break_off();
+        self.findings.truncate(self.tree.file);
         if self.open.len() > KEPT {
             self.open.truncate(KEPT);
         } else if let Some(open) = self.open.last_mut() {
