@@ -9,7 +9,7 @@ use indexmap::{IndexMap, IndexSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Topic, Topology};
+use crate::ir::{Cluster, Environment, Topic, Topology};
 use crate::name::EnvironmentName;
 use crate::source::Location;
 
@@ -89,6 +89,12 @@ fn naming(mut finding: Diagnostic, environments: &IndexSet<&EnvironmentName>, to
 pub(super) fn suffix(names: &[String]) -> String {
     let noun = if names.len() == 1 { "environment" } else { "environments" };
     format!(" in {noun} {}", names.join(", "))
+}
+
+/// Whether two environments have a bootstrap server in common, as it is written.
+pub(super) fn share_cluster(one: &Environment, other: &Environment) -> bool {
+    let (Cluster::External(one), Cluster::External(other)) = (&one.cluster, &other.cluster) else { return false };
+    one.bootstrap_servers.value.iter().any(|server| other.bootstrap_servers.value.contains(server))
 }
 
 /// Checks that the current environment has the same client configuration as `base`, which has no overrides.

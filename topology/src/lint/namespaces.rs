@@ -3,10 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use super::environments::share_cluster;
 use crate::access::{self, Operation, Pattern, Resource, Right};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Cluster, Environment, Implementation, Service, Side, SubjectNameStrategy, Topic, Topology};
+use crate::ir::{Environment, Implementation, Service, Side, SubjectNameStrategy, Topic, Topology};
 use crate::name::TopicName;
 use crate::source::Location;
 
@@ -72,7 +73,8 @@ const OVERLAP: Rule = Rule {
     severity: Severity::Warning,
     summary: "Two environments on one cluster whose prefixes do not separate them.",
     why: "If one prefix begins with the other, or an environment has none, both can arrive at the same name, and a prefixed or \
-          wildcard ACL of one can match the names of the other.",
+          wildcard ACL of one can match the names of the other. A topic with `prefixed: false`, or a `was`, can also name a \
+          topic of the other.",
     example: "\
 environments:
   dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
@@ -116,6 +118,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             findings.extend(own.shared_topics(prefix.location));
         }
         findings.extend(all.iter().filter_map(|other| own.overlap(other)));
+        findings.extend(all.iter().flat_map(|other| own.foreign_topics(other)));
     }
 }
 
@@ -228,18 +231,36 @@ impl Deployed<'_> {
         topics.map(|name| (Resource::Topic, name)).chain(groups).collect()
     }
 
+    /// The topics of `other` that this environment names through `prefixed: false` or `was`.
+    fn foreign_topics(&self, other: &Self) -> Vec<Diagnostic> {
+        let (own_prefix, their_prefix) = (self.topology.prefix(), other.topology.prefix());
+        if their_prefix.is_empty() || their_prefix == own_prefix || !share_cluster(self.environment, other.environment)
+        {
+            return Vec::new();
+        }
+        let (own, theirs, resources) = (&self.environment.name, &other.environment.name, other.resources());
+        let mut found = Vec::new();
+        for topic in self.topology.managed_topics() {
+            let unprefixed =
+                (!topic.is_prefixed && !own_prefix.is_empty()).then_some(("manages", &topic.name, topic.declared));
+            let previous = topic.was.as_ref().map(|was| ("copies", &was.value, was.location));
+            for (verb, name, location) in unprefixed.into_iter().chain(previous) {
+                if resources.contains(&(Resource::Topic, name.to_string())) {
+                    let message = format!("environment `{own}` {verb} topic `{name}` of environment `{theirs}`");
+                    let finding =
+                        OVERLAP.finding(message).label(location, "this is the name of that topic on the cluster");
+                    found.push(finding.help(format!("use a name that does not begin with `{their_prefix}`")));
+                }
+            }
+        }
+        found
+    }
+
     /// The first name of `other` that this environment has too, or allows access to.
     fn overlap(&self, other: &Self) -> Option<Diagnostic> {
-        let (Cluster::External(own), Cluster::External(theirs)) =
-            (&self.environment.cluster, &other.environment.cluster)
-        else {
-            return None;
-        };
-        let is_shared =
-            own.bootstrap_servers.value.iter().any(|server| theirs.bootstrap_servers.value.contains(server));
         let prefix = other.environment.overrides.namespace.prefix.as_ref()?;
         let rest = prefix.value.as_str().strip_prefix(self.topology.prefix())?;
-        if !is_shared || rest.is_empty() {
+        if !share_cluster(self.environment, other.environment) || rest.is_empty() {
             return None;
         }
         let (names, resources) = ((&self.environment.name, &other.environment.name), other.resources());

@@ -137,3 +137,25 @@ policies:
         assert!(everywhere.contains(&code), "{code}: {everywhere:?}");
     }
 }
+
+const TWO_PREFIXES: &str = "environments:
+  dev:
+    cluster: { provider: external, bootstrap_servers: kafka:9092 }
+    prefix: dev.
+    topics: { mine: { prefixed: false } }
+  prod: { cluster: { provider: external, bootstrap_servers: [kafka:9092] }, prefix: prod. }
+topics:
+  orders: { value: string, retention: 9d }
+  mine: { value: string, environments: [dev] }
+";
+
+#[test]
+fn a_topic_without_the_prefix_does_not_name_one_of_another_environment() {
+    assert_eq!(messages(TWO_PREFIXES), [""; 0]);
+    for (old, new, verb) in [("mine", "prod.orders", "manages"), ("[dev]", "[dev], was: prod.orders", "copies")] {
+        let text = TWO_PREFIXES.replace(old, new);
+        assert_eq!(messages(&text), [format!("environment `dev` {verb} topic `prod.orders` of environment `prod`")]);
+        assert_eq!(messages(&text.replace("[kafka:9092]", "[other:9092]")), [""; 0]);
+        assert_eq!(messages(&text.replace("prefixed: false", "prefixed: true")), [""; 0]);
+    }
+}
