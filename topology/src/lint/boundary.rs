@@ -12,9 +12,9 @@ mod subjects;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Action, Declaration, DelegatedScope, Delegation, Environment, ServiceId, TopicId, Topology};
+use crate::ir::{Action, Declaration, DelegatedScope, Delegation, Environment, Service, ServiceId, TopicId, Topology};
 use crate::resolve::word::text_of;
-use crate::source::{FileId, Location};
+use crate::source::{FileId, Location, Spanned};
 
 /// The code of a crossing that no policy covers.
 pub(crate) const BOUNDARY: &str = "include::boundary";
@@ -205,9 +205,7 @@ impl Checker<'_> {
                 environments = vec![None];
             }
             let verb = format!("lets {} `{}` write to", service.noun(), service.name);
-            // An aggregate writes the commands that it receives over HTTP.
-            let commands = service.reads().next().filter(|_| service.is_aggregate());
-            for topic in service.writes().chain(commands) {
+            for topic in written_topics(service) {
                 for &environment in &environments {
                     let effect = Effect { environment, ..Effect::new(Action::Write, &verb, topic.location) };
                     self.check(effect, &Target::topic(topology, topic.value));
@@ -295,6 +293,11 @@ impl Checker<'_> {
             text_of(&effect.action)
         ))
     }
+}
+
+/// The topics that a service may write. An aggregate writes the commands that it receives over HTTP.
+fn written_topics(service: &Service) -> impl Iterator<Item = &Spanned<TopicId>> {
+    service.writes().chain(service.reads().next().filter(|_| service.is_aggregate()))
 }
 
 fn topics_and_services(topology: &Topology) -> impl Iterator<Item = Declaration> {

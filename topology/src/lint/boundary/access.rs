@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Checker, Effect, Target};
+use super::{Checker, Effect, Target, written_topics};
 use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::ir::{
-    Access, Action, Cluster, Declaration, Environment, FailureRole, Reading, Service, ServiceId, ServiceKind, Topology,
+    Access, Action, Cluster, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, TopicId, Topology,
     Trait,
 };
 use crate::name::PrincipalName;
@@ -48,11 +48,7 @@ const DENIES: &str = "denies access to";
 impl Resources {
     fn of(topology: &Topology, needs: &[Need]) -> Self {
         let mut all: BTreeMap<Resource, Vec<Known>> = BTreeMap::new();
-        // An environment reaches the resources of another whose prefix begins with its own, by the rest of that prefix.
-        let (prefixes, mut rests) = (prefixes(topology), BTreeSet::from([""]));
-        for own in &prefixes {
-            rests.extend(prefixes.iter().filter_map(|other| other.strip_prefix(*own)));
-        }
+        let rests = rests(topology);
         let mut add = |resource, name: String, pattern, target: Target| {
             let names: Vec<String> = rests.iter().map(|rest| format!("{rest}{name}")).collect();
             let target = Target { topic: (resource == Resource::Topic).then_some(name), ..target };
@@ -60,10 +56,7 @@ impl Resources {
             all.entry(resource).or_default().extend(known);
         };
         for (id, topic) in topology.topics() {
-            let mut target = Target::topic(topology, id);
-            if topic.external.is_some() {
-                target = Target { description: format!("external {}", target.description), declared: None, ..target };
-            }
+            let target = granted_topic(topology, id);
             if let Some(was) = &topic.was {
                 let previous = target.clone().part(&format!("the previous name `{was}`"));
                 add(Resource::Topic, was.to_string(), Pattern::Literal, previous);
@@ -114,6 +107,24 @@ fn prefixes(topology: &Topology) -> BTreeSet<&str> {
     external.map(|environment| environment.overrides.namespace.prefix()).collect()
 }
 
+/// An environment reaches the resources of another whose prefix begins with its own, by the rest of that prefix.
+fn rests(topology: &Topology) -> BTreeSet<&str> {
+    let (prefixes, mut found) = (prefixes(topology), BTreeSet::from([""]));
+    for own in &prefixes {
+        found.extend(prefixes.iter().copied().filter_map(|other| other.strip_prefix(*own)));
+    }
+    found
+}
+
+/// A topic as the object of an ACL. No file owns an external one.
+fn granted_topic(topology: &Topology, id: TopicId) -> Target {
+    let target = Target::topic(topology, id);
+    if topology[id].external.is_none() {
+        return target;
+    }
+    Target { description: format!("external {}", target.description), declared: None, ..target }
+}
+
 fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
@@ -136,12 +147,12 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
 /// Wherever a topic has no prefix, its name can be the one that another topic has in an environment with a prefix.
 fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
-    for prefix in prefixes(topology).into_iter().filter(|prefix| !prefix.is_empty()) {
+    for prefix in prefixes(topology).into_iter().chain(rests(topology)).filter(|prefix| !prefix.is_empty()) {
         for (id, topic) in topology.topics() {
             let was = topic.was.iter().map(|was| (&was.value, was.location));
             for (name, location) in was.chain([(&topic.name, topic.declared)]) {
                 let Some(rest) = name.as_str().strip_prefix(prefix) else { continue };
-                let mut written = topology.services.iter().flat_map(Service::writes);
+                let mut written = topology.services.iter().flat_map(written_topics);
                 let (action, verb) = match topic.external {
                     None => (Action::Override, format!("declares `{name}`, a prefixed name of")),
                     Some(_) if written.any(|to| to.value == id) => {
@@ -222,7 +233,7 @@ fn external_readers(checker: &mut Checker<'_>) {
         }
         let verb = format!("lets the principal of external {} `{}` read", service.noun(), service.name);
         for topic in service.reads() {
-            checker.check(Effect::new(Action::Grant, &verb, topic.location), &Target::topic(topology, topic.value));
+            checker.check(Effect::new(Action::Grant, &verb, topic.location), &granted_topic(topology, topic.value));
         }
     }
 }

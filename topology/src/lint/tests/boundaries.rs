@@ -272,6 +272,7 @@ fn the_prefixed_names_of_another_file_are_beyond_the_boundary() {
 environments:
   dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
   qa: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa. }
+  eu: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa.eu. }
   prod: { cluster: { provider: external, bootstrap_servers: kafka:9092 } }
 access: {}"#;
     let count = |audit: &str| {
@@ -286,6 +287,8 @@ environments: { dev: { topics: { qa.payments: { prefixed: false } } } }"
             .to_owned(),
         "topics: { copy: { value: bytes, was: qa.shop-mailer-dead-letters } }".to_owned(),
         service("producers"),
+        service("consumers").replace("own: {", "own: { external: true, principal: \"User:x\","),
+        "topics: { eu.payments: { value: string } }".to_owned(),
         grant("read: [audits], group: qa.shop-mailer"),
         consumer("group: qa.shop-mailer"),
         "environments: { dev: { topics: { payments: { prefixed: false } } } }".to_owned(),
