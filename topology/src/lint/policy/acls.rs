@@ -9,8 +9,8 @@ use super::Violation;
 use super::breach::Breach;
 use super::value::{allows, conditions, key};
 use crate::access::{Acl, Operation, Pattern, Resource, Right, needs};
-use crate::ir::{Constraint, Declaration, Policy, PolicyRules, Property, Topology, ValueRule};
-use crate::name::ServiceName;
+use crate::ir::{Constraint, Declaration, Policy, PolicyRules, Property, TopicId, Topology, ValueRule};
+use crate::name::{ServiceName, TopicName};
 use crate::source::Location;
 
 pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
@@ -25,7 +25,12 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     let listed = access.acls.iter().map(|acl| (acl.value.clone(), acl.location, None));
     let mut reported: BTreeSet<(Location, Location, Vec<Declaration>)> = BTreeSet::new();
     let mut found = Vec::new();
-    for (acl, location, service) in derived.chain(listed).filter(|(acl, ..)| is_selected(rules, acl, &known)) {
+    let copies = copies(topology, rules);
+    for (acl, location, service) in derived.chain(listed) {
+        // A service has ACLs only for its own internal topics, and needs them.
+        if !is_selected(rules, &acl, &known, if service.is_none() { copies.as_slice() } else { &[] }) {
+            continue;
+        }
         for constraint in &rules.constraints {
             let Constraint::Value(property, rule) = &constraint.value else { continue };
             if (service.is_some() && *property != Property::Principal) || follows(&acl, property, rule) {
@@ -48,8 +53,17 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     found
 }
 
-/// Whether the rules apply to an ACL. A prefix is selected if it covers a `known` name that matches.
-fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)>) -> bool {
+/// The internal topics that hold records of a topic that the rules match.
+fn copies(topology: &Topology, rules: &PolicyRules) -> Vec<TopicName> {
+    let Some(names) = &rules.matching else { return Vec::new() };
+    let services = topology.services().filter(|(id, _)| topology.has_service(*id));
+    let topics = services.flat_map(|(_, service)| topology.internal_topics(service));
+    let is_match = |source: &TopicId| names.value.is_match(topology[*source].name.as_str());
+    topics.filter(|topic| topic.sources.iter().any(is_match)).map(|topic| topic.name).collect()
+}
+
+/// Whether the rules apply to an ACL. It is also selected if it covers a `known` name that matches, or one of the `copies`.
+fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)>, copies: &[TopicName]) -> bool {
     let right = &acl.right;
     let has_operation = |operation: &Operation| right.allows(&Right { operation: *operation, ..right.clone() });
     let has_name = |names: &regex_lite::Regex| {
@@ -58,6 +72,7 @@ fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)
         is_wildcard(right)
             || names.is_match(&right.name)
             || (right.pattern == Pattern::Prefixed && covered.any(|(_, name)| names.is_match(name)))
+            || copies.iter().any(|copy| right.allows(&Right::topic(right.operation, copy)))
     };
     !acl.is_denial
         && (rules.operations.is_empty() || rules.operations.iter().any(has_operation))

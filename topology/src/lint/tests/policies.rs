@@ -139,6 +139,17 @@ fn limits_acls() {
 }
 
 #[test]
+fn a_rule_for_acls_covers_the_copies_of_the_topics_that_it_matches() {
+    let rules = "acls: { matching: pii.*, with_operation: [write], principal: \"User:shop-web\" }";
+    let count = |topic: &str| {
+        let access = format!("access: {{ acls: [{{ principal: \"User:x\", allow: write, topic: \"{topic}\" }}] }}");
+        violations(rules, &format!("{COUNTER}{access}")).len()
+    };
+    let topics = ["shop-counter-dead-letters", "shop-counter-counted-changelog", "shop-c*", "shop-log-dead-letters"];
+    assert_eq!(topics.map(count), [1, 1, 1, 0]);
+}
+
+#[test]
 fn covers_the_internal_topics_that_hold_copies_of_selected_topics() {
     let topics = |rules: &str, rest: &str| {
         let found = violations(rules, &format!("{COUNTER}{rest}")).into_iter();
