@@ -7,6 +7,7 @@ mod value;
 mod internal;
 mod acls;
 mod boundaries;
+mod shared;
 
 use std::collections::BTreeSet;
 
@@ -112,22 +113,10 @@ impl Policies {
     /// Reports the violations in the current environments of a topology.
     pub(super) fn check(&mut self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, policy) in topology.policies.iter().enumerate() {
-            let Some(scope) = scope(topology, policy) else { continue };
-            let mut violations = Vec::new();
-            for (declaration, rules) in selected(topology, policy) {
-                for constraint in &rules.constraints {
-                    let violation =
-                        |finding| Violation { exempt_as: vec![declaration], rule: constraint.location, finding };
-                    if let Constraint::Value(property, rule) = &constraint.value {
-                        let found = value::violations(topology, (policy, &scope), declaration, (property, rule));
-                        violations.extend(found.into_iter().map(violation));
-                    }
-                    let Some(breach) = Breach::of(topology, declaration, &constraint.value) else { continue };
-                    violations.push(violation(breach.finding(policy, &scope)));
-                }
-            }
-            violations.extend(internal::violations(topology, policy, &scope));
-            violations.extend(acls::violations(topology, policy, &scope));
+            let violations = match scope(topology, policy) {
+                Some(scope) => all_violations(topology, policy, &scope),
+                None => shared::violations(topology, policy),
+            };
             findings.extend(violations.into_iter().filter_map(|found| self.unless_exempt((index, policy), found)));
         }
     }
@@ -170,6 +159,25 @@ impl Policies {
     fn has_expired(&self, exemption: &Exemption) -> bool {
         exemption.until.as_ref().zip(self.today).is_some_and(|(until, today)| until.value < today)
     }
+}
+
+/// The violations of one policy by the current values, whether exempt or not.
+fn all_violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
+    let mut all = Vec::new();
+    for (declaration, rules) in selected(topology, policy) {
+        for constraint in &rules.constraints {
+            let violation = |finding| Violation { exempt_as: vec![declaration], rule: constraint.location, finding };
+            if let Constraint::Value(property, rule) = &constraint.value {
+                let found = value::violations(topology, (policy, scope), declaration, (property, rule));
+                all.extend(found.into_iter().map(violation));
+            }
+            let Some(breach) = Breach::of(topology, declaration, &constraint.value) else { continue };
+            all.push(violation(breach.finding(policy, scope)));
+        }
+    }
+    all.extend(internal::violations(topology, policy, scope));
+    all.extend(acls::violations(topology, policy, scope));
+    all
 }
 
 /// The words that name the current environments in which a policy applies: empty if it has no `environments`, and `None` if it

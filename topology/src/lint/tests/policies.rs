@@ -225,3 +225,29 @@ fn says_what_violates_a_policy_and_what_is_wrong_with_one() {
         ("changelog", narrate(&system("", "internal_topics: { changelog: { retention: 1d }, retry: 1d }"))),
     ]));
 }
+
+#[test]
+fn the_policy_of_an_environment_covers_a_topic_that_another_shares_with_it() {
+    let text = "environments:
+  dev:
+    cluster: { provider: external, bootstrap_servers: kafka:9092 }
+    prefix: dev.
+    topics: { a: { prefixed: false, retention: 1h } }
+  prod: { cluster: { provider: external, bootstrap_servers: [kafka:9092] } }
+topics: { a: { value: string, retention: 9d } }
+";
+    let found = |text: &str| violations("environments: [prod], topics: { retention: { min: 7d } }", text);
+    let message = "topic `a` has `retention: 1h`, which violates policy `p` in environment `prod`";
+    let expected = [(Severity::Error, message.to_owned())];
+    assert_eq!(found(text), expected);
+    assert_eq!(found(&text.replace(", retention: 1h", "").replace("9d", "1h")), expected);
+    for (old, new) in [
+        ("prefixed: false", "prefixed: true"),
+        ("[kafka:9092]", "[other:9092]"),
+        ("[kafka:9092] }", "[kafka:9092] }, prefix: prod."),
+        ("9d", "9d, environments: [dev]"),
+        ("    prefix: dev.\n", ""),
+    ] {
+        assert_eq!(found(&text.replace(old, new)), [], "{old}: {new}");
+    }
+}

@@ -1,0 +1,51 @@
+//! Applies the policies of an environment to the other environments that share a topic with it through `prefixed: false`.
+//!
+//! There is one such topic on the cluster, so the values and ACLs that any of them applies are those of all.
+
+use std::collections::BTreeSet;
+
+use super::{Violation, all_violations};
+use crate::ir::{Declaration, Environment, Policy, TopicId, Topology};
+use crate::lint::environments::{share_cluster, suffix};
+
+/// The violations of a policy that applies in none of the current environments.
+pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation> {
+    let mut found = Vec::new();
+    for (_, own) in topology.current_environments() {
+        for other in policy.environments.iter().flatten().map(|index| &topology.environments[*index]) {
+            let shared = shared_topics(topology, own, other);
+            if shared.is_empty() {
+                continue;
+            }
+            // With the message that `other` would get, a value that both have is one finding.
+            let all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
+            for mut violation in all.into_iter().filter(|it| it.exempt_as.iter().any(|one| shared.contains(one))) {
+                let (finding, name) = (&mut violation.finding, &own.name);
+                finding.note =
+                    Some(format!("{} Environment `{name}` uses the same topic on the cluster.", policy.reason));
+                if let Some(label) = finding.labels.first_mut() {
+                    label.text = format!("environment `{name}` applies this to the shared topic");
+                }
+                found.push(violation);
+            }
+        }
+    }
+    found
+}
+
+/// The managed topics that both environments have without a prefix. Two that both lack a prefix share none here: their equal
+/// `bootstrap_servers` may be a variable with different values.
+fn shared_topics(topology: &Topology, own: &Environment, other: &Environment) -> BTreeSet<Declaration> {
+    let namespaces = [&own.overrides.namespace, &other.overrides.namespace];
+    if !share_cluster(own, other) || namespaces.iter().all(|namespace| namespace.prefix.is_none()) {
+        return BTreeSet::new();
+    }
+    let is_shared = |id: TopicId| {
+        namespaces.iter().all(|namespace| {
+            !namespace.absent_topics.contains_key(&id)
+                && (namespace.prefix.is_none() || namespace.prefixed.get(&id) == Some(&false))
+        })
+    };
+    let topics = topology.topics().filter(|(id, topic)| topic.external.is_none() && is_shared(*id));
+    topics.map(|(id, _)| Declaration::Topic(id)).collect()
+}
