@@ -11,7 +11,7 @@ use crate::source::{FileId, Location};
 use crate::syntax::limit;
 
 /// The findings so far.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Findings {
     list: Vec<Diagnostic>,
     seen: IndexSet<(&'static str, Location, String)>,

@@ -144,6 +144,9 @@ pub struct Topology {
     pub(crate) layers: Arc<Layers>,
     /// The parts that the errors of the manifest have affected.
     pub(crate) damage: Arc<crate::damage::Damage>,
+    /// If topics are omitted: the same manifest with `bytes` for each key or value type that has an error, so that their other values
+    /// can be compared with a revision.
+    pub(crate) with_untyped_topics: Option<Arc<Topology>>,
     /// The position of the environment whose overrides the topics and services have.
     pub(crate) selected: Option<usize>,
     /// This topology before the [`Namespace`] of that environment was applied, if one was.

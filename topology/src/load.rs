@@ -99,10 +99,7 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     let root = syntax::parse(manifest, &text, &mut findings);
     let mut project = Project { sources: &mut sources, files };
     let included = resolve::included(&root, &texts, &mut project, &mut findings);
-    let topology = resolve::resolve(&root, &included, &mut project, &mut findings).map(|topology| {
-        let damage = resolve::assess((&root, &included), &topology, project.sources, &findings).into();
-        Topology { damage, ..topology }
-    });
+    let topology = resolve::resolve(&root, &included, &mut project, &mut findings);
     let (secrets, diagnostics) = (findings.concealed().to_vec(), findings.finish());
     crate::secret::conceal_written(&mut sources, &diagnostics);
     for place in secrets {

@@ -56,7 +56,6 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 pub(crate) use contract::{PAYLOAD_WORDS, Project};
-pub(crate) use damage::assess;
 pub(crate) use include::included;
 #[cfg(test)]
 pub(crate) use include::tests::project as test_project;
@@ -70,7 +69,7 @@ use word::Grammar;
 
 use crate::findings::Findings;
 use crate::grammar::{MANIFEST, RUNTIME};
-use crate::ir::{Layers, RuntimeSource, Topology};
+use crate::ir::{Layers, Payload, RuntimeSource, Topology};
 use crate::name::TopologyName;
 use crate::source::Spanned;
 use crate::syntax::{Kind, Tree};
@@ -79,6 +78,24 @@ use crate::syntax::{Kind, Tree};
 pub(crate) fn resolve(
     tree: &Tree<'_>,
     included: &[Included<'_>],
+    project: &mut Project<'_>,
+    findings: &mut Findings,
+) -> Option<Topology> {
+    let mut topology = resolve_with((tree, included), None, project, findings)?;
+    if !topology.damage.omitted_topics.is_empty() {
+        // The sources and findings of this second pass are discarded.
+        let mut sources = project.sources.clone();
+        let mut copy = Project { sources: &mut sources, files: project.files };
+        let untyped = resolve_with((tree, included), Some(Payload::Bytes), &mut copy, &mut findings.clone());
+        topology.with_untyped_topics = untyped.map(Arc::new);
+    }
+    Some(topology)
+}
+
+/// `fallback` replaces a key or value type that cannot be resolved; without it, the topic is omitted.
+fn resolve_with(
+    (tree, included): (&Tree<'_>, &[Included<'_>]),
+    fallback: Option<Payload>,
     project: &mut Project<'_>,
     findings: &mut Findings,
 ) -> Option<Topology> {
@@ -96,7 +113,7 @@ pub(crate) fn resolve(
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
     let topic::Topics { list: topics, settings, declared, only_in } =
-        topic::resolve(&section, &defaults, &contracts, &mut choices, findings);
+        topic::resolve(&section, (&defaults, fallback), &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
         topology: &name.value,
@@ -145,9 +162,11 @@ pub(crate) fn resolve(
         selected: None,
         as_declared: None,
         damage: Arc::default(),
+        with_untyped_topics: None,
     };
     internal::explain_references(&topology, findings);
-    Some(topology)
+    let damage = Arc::new(damage::assess((tree, included), &topology, project.sources, findings));
+    Some(Topology { damage, ..topology })
 }
 
 /// The name of the topology; a stand-in where it is missing or breaks its rule, so that the rest can be checked.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::time::Duration;
 
+use crate::allowance::settle;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{Cluster, Environment, Payload, Topic, TopicId, Topology, written_duration};
@@ -69,6 +70,7 @@ struct Reduction {
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let [new, old] = [new, old].map(|topology| topology.with_untyped_topics.as_deref().unwrap_or(topology));
     let pairs = new.environments.iter().filter_map(|now| Some((now, earlier_environment(now, new, old)?)));
     let found = pairs.map(|(now, before)| {
         let (new, old) =
@@ -81,7 +83,9 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         found.extend(super::namespace::changes((&*new, now), (&*old, before)));
         (vec![&now.name], found)
     });
-    merged(new, found)
+    let found = merged(new, found);
+    // Only this topology relates the overrides of an untyped topic to the `allow` entries of its declaration.
+    if new.damage.is_empty() { found } else { settle(new, found, |_| false) }
 }
 
 /// The environment of the same name, or else a removed one that had the same cluster.
@@ -236,7 +240,8 @@ fn candidates(topology: &Topology, is_chosen: impl Fn(&Topic) -> bool) -> Vec<Ca
         let names = topology.schemas_of(payload).into_iter().map(name);
         names.chain(payload.primitive_name().map(str::to_owned)).collect()
     };
-    let chosen = topology.topics().filter(|(_, topic)| topic.external.is_none() && is_chosen(topic));
+    let is_comparable = |topic: &Topic| topic.external.is_none() && topology.damage.is_intact(topic, &["key", "value"]);
+    let chosen = topology.topics().filter(|(_, topic)| is_comparable(topic) && is_chosen(topic));
     let mut found: BTreeMap<TopicId, Candidate<'_>> = BTreeMap::new();
     for (id, topic) in chosen {
         let has_schema = !topology.schemas_of(topic.value.value).is_empty();

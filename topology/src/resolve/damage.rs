@@ -43,7 +43,7 @@ struct Assessor<'a, 't> {
 }
 
 /// The damage that the errors in `findings` have done to a topology.
-pub(crate) fn assess<'t>(
+pub(super) fn assess<'t>(
     (manifest, included): (&'t Tree<'t>, &'t [Included<'t>]),
     topology: &Topology,
     sources: &Sources,

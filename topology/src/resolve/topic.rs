@@ -49,10 +49,10 @@ pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> Top
     fields.map(|fields| settings(&fields, findings)).unwrap_or_default()
 }
 
-/// Reads `topics`.
+/// Reads `topics`. `fallback` replaces a key or value type that has an error.
 pub(super) fn resolve<'t>(
     section: &Section<'t>,
-    defaults: &TopicSettings,
+    (defaults, fallback): (&TopicSettings, Option<Payload>),
     contracts: &Contracts<'t>,
     choices: &mut Vec<Choice>,
     findings: &mut Findings,
@@ -65,7 +65,7 @@ pub(super) fn resolve<'t>(
         only_in: Vec::new(),
     };
     for entry in &section.entries {
-        let topic = topic(entry, &mut Payloads { contracts, choices }, findings);
+        let topic = topic(entry, &mut Payloads { contracts, choices }, fallback, findings);
         found.declared.declare(entry.key, topic.is_some().then_some(TopicId(found.list.len())));
         if let Some((mut topic, own, only_in)) = topic {
             found.only_in.extend(only_in.map(|field| (TopicId(found.list.len()), field)));
@@ -81,6 +81,7 @@ pub(super) fn resolve<'t>(
 fn topic<'t>(
     entry: &Field<'t>,
     payloads: &mut Payloads<'_, 't>,
+    fallback: Option<Payload>,
     findings: &mut Findings,
 ) -> Option<(Topic, TopicSettings, Option<Field<'t>>)> {
     let declared = entry.key.location();
@@ -98,6 +99,7 @@ fn topic<'t>(
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let was = fields.get("was").and_then(|field| field.name("topic", findings));
+    let [key, value] = [key, value].map(|payload| payload.or_else(|| Some(Spanned::new(fallback?, declared))));
     let topic = Topic {
         name: name?,
         is_prefixed: false,

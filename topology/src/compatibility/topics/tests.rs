@@ -102,6 +102,24 @@ fn an_error_neither_hides_a_change_nor_counts_as_one() {
     }
 }
 
+#[test]
+fn a_broken_schema_hides_no_other_change_of_its_topic() {
+    let schemas = ("producers:", "schemas: { broken: broken.avsc }\nproducers:");
+    for value in ["value: nope", "value: broken"] {
+        let found = |edit| messages(&[schemas, ("value: string", value), edit]);
+        assert_eq!(
+            found(("24", "6")),
+            ["the partition count of topic `readings` is reduced from 24 to 6 in environment `prod`"]
+        );
+        assert_eq!(found(("35d", "1h")), ["the retention of topic `readings` is reduced from 35d to 1h"]);
+        assert_eq!(found(("24", "many")), NONE);
+    }
+    let earlier = MANIFEST.replace("value: string", "value: nope");
+    assert_eq!(messages_since(&earlier, &[("nope", "string"), ("24", "6")]).len(), 1);
+    let allowed = earlier.replace("35d", "35d, allow: { topic::fewer-partitions: never applied }");
+    assert_eq!(messages_since(&allowed, &[("24", "6")]), NONE);
+}
+
 const SHARED: &str = "\
 environments:
   dev: { cluster: {}, prefix: dev. }
