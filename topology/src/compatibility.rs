@@ -8,6 +8,7 @@ mod abandoned;
 mod against;
 mod audience;
 mod declared;
+mod environments;
 mod formats;
 mod identity;
 mod inherited;

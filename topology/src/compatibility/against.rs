@@ -7,6 +7,7 @@ use schema::Document;
 use schema::compatibility::{Difference, Direction, Effect, Level, Older, Policy, check, differences};
 
 use super::declared::{Compared, Declared};
+use super::environments::{Evidence, pairs};
 use super::progress::left_behind;
 use super::{Audience, CODES, FIELD_RENAMED, Texts, audiences, findings};
 use crate::allowance;
@@ -89,17 +90,11 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if !has_overrides(new) && !has_overrides(old) {
         return super::state::changes(new, old);
     }
-    let mut removed = old.environments.iter().filter(|known| new.environment(Some(known.name.as_str())).is_none());
-    for environment in &new.environments {
-        // A new environment has no state yet, unless it is a removed one under another name.
-        let name = Some(environment.name.as_str());
-        if let Some(earlier) = old.environment(name).or_else(|| removed.next()) {
-            let earlier = old.with_environment(Some(earlier.name.as_str()));
-            found.push((
-                environment,
-                super::state::changes(&new.with_environment(name).without_prefix(), &earlier.without_prefix()),
-            ));
-        }
+    // A new environment has no state yet, unless it is a removed one under another name.
+    for (environment, earlier) in pairs(new, old, Evidence::Nothing) {
+        let now = new.with_environment(Some(environment.name.as_str()));
+        let before = old.with_environment(Some(earlier.name.as_str()));
+        found.push((environment, super::state::changes(&now.without_prefix(), &before.without_prefix())));
     }
     crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))
 }

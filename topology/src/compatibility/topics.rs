@@ -5,13 +5,13 @@
 mod internal;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem::discriminant;
 use std::time::Duration;
 
+use super::environments::{Evidence, pairs};
 use crate::allowance::settle;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Cluster, Environment, Payload, Topic, TopicId, Topology, written_duration};
+use crate::ir::{Environment, Payload, Topic, TopicId, Topology, written_duration};
 use crate::lint::{merged, subject};
 use crate::name::{ServiceName, TopicName};
 use crate::source::Location;
@@ -71,8 +71,7 @@ struct Reduction {
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let [new, old] = [new, old].map(|topology| topology.with_untyped_topics.as_deref().unwrap_or(topology));
-    let pairs = new.environments.iter().filter_map(|now| Some((now, earlier_environment(now, new, old)?)));
-    let found = pairs.map(|(now, before)| {
+    let found = compared_environments(new, old).into_iter().map(|(now, before)| {
         let (new, old) =
             (new.with_environment(Some(now.name.as_str())), old.with_environment(Some(before.name.as_str())));
         let mut found = [reductions(&new, &old), internal::reductions(&new, &old)].concat();
@@ -88,21 +87,13 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if new.damage.is_empty() { found } else { settle(new, found, |_| false) }
 }
 
-/// The environment of the same name, or else a removed one that had the same cluster.
-fn earlier_environment<'o>(now: &Environment, new: &Topology, old: &'o Topology) -> Option<&'o Environment> {
-    let same_name = old.environment(Some(now.name.as_str()));
-    if new.damage.has_broken_environment || old.damage.has_broken_environment {
-        // The implicit `local` then stands in for the omitted environments.
-        return same_name.filter(|_| now.declared != new.name.location);
+/// Each environment with the one of the same name, or else with a removed one that had the same cluster.
+fn compared_environments<'t>(new: &'t Topology, old: &'t Topology) -> Vec<(&'t Environment, &'t Environment)> {
+    if !new.damage.has_broken_environment && !old.damage.has_broken_environment {
+        return pairs(new, old, Evidence::Cluster);
     }
-    let has_same_cluster = |before: &&Environment| match (&now.cluster, &before.cluster) {
-        (Cluster::External(now), Cluster::External(before)) => {
-            now.bootstrap_servers.value == before.bootstrap_servers.value
-        }
-        (now, before) => discriminant(now) == discriminant(before),
-    };
-    let mut removed = old.environments.iter().filter(|before| new.environment(Some(before.name.as_str())).is_none());
-    same_name.or_else(|| removed.find(has_same_cluster))
+    // The implicit `local` then stands in for the omitted environments.
+    pairs(new, old, Evidence::Name).into_iter().filter(|(now, _)| now.declared != new.name.location).collect()
 }
 
 fn reductions(new: &Topology, old: &Topology) -> Vec<Diagnostic> {

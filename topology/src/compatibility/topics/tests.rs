@@ -58,6 +58,18 @@ fn a_renamed_environment_is_compared_and_one_on_another_cluster_is_not() {
 }
 
 #[test]
+fn renamed_environments_on_one_cluster_are_paired_by_their_prefixes_or_else_in_order() {
+    let dev = "  dev: { cluster: {}, prefix: dev. }\n";
+    let renames = [("prod:", "live:"), ("dev:", "test:"), ("[dev]", "[test]"), ("partitions: 8", "partitions: 6")];
+    let expected = ["the partition count of topic `orders` is reduced from 8 to 6 in environment `live`"];
+    assert_eq!(messages_since(SHARED, &renames), expected);
+    assert_eq!(messages_since(&SHARED.replace(", prefix: dev.", ""), &renames), expected);
+    let last = format!("{dev}topics:\n");
+    let moved = [(dev, ""), ("topics:\n", last.as_str())];
+    assert_eq!(messages_since(SHARED, &[&moved[..], &renames[..]].concat()), expected);
+}
+
+#[test]
 fn every_way_to_retain_less_is_reported() {
     for (old, new, expected) in [
         ("35d", "1h", "the retention of topic `readings` is reduced from 35d to 1h"),
