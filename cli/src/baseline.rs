@@ -82,7 +82,7 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
     Ok(old.map(|old| (old, files)))
 }
 
-/// A warning that the revision has errors, so that some of its schemas are not compared.
+/// A warning that the revision has errors, so that parts of it are not compared.
 fn not_compared(old: &Loaded, revision: &str) -> Option<Diagnostic> {
     const SHOWN: usize = 3;
     let errors = old.diagnostics.iter().filter(|found| found.severity == Severity::Error);
@@ -97,7 +97,7 @@ fn not_compared(old: &Loaded, revision: &str) -> Option<Diagnostic> {
     if shown.is_empty() {
         return None;
     }
-    let message = format!("the project has errors at revision `{revision}`, so not every schema is compared");
+    let message = format!("revision `{revision}` has errors, so not every schema, topic and service is compared");
     let note = format!("The errors include: {}.", shown.join("; "));
     let help = "compare with a revision that `topology lint` accepts";
     Some(Diagnostic::warning(NOT_COMPARED, message).note(note).help(help))
