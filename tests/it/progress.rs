@@ -61,3 +61,17 @@ fn what_only_a_comparison_finds_is_no_unused_allowance_without_one() {
     let compared = binary::run(project.path(), &AGAINST).expect_code(0);
     assert!(compared.stderr.contains("allow::unused"), "{}", compared.stderr);
 }
+
+#[test]
+fn changing_an_explicit_group_is_reported() {
+    let project = renamed_to("mailer: { topics: [orders], group: mail }");
+    committed(project.path());
+    for (keys, expected) in [
+        ("group: post", "service::starts-over"),
+        ("group: post, allow: { service::starts-over: every mail goes out again }", "no findings"),
+    ] {
+        write(project.path(), "topology.yaml", &manifest(&format!("mailer: {{ topics: [orders], {keys} }}")));
+        let said = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
+        assert!(said.contains(expected), "{said}");
+    }
+}

@@ -25,11 +25,8 @@ pub(super) fn left_behind(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let groups = |readers: &[Reader<'_>]| readers.iter().map(|reader| reader.reading.group.clone()).collect();
     let (groups_now, groups_before): (BTreeSet<GroupId>, BTreeSet<GroupId>) = (groups(&now), groups(&before));
     let left: Vec<&Reader<'_>> = before.iter().filter(|reader| !groups_now.contains(&reader.reading.group)).collect();
-    let is_asked = |reader: &&Reader<'_>| {
-        // Who names a group has decided where the service begins.
-        reader.reading.group_named.is_none() && !groups_before.contains(&reader.reading.group)
-    };
-    now.iter().filter(is_asked).filter_map(|reader| starts_over(reader, likeliest(reader, &left)?, old)).collect()
+    let is_new = |reader: &&Reader<'_>| !groups_before.contains(&reader.reading.group);
+    now.iter().filter(is_new).filter_map(|reader| starts_over(reader, likeliest(reader, &left)?, old)).collect()
 }
 
 fn readers(topology: &Topology) -> Vec<Reader<'_>> {
@@ -50,6 +47,12 @@ fn likeliest<'a, 't>(reader: &Reader<'_>, left: &[&'a Reader<'t>]) -> Option<&'a
 fn starts_over(reader: &Reader<'_>, before: &Reader<'_>, old: &Topology) -> Option<Diagnostic> {
     let (name, earlier) = (&reader.service.name, &before.service.name);
     let (group, left) = (&reader.reading.group, &before.reading.group);
+    // Adding `group` confirms the new group. Changing it cannot, because it may be a mere rename.
+    let confirm = match (before.reading.group_named, reader.reading.group_named) {
+        (None, Some(_)) => return None,
+        (None, None) => format!("group: {group}"),
+        (Some(_), _) => format!("allow: {{ {STARTS_OVER}: REASON }}"),
+    };
     let topic = reader.topics.intersection(&before.topics).next()?;
     let consequence = match reader.reading.start {
         Start::Earliest => format!("reprocesses every record in `{topic}`"),
@@ -64,8 +67,7 @@ fn starts_over(reader: &Reader<'_>, before: &Reader<'_>, old: &Topology) -> Opti
             .label(reader.service.declared, format!("uses the new group `{group}`"))
             .note(format!("`{earlier}` consumed `{topic}` as group `{left}`. A new group {consequence}."))
             .help(format!(
-                "write `{keep}` to resume from the offsets of `{earlier}`, or `group: {group}` to confirm the new \
-                 group"
+                "write `{keep}` to resume from the offsets of `{earlier}`, or `{confirm}` to confirm the new group"
             )),
     )
 }

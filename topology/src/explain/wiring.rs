@@ -135,8 +135,8 @@ topics: { areas: { value: order } }
         severity: Severity::Warning,
         summary: "A service with a new consumer group that reads the same topic as a removed service.",
         why: "A consumer group is named after its service, so a renamed service starts at the earliest offset and \
-              reprocesses every record. `was: OLD-NAME` keeps the committed offsets; `group: NAME` confirms that the \
-              new group is intended.",
+              reprocesses every record. `was: OLD-NAME` keeps the committed offsets; adding `group: NAME` confirms that the \
+              new group is intended. If the service already had a `group`, `allow` this code instead.",
         example: "",
         fix: "",
     },
