@@ -13,7 +13,9 @@ pub const PRIMITIVE_CHANGED: &str = "topic::format-changed";
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let earlier: BTreeMap<_, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();
     let finding = |(topic, side): (&Topic, Side)| {
-        let (before, now) = (earlier.get(&topic.name)?.payload(side).value, topic.payload(side));
+        // `was` copies the records as they are.
+        let previous = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value))?;
+        let (before, now) = (previous.payload(side).value, topic.payload(side));
         let format = match before {
             Payload::String => "string",
             Payload::Int => "int",

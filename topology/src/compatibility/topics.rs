@@ -197,7 +197,8 @@ struct Candidate<'t> {
     users: BTreeSet<(bool, &'t ServiceName)>,
 }
 
-/// Pairs each new topic with the removed topic of the same types that has the most services in common with it.
+/// Pairs each new topic with the removed topic of the same types that has the most services in common with it, or else
+/// with one that had the same reader.
 fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if [new, old].iter().any(|it| it.damage.is_total || !it.damage.truncated.is_empty()) {
         return Vec::new();
@@ -214,13 +215,19 @@ fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             && new.damage.is_intact(topic, &["was", "external"])
     };
     let mut removed = candidates(old, |topic| !continued.contains(topic.name.as_str()));
-    let mut found = Vec::new();
+    let (mut found, mut unpaired) = (Vec::new(), Vec::new());
     for added in candidates(new, is_new) {
         let scores = removed.iter().enumerate().filter_map(|(index, old)| Some((index, added.resemblance(old)?)));
         // The first of the best, so that topics which are renamed together pair up in their order.
         if let Some((index, _)) = scores.rev().max_by_key(|(_, score)| *score) {
             found.push(renamed(added.topic, &removed.remove(index).topic.name));
+        } else {
+            unpaired.push(added);
         }
+    }
+    for added in unpaired {
+        let predecessor = removed.iter().find(|old| added.shares_reader(old));
+        found.extend(predecessor.map(|old| replaced(added.topic, &old.topic.name)));
     }
     found
 }
@@ -257,6 +264,10 @@ impl Candidate<'_> {
         let common = self.users.intersection(&old.users).count();
         (common > 0 || self.has_schema || (self.users.is_empty() && old.users.is_empty())).then_some(common)
     }
+
+    fn shares_reader(&self, old: &Candidate<'_>) -> bool {
+        self.users.intersection(&old.users).any(|(reads, _)| *reads)
+    }
 }
 
 fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
@@ -266,6 +277,17 @@ fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
         .note(RENAMED.why)
         .help(format!(
             "write `was: {old}` to copy the records and offsets; if the topic should start empty, add `allow: {{ {RENAMED_WITHOUT_WAS}: REASON }}`"
+        ))
+}
+
+/// `was` is no remedy here, because it copies the records without converting them.
+fn replaced(topic: &Topic, old: &TopicName) -> Diagnostic {
+    RENAMED
+        .finding(format!("topic `{}` appears to replace `{old}`, which has other types", topic.name))
+        .label(topic.declared, format!("this topic is new, and `{old}` is removed"))
+        .note("The new topic starts empty, and its consumers never get the unread records of the old one.")
+        .help(format!(
+            "keep `{old}` and a consumer of it until that has no lag; then add `allow: {{ {RENAMED_WITHOUT_WAS}: REASON }}`"
         ))
 }
 

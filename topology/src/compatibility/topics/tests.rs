@@ -98,7 +98,13 @@ fn a_rename_needs_was() {
         messages(&[rename, ("35d", "1d, was: readings")]),
         ["the retention of topic `samples` is reduced from 35d to 1d"]
     );
-    assert_eq!(messages(&[rename, ("value: string", "value: int")]), NONE);
+    let retype = ("value: string", "value: int");
+    assert_eq!(messages(&[rename, retype]), ["topic `samples` appears to replace `readings`, which has other types"]);
+    assert_eq!(messages(&[rename, retype, ("monitor: { topics: [samples, ", "monitor: { topics: [")]), NONE);
+    assert_eq!(
+        messages(&[rename, retype, ("35d", "35d, was: readings")]),
+        ["the value format of topic `samples` has changed"]
+    );
     assert_eq!(messages(&[("[readings, prices]", "[prices]"), ("readings:", "unrelated:")]), NONE);
 }
 
