@@ -5,7 +5,7 @@ mod moved;
 use std::collections::BTreeMap;
 use std::io;
 
-use topology::compatibility::{NOT_COMPARED, Promise, against, edits_with_upgrade};
+use topology::compatibility::{self, Comparison, NOT_COMPARED, Promise, edits_with_upgrade};
 use topology::load::ProjectFiles as _;
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Loaded, Severity};
@@ -19,7 +19,7 @@ pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promi
     let mut sources = std::mem::take(&mut project.sources);
     let found = compare(project, revision, promise, &mut sources);
     project.sources = sources;
-    project.diagnostics.extend(found?);
+    project.diagnostics.extend(found?.findings);
     Ok(())
 }
 
@@ -29,15 +29,18 @@ pub(crate) fn compare(
     revision: &str,
     promise: Promise,
     sources: &mut Sources,
-) -> Result<Vec<Diagnostic>, Failure> {
+) -> Result<Comparison, Failure> {
     let Some((old, files)) = find(project, revision)? else {
         let message = format!("the project is new since revision `{revision}`, so there is nothing to compare");
         let note =
             "The revision has no manifest at this path, and no manifest with this name or these topics has been moved.";
-        return Ok(project.topology.iter().map(|_| Diagnostic::advice(NOT_COMPARED, &message).note(note)).collect());
+        let findings = project.topology.iter().map(|_| Diagnostic::advice(NOT_COMPARED, &message).note(note)).collect();
+        return Ok(Comparison { findings, allowed: Vec::new() });
     };
     let mut found = Vec::from_iter(not_compared(&old, revision));
-    let (Some(new_topology), Some(old_topology)) = (&project.topology, &old.topology) else { return Ok(found) };
+    let (Some(new_topology), Some(old_topology)) = (&project.topology, &old.topology) else {
+        return Ok(Comparison { findings: found, allowed: Vec::new() });
+    };
     let mut shown: BTreeMap<FileId, FileId> = BTreeMap::new();
     let mut old_file = |file: FileId| {
         *shown.entry(file).or_insert_with(|| {
@@ -45,12 +48,13 @@ pub(crate) fn compare(
             sources.add(format!("{revision}:{}", source.name), source.text.clone())
         })
     };
-    found.extend(against(new_topology, old_topology, promise, &mut old_file));
+    let Comparison { findings, allowed } = compatibility::compare(new_topology, old_topology, promise, &mut old_file);
+    found.extend(findings);
     let lock = files.read(codegen::lock::PATH).unwrap_or_default();
     if codegen::lock::predates_identities(&String::from_utf8_lossy(&lock)) {
         found.extend(edits_with_upgrade(new_topology, old_topology));
     }
-    Ok(found)
+    Ok(Comparison { findings: found, allowed })
 }
 
 /// The project as it was at a revision that must have it.

@@ -212,6 +212,17 @@ fn the_markdown_plan_of_a_manifest_with_errors_has_its_findings() {
 }
 
 #[test]
+fn the_markdown_plan_shows_an_allowed_change_with_its_reason() {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let declared = "topics: { notes: { value: string, retention: 9d } }\n";
+    let servers = cluster.bootstrap_servers();
+    let team = Team::new("desk", &servers, declared);
+    committed(team.folder());
+    team.declare(&declared.replace("9d", "1h, allow: { topic::shorter-retention: it is unused }"));
+    team.says(&["plan", "--format", "markdown", "--against", "HEAD"], 0, &["from 9d to 1h; allowed: it is unused"]);
+}
+
+#[test]
 fn plan_against_fails_like_lint_and_counts_services_and_principals_apart() {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let servers = cluster.bootstrap_servers();

@@ -59,6 +59,19 @@ pub(crate) fn settle(
     kept
 }
 
+/// The findings that [`settle`] leaves out, as advice with the reason of the `allow` entry.
+pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
+    let scopes = Scopes::of(topology);
+    let mut found = Vec::new();
+    for finding in findings {
+        let covering = scopes.covering(finding);
+        let Some(position) = covering.first().filter(|_| scopes.all_files_agree(finding, &covering)) else { continue };
+        let message = format!("{}; allowed: {}", finding.message, topology.allowances[*position].reason);
+        found.push(Diagnostic { severity: Severity::Advice, message, help: None, ..finding.clone() });
+    }
+    found
+}
+
 /// The allowances by what they allow, so that thousands of findings are settled quickly.
 struct Scopes<'t> {
     topology: &'t Topology,

@@ -30,7 +30,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::{FileId, Location};
 
 pub use abandoned::TOPIC_ABANDONED;
-pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, deployment_order};
+pub use against::{Comparison, NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, compare, deployment_order};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
 pub use formats::PRIMITIVE_CHANGED;

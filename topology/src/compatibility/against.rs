@@ -33,6 +33,15 @@ pub struct Promise {
     pub policy: Option<Policy>,
 }
 
+/// The result of comparing a topology with an earlier revision.
+#[derive(Debug, Default)]
+pub struct Comparison {
+    /// The findings that no `allow` entry suppresses.
+    pub findings: Vec<Diagnostic>,
+    /// The other findings, as advice with the reason of their `allow` entry. A reviewer should still see these changes.
+    pub allowed: Vec<Diagnostic>,
+}
+
 /// Compares every subject, topic and consuming service with the earlier revision. If `new` has errors, the findings that depend on
 /// the broken declarations are withheld.
 ///
@@ -45,6 +54,16 @@ pub fn against(
     promise: Promise,
     old_file: &mut dyn FnMut(FileId) -> FileId,
 ) -> Vec<Diagnostic> {
+    compare(new, old, promise, old_file).findings
+}
+
+/// Like [`against()`], and also returns the findings that the manifest allows.
+pub fn compare(
+    new: &Topology,
+    old: &Topology,
+    promise: Promise,
+    old_file: &mut dyn FnMut(FileId) -> FileId,
+) -> Comparison {
     let (new, old) = (&*new.with_environment(None), &*old.with_environment(None));
     let (now, before) = (Declared::of(new), Declared::with_external(old));
     let audiences = audiences(new);
@@ -69,7 +88,9 @@ pub fn against(
     found.extend(intact(super::abandoned::topics(new, old)));
     found.extend(intact(super::partitioning::changes(new, old)));
     let hidden = super::inherited::hidden_errors(new, old, &found);
-    [allowance::settle(new, found, |code| new.damage.is_empty() && CODES.contains(&code)), hidden].concat()
+    let allowed = allowance::suppressed(new, &found);
+    let reported = allowance::settle(new, found, |code| new.damage.is_empty() && CODES.contains(&code));
+    Comparison { findings: [reported, hidden].concat(), allowed }
 }
 
 /// The order in which services must be deployed to go from `old` to a compatible schema; `None` if any order works, or if the manifest

@@ -1,7 +1,7 @@
 //! Collects the findings that accompany a plan: those of `lint`, of `--against`, and of the comparison with the registered schemas.
 
 use provision::render::Findings;
-use topology::compatibility::Promise;
+use topology::compatibility::{Comparison, Promise};
 use topology::name::EnvironmentName;
 use topology::source::Sources;
 use topology::{Diagnostic, Severity, Topology};
@@ -21,6 +21,8 @@ pub(super) struct PlanFindings<'p> {
     sources: Sources,
     /// The findings of `--against`.
     since_revision: Vec<Diagnostic>,
+    /// The findings of `--against` that the manifest allows. Only the Markdown plan shows them.
+    allowed: Vec<Diagnostic>,
     /// The findings about registered schemas that `--against` does not have.
     since_registered: Vec<Diagnostic>,
     /// The values of manifest tests that do not match their topics. Only the Markdown plan shows them.
@@ -31,15 +33,15 @@ impl<'p> PlanFindings<'p> {
     /// The findings that need no cluster.
     pub(super) fn of(project: &'p Project, args: &'p PlanArgs) -> Result<Self, Failure> {
         let mut sources = project.sources.clone();
-        let since_revision = match &args.against {
+        let Comparison { findings: since_revision, allowed } = match &args.against {
             Some(revision) => baseline::compare(project, revision, Promise::default(), &mut sources)?,
-            None => Vec::new(),
+            None => Comparison::default(),
         };
         let invalid_tests = match project.topology.as_ref().filter(|_| args.format == PlanFormat::Markdown) {
             Some(topology) => operate::testing::validate(&topology.with_environment(None))?,
             None => Vec::new(),
         };
-        Ok(Self { project, args, sources, since_revision, since_registered: Vec::new(), invalid_tests })
+        Ok(Self { project, args, sources, since_revision, allowed, since_registered: Vec::new(), invalid_tests })
     }
 
     pub(super) fn add_registered(&mut self, compared: &Compared) {
@@ -78,7 +80,14 @@ impl<'p> PlanFindings<'p> {
 
     /// Every finding; those about changes come first.
     pub(super) fn all(&self) -> Vec<Diagnostic> {
-        [&self.since_revision[..], &self.since_registered, &self.project.diagnostics, &self.invalid_tests].concat()
+        [
+            &self.since_revision[..],
+            &self.since_registered,
+            &self.allowed,
+            &self.project.diagnostics,
+            &self.invalid_tests,
+        ]
+        .concat()
     }
 
     pub(super) fn for_markdown<'a>(&'a self, diagnostics: &'a [Diagnostic]) -> Findings<'a> {
