@@ -212,6 +212,16 @@ fn the_markdown_plan_of_a_manifest_with_errors_has_its_findings() {
 }
 
 #[test]
+fn the_markdown_plan_has_its_findings_without_a_cluster() {
+    let repository = repository();
+    let project = repository.path().join("kafka");
+    write(&project, "topology.yaml", &MANIFEST.replace("35d", "1h"));
+    let comment = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]).expect_code(3).stdout;
+    assert!(comment.starts_with("<!-- topology-plan: meters local -->\n"), "{comment}");
+    assert!(comment.contains("No plan: the cluster") && comment.contains("topic::shorter-retention"), "{comment}");
+}
+
+#[test]
 fn the_markdown_plan_shows_an_allowed_change_with_its_reason() {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let declared = "topics: { notes: { value: string, retention: 9d } }\n";

@@ -21,12 +21,14 @@ use crate::unresponsive;
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     let mut findings = PlanFindings::of(&project, args)?;
-    let topology = project.compliant(scope.terminal).inspect_err(|_| findings.show_without_plan(scope))?;
+    let show_findings = |_: &Failure| findings.show_without_plan(scope);
+    let topology = project.compliant(scope.terminal).inspect_err(show_findings)?;
     if project.show_wrong_results(scope.terminal) {
         scope.terminal.say("`apply` and `up` refuse this manifest until these findings are fixed or allowed");
     }
     let environment = project::environment(topology, &scope.global)?;
-    let (connection, target) = connect::target(&project, environment, &args.endpoints, scope)?;
+    let (connection, target) =
+        connect::target(&project, environment, &args.endpoints, scope).inspect_err(show_findings)?;
     let deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
     let desired = planning::goal(&project, topology, environment, deletion);
@@ -34,8 +36,10 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         &connection,
         scope.terminal,
         planning::compare((topology, environment), desired, &connection),
-    )?;
-    let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
+    )
+    .inspect_err(show_findings)?;
+    let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)
+        .inspect_err(show_findings)?;
     findings.add_registered(&compared);
     findings.show_changes(scope.terminal);
     let cost =

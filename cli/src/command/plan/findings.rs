@@ -62,7 +62,7 @@ impl<'p> PlanFindings<'p> {
         terminal.findings(&self.sources, &[&self.since_revision[..], &self.since_registered].concat());
     }
 
-    /// Shows the findings of a manifest whose errors prevent a plan. A review needs them most then.
+    /// Shows the findings if errors of the manifest, or a failure to read the cluster, prevent a plan. A review needs them most then.
     pub(super) fn show_without_plan(&self, scope: &Scope) {
         self.show_changes(scope.terminal);
         let Some(topology) = self.project.topology.as_ref().filter(|_| self.args.format == PlanFormat::Markdown) else {
@@ -73,9 +73,14 @@ impl<'p> PlanFindings<'p> {
             Some(name) => name.parse().ok(),
             None => topology.environment(None).map(|default| default.name.clone()),
         };
-        if let Some(environment) = environment {
-            scope.terminal.result(&self.for_markdown(&self.all()).without_plan(&topology.name.value, &environment));
-        }
+        let Some(environment) = environment else { return };
+        let (all, name) = (self.all(), &topology.name.value);
+        let comment = if self.project.has_errors() {
+            self.for_markdown(&all).without_plan(name, &environment)
+        } else {
+            self.for_markdown(&all).without_cluster(name, &environment)
+        };
+        scope.terminal.result(&comment);
     }
 
     /// Every finding; those about changes come first.

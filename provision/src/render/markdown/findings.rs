@@ -23,8 +23,19 @@ pub struct Findings<'a> {
 impl Findings<'_> {
     /// The comment for a manifest whose errors prevent a plan. It has the same marker as the plan.
     pub fn without_plan(self, manifest: &TopologyName, environment: &EnvironmentName) -> String {
-        let mut text = title(manifest.as_str(), environment.as_str());
-        line(&mut text, 0, "**No plan: the manifest has errors.**");
+        self.alone(title(manifest.as_str(), environment.as_str()), "the manifest has errors")
+    }
+
+    /// The same if the cluster or the registry could not be read.
+    pub fn without_cluster(self, manifest: &TopologyName, environment: &EnvironmentName) -> String {
+        self.alone(
+            title(manifest.as_str(), environment.as_str()),
+            "the cluster or the registry could not be read; see the log",
+        )
+    }
+
+    fn alone(self, mut text: String, reason: &str) -> String {
+        line(&mut text, 0, format!("**No plan: {reason}.**"));
         self.write(&mut text, COMMENT_BYTES);
         text
     }
