@@ -417,3 +417,14 @@ fn says_what_is_wrong_with_earlier_names() {
         ),
     ]));
 }
+
+#[test]
+fn a_default_retention_is_not_unused_because_one_topic_is_compacted() {
+    let is_unused = |defaults: &str, own: &str| {
+        let text = format!("defaults: {{ topics: {{ {defaults} }} }}\n{}", clicks(&format!("key: string, {own}")));
+        codes(&text).contains(&"topic::unused-retention")
+    };
+    assert!(!is_unused("retention: 30d", "cleanup: compact"));
+    assert!(is_unused("retention: 30d", "cleanup: compact, retention: 1d"));
+    assert!(is_unused("retention: 30d, cleanup: compact", ""));
+}

@@ -127,7 +127,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for topic in topology.existing_topics() {
         findings.extend(internal_name(topic));
         findings.extend(compacted_without_key(topic));
-        findings.extend(unused_retention(topic));
+        findings.extend(unused_retention(topology, topic));
     }
     too_many_partitions(topology, findings);
     unclean_election(topology, findings);
@@ -184,12 +184,19 @@ fn compacted_without_key(topic: &Topic) -> Option<Diagnostic> {
     )
 }
 
-fn unused_retention(topic: &Topic) -> Option<Diagnostic> {
+fn unused_retention(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
     let policy = topic.config.get("cleanup.policy")?;
     if policy.value.split(',').any(|word| word.trim() == "delete") {
         return None;
     }
-    let retention = topic.config.get("retention.ms").or_else(|| topic.config.get("retention.bytes"))?;
+    let is_default = |location: Location| {
+        let of_environments = topology.environments.iter().map(|environment| &environment.overrides.defaults);
+        let all = of_environments.chain([&topology.layers.defaults]);
+        all.flat_map(|defaults| defaults.config.values()).any(|value| value.location == location)
+    };
+    // A topic that chooses compaction itself does not ask for the default retention, which is meant for the other topics.
+    let mut limits = ["retention.ms", "retention.bytes"].into_iter().filter_map(|key| topic.config.get(key));
+    let retention = limits.find(|limit| !is_default(limit.location) || is_default(policy.location))?;
     Some(
         UNUSED_RETENTION
             .finding(format!("retention of topic `{}` has no effect", topic.name))
