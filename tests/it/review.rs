@@ -24,6 +24,7 @@ const READING: &str = r#"{"type": "record", "name": "Reading", "fields": [{"name
   {"name": "voltage", "type": "double", "default": 230.0}]}"#;
 
 const ALIASED: &str = r#""volts", "aliases": ["voltage"]"#;
+const PREFIXED: &str = "environments: { local: { cluster: {}, prefix: dev. } }\n";
 const AGAINST: [&str; 5] = ["lint", "--against", "HEAD", "--format", "json"];
 const NONE: [&str; 0] = [];
 
@@ -75,6 +76,8 @@ fn against_follows_a_project_that_has_moved() {
     let project = repository.path().join("streaming");
     fs::rename(repository.path().join("kafka"), &project).expect("the directory is writable");
     assert_eq!(codes(&project), NONE);
+    write(&project, "topology.yaml", &format!("{}{PREFIXED}", MANIFEST.replace("meters", "grid")));
+    assert!(codes(&project).contains(&"environment::prefix-changed".to_owned()), "topics count without their prefix");
     write(&project, "topology.yaml", &MANIFEST.replace("meters", "grid").replace("partitions: 4", "partitions: 2"));
     assert!(codes(&project).contains(&"topic::fewer-partitions".to_owned()), "it is found by its topics");
     fs::rename(project.join("topology.yaml"), project.join("grid.yml")).expect("the directory is writable");
@@ -167,11 +170,21 @@ fn every_sarif_result_is_in_a_file_of_the_checkout() {
 
 #[test]
 fn the_markdown_plan_has_every_finding_and_the_deployment_order() {
-    let repository = repository();
+    assert_markdown_plan(MANIFEST);
+}
+
+#[test]
+fn the_markdown_plan_of_an_environment_with_a_prefix_has_each_finding_once() {
+    assert_markdown_plan(&format!("{MANIFEST}{PREFIXED}"));
+}
+
+fn assert_markdown_plan(manifest: &str) {
+    let repository = folder(&[("kafka/topology.yaml", manifest), ("kafka/reading.avsc", READING)]);
+    committed(repository.path());
     let project = repository.path().join("kafka");
     let up = binary::run(&project, &["up", "--detach", "--wait", "--any-port", "--no-console"]);
     write(&project, "reading.avsc", &READING.replace("\"voltage\"", ALIASED));
-    write(&project, "topology.yaml", &MANIFEST.replace("35d }", "1h }, spare: { value: string }"));
+    write(&project, "topology.yaml", &manifest.replace("35d }", "1h }, spare: { value: string }"));
     let alone = binary::run(&project, &["plan", "--format", "markdown"]);
     let compared = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]);
     binary::run(&project, &["down"]).expect_code(0);
@@ -196,6 +209,27 @@ fn the_markdown_plan_of_a_manifest_with_errors_has_its_findings() {
     let comment = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]).expect_code(1).stdout;
     assert!(comment.starts_with("<!-- topology-plan: meters local -->\n"), "{comment}");
     assert!(comment.contains("manifest::unknown-key") && comment.contains("topic::fewer-partitions"), "{comment}");
+}
+
+#[test]
+fn the_markdown_plan_has_its_findings_without_a_cluster() {
+    let repository = repository();
+    let project = repository.path().join("kafka");
+    write(&project, "topology.yaml", &MANIFEST.replace("35d", "1h"));
+    let comment = binary::run(&project, &["plan", "--format", "markdown", "--against", "HEAD"]).expect_code(3).stdout;
+    assert!(comment.starts_with("<!-- topology-plan: meters local -->\n"), "{comment}");
+    assert!(comment.contains("No plan: the cluster") && comment.contains("topic::shorter-retention"), "{comment}");
+}
+
+#[test]
+fn the_markdown_plan_shows_an_allowed_change_with_its_reason() {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let declared = "topics: { notes: { value: string, retention: 9d } }\n";
+    let servers = cluster.bootstrap_servers();
+    let team = Team::new("desk", &servers, declared);
+    committed(team.folder());
+    team.declare(&declared.replace("9d", "1h, allow: { topic::shorter-retention: it is unused }"));
+    team.says(&["plan", "--format", "markdown", "--against", "HEAD"], 0, &["from 9d to 1h; allowed: it is unused"]);
 }
 
 #[test]

@@ -7,6 +7,7 @@ use schema::Document;
 use schema::compatibility::{Difference, Direction, Effect, Level, Older, Policy, check, differences};
 
 use super::declared::{Compared, Declared};
+use super::environments::{Evidence, pairs};
 use super::progress::left_behind;
 use super::{Audience, CODES, FIELD_RENAMED, Texts, audiences, findings};
 use crate::allowance;
@@ -32,6 +33,15 @@ pub struct Promise {
     pub policy: Option<Policy>,
 }
 
+/// The result of comparing a topology with an earlier revision.
+#[derive(Debug, Default)]
+pub struct Comparison {
+    /// The findings that no `allow` entry suppresses.
+    pub findings: Vec<Diagnostic>,
+    /// The other findings, as advice with the reason of their `allow` entry. A reviewer should still see these changes.
+    pub allowed: Vec<Diagnostic>,
+}
+
 /// Compares every subject, topic and consuming service with the earlier revision. If `new` has errors, the findings that depend on
 /// the broken declarations are withheld.
 ///
@@ -44,6 +54,16 @@ pub fn against(
     promise: Promise,
     old_file: &mut dyn FnMut(FileId) -> FileId,
 ) -> Vec<Diagnostic> {
+    compare(new, old, promise, old_file).findings
+}
+
+/// Like [`against()`], and also returns the findings that the manifest allows.
+pub fn compare(
+    new: &Topology,
+    old: &Topology,
+    promise: Promise,
+    old_file: &mut dyn FnMut(FileId) -> FileId,
+) -> Comparison {
     let (new, old) = (&*new.with_environment(None), &*old.with_environment(None));
     let (now, before) = (Declared::of(new), Declared::with_external(old));
     let audiences = audiences(new);
@@ -68,7 +88,9 @@ pub fn against(
     found.extend(intact(super::abandoned::topics(new, old)));
     found.extend(intact(super::partitioning::changes(new, old)));
     let hidden = super::inherited::hidden_errors(new, old, &found);
-    [allowance::settle(new, found, |code| new.damage.is_empty() && CODES.contains(&code)), hidden].concat()
+    let allowed = allowance::suppressed(new, &found);
+    let reported = allowance::settle(new, found, |code| new.damage.is_empty() && CODES.contains(&code));
+    Comparison { findings: [reported, hidden].concat(), allowed }
 }
 
 /// The order in which services must be deployed to go from `old` to a compatible schema; `None` if any order works, or if the manifest
@@ -89,17 +111,11 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if !has_overrides(new) && !has_overrides(old) {
         return super::state::changes(new, old);
     }
-    let mut removed = old.environments.iter().filter(|known| new.environment(Some(known.name.as_str())).is_none());
-    for environment in &new.environments {
-        // A new environment has no state yet, unless it is a removed one under another name.
-        let name = Some(environment.name.as_str());
-        if let Some(earlier) = old.environment(name).or_else(|| removed.next()) {
-            let earlier = old.with_environment(Some(earlier.name.as_str()));
-            found.push((
-                environment,
-                super::state::changes(new.with_environment(name).as_declared(), earlier.as_declared()),
-            ));
-        }
+    // A new environment has no state yet, unless it is a removed one under another name.
+    for (environment, earlier) in pairs(new, old, Evidence::Nothing) {
+        let now = new.with_environment(Some(environment.name.as_str()));
+        let before = old.with_environment(Some(earlier.name.as_str()));
+        found.push((environment, super::state::changes(&now.without_prefix(), &before.without_prefix())));
     }
     crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))
 }

@@ -1,13 +1,17 @@
 //! Finds topics that lose partitions or records since an earlier revision: through a lower partition count, a shorter retention, or a
-//! new name without `was`. Effective values are compared, in each environment.
+//! new name without `was`. Effective values are compared, in each environment. Topics are paired by their names on the cluster, and
+//! findings have the declared names.
+
+mod internal;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem::discriminant;
 use std::time::Duration;
 
+use super::environments::{Evidence, pairs};
+use crate::allowance::settle;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Cluster, Environment, Payload, Topic, TopicId, Topology, written_duration};
+use crate::ir::{Environment, Payload, Topic, TopicId, Topology, written_duration};
 use crate::lint::{merged, subject};
 use crate::name::{ServiceName, TopicName};
 use crate::source::Location;
@@ -66,37 +70,39 @@ struct Reduction {
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let pairs = new.environments.iter().filter_map(|now| Some((now, earlier_environment(now, new, old)?)));
-    let found = pairs.map(|(now, before)| {
+    let [new, old] = [new, old].map(|topology| topology.with_untyped_topics.as_deref().unwrap_or(topology));
+    let found = compared_environments(new, old).into_iter().map(|(now, before)| {
         let (new, old) =
             (new.with_environment(Some(now.name.as_str())), old.with_environment(Some(before.name.as_str())));
-        (vec![&now.name], [reductions(&new, &old), renames(&new, &old)].concat())
+        let mut found = [reductions(&new, &old), internal::reductions(&new, &old)].concat();
+        // `was` cannot name a topic with another prefix.
+        if new.prefix() == old.prefix() {
+            found.extend(renames(new.as_declared(), old.as_declared()));
+        }
+        found.extend(super::namespace::changes((&*new, now), (&*old, before)));
+        (vec![&now.name], found)
     });
-    merged(new, found)
+    let found = merged(new, found);
+    // Only this topology relates the overrides of an untyped topic to the `allow` entries of its declaration.
+    if new.damage.is_empty() { found } else { settle(new, found, |_| false) }
 }
 
-/// The environment of the same name, or else a removed one that had the same cluster.
-fn earlier_environment<'o>(now: &Environment, new: &Topology, old: &'o Topology) -> Option<&'o Environment> {
-    let same_name = old.environment(Some(now.name.as_str()));
-    if new.damage.has_broken_environment || old.damage.has_broken_environment {
-        // The implicit `local` then stands in for the omitted environments.
-        return same_name.filter(|_| now.declared != new.name.location);
+/// Each environment with the one of the same name, or else with a removed one that had the same cluster.
+fn compared_environments<'t>(new: &'t Topology, old: &'t Topology) -> Vec<(&'t Environment, &'t Environment)> {
+    if !new.damage.has_broken_environment && !old.damage.has_broken_environment {
+        return pairs(new, old, Evidence::Cluster);
     }
-    let has_same_cluster = |before: &&Environment| match (&now.cluster, &before.cluster) {
-        (Cluster::External(now), Cluster::External(before)) => {
-            now.bootstrap_servers.value == before.bootstrap_servers.value
-        }
-        (now, before) => discriminant(now) == discriminant(before),
-    };
-    let mut removed = old.environments.iter().filter(|before| new.environment(Some(before.name.as_str())).is_none());
-    same_name.or_else(|| removed.find(has_same_cluster))
+    // The implicit `local` then stands in for the omitted environments.
+    pairs(new, old, Evidence::Name).into_iter().filter(|(now, _)| now.declared != new.name.location).collect()
 }
 
 fn reductions(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let earlier: BTreeMap<&TopicName, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();
+    let earlier: BTreeMap<&TopicName, &Topic> =
+        old.topics().map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect();
     let mut found: BTreeMap<Reduction, (&Rule, Vec<&Topic>)> = BTreeMap::new();
-    for now in new.managed_topics() {
-        let Some(before) = earlier.get(&now.name).or_else(|| earlier.get(&now.was.as_ref()?.value)) else { continue };
+    for (id, Topic { name, was, .. }) in new.topics().filter(|(_, topic)| topic.external.is_none()) {
+        let Some(before) = earlier.get(name).or_else(|| earlier.get(&was.as_ref()?.value)) else { continue };
+        let now = &new.as_declared()[id];
         let is_intact = |keys: &[&str]| new.damage.is_intact(now, keys) && old.damage.is_intact(before, keys);
         let mut add = |rule, reduction| found.entry(reduction).or_insert((rule, Vec::new())).1.push(now);
         if let Some(reduction) = fewer_partitions(now, before).filter(|_| is_intact(&["partitions", "external"])) {
@@ -133,14 +139,7 @@ fn fewer_partitions(now: &Topic, before: &Topic) -> Option<Reduction> {
 
 fn shorter_retention(now: &Topic, before: &Topic) -> Vec<Reduction> {
     let location = |key: &str| now.config.get(key).map_or(now.declared, |value| value.location);
-    let reduction = |location, what, how| Reduction {
-        location,
-        what,
-        how,
-        help: format!(
-            "revert the change; if no consumer needs those records, add `allow: {{ {SHORTER_RETENTION}: REASON }}`"
-        ),
-    };
+    let reduction = |location, what, how| Reduction { location, what, how, help: revert_or_allow() };
     let mut found = Vec::new();
     for (key, what) in [("retention.ms", "retention"), ("retention.bytes", "size limit (`retention.bytes`)")] {
         let Some((limit, earlier)) = limit(now, key).zip(limit(before, key)).filter(|(now, before)| now < before)
@@ -156,6 +155,10 @@ fn shorter_retention(now: &Topic, before: &Topic) -> Vec<Reduction> {
         found.push(reduction(location("cleanup.policy"), "cleanup policy", how));
     }
     found
+}
+
+fn revert_or_allow() -> String {
+    format!("revert the change; if no consumer needs those records, add `allow: {{ {SHORTER_RETENTION}: REASON }}`")
 }
 
 fn deletes(topic: &Topic) -> bool {
@@ -194,9 +197,10 @@ struct Candidate<'t> {
     users: BTreeSet<(bool, &'t ServiceName)>,
 }
 
-/// Pairs each new topic with the removed topic of the same types that has the most services in common with it.
+/// Pairs each new topic with the removed topic of the same types that has the most services in common with it, or else
+/// with one that had the same reader.
 fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    if new.damage.is_total || old.damage.is_total {
+    if [new, old].iter().any(|it| it.damage.is_total || !it.damage.truncated.is_empty()) {
         return Vec::new();
     }
     let earlier: BTreeSet<&str> = old.topics.iter().map(|topic| topic.name.as_str()).collect();
@@ -211,13 +215,19 @@ fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             && new.damage.is_intact(topic, &["was", "external"])
     };
     let mut removed = candidates(old, |topic| !continued.contains(topic.name.as_str()));
-    let mut found = Vec::new();
+    let (mut found, mut unpaired) = (Vec::new(), Vec::new());
     for added in candidates(new, is_new) {
         let scores = removed.iter().enumerate().filter_map(|(index, old)| Some((index, added.resemblance(old)?)));
         // The first of the best, so that topics which are renamed together pair up in their order.
         if let Some((index, _)) = scores.rev().max_by_key(|(_, score)| *score) {
             found.push(renamed(added.topic, &removed.remove(index).topic.name));
+        } else {
+            unpaired.push(added);
         }
+    }
+    for added in unpaired {
+        let predecessor = removed.iter().find(|old| added.shares_reader(old));
+        found.extend(predecessor.map(|old| replaced(added.topic, &old.topic.name)));
     }
     found
 }
@@ -228,7 +238,8 @@ fn candidates(topology: &Topology, is_chosen: impl Fn(&Topic) -> bool) -> Vec<Ca
         let names = topology.schemas_of(payload).into_iter().map(name);
         names.chain(payload.primitive_name().map(str::to_owned)).collect()
     };
-    let chosen = topology.topics().filter(|(_, topic)| topic.external.is_none() && is_chosen(topic));
+    let is_comparable = |topic: &Topic| topic.external.is_none() && topology.damage.is_intact(topic, &["key", "value"]);
+    let chosen = topology.topics().filter(|(_, topic)| is_comparable(topic) && is_chosen(topic));
     let mut found: BTreeMap<TopicId, Candidate<'_>> = BTreeMap::new();
     for (id, topic) in chosen {
         let has_schema = !topology.schemas_of(topic.value.value).is_empty();
@@ -253,6 +264,10 @@ impl Candidate<'_> {
         let common = self.users.intersection(&old.users).count();
         (common > 0 || self.has_schema || (self.users.is_empty() && old.users.is_empty())).then_some(common)
     }
+
+    fn shares_reader(&self, old: &Candidate<'_>) -> bool {
+        self.users.intersection(&old.users).any(|(reads, _)| *reads)
+    }
 }
 
 fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
@@ -262,6 +277,17 @@ fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
         .note(RENAMED.why)
         .help(format!(
             "write `was: {old}` to copy the records and offsets; if the topic should start empty, add `allow: {{ {RENAMED_WITHOUT_WAS}: REASON }}`"
+        ))
+}
+
+/// `was` is no remedy here, because it copies the records without converting them.
+fn replaced(topic: &Topic, old: &TopicName) -> Diagnostic {
+    RENAMED
+        .finding(format!("topic `{}` appears to replace `{old}`, which has other types", topic.name))
+        .label(topic.declared, format!("this topic is new, and `{old}` is removed"))
+        .note("The new topic starts empty, and its consumers never get the unread records of the old one.")
+        .help(format!(
+            "keep `{old}` and a consumer of it until that has no lag; then add `allow: {{ {RENAMED_WITHOUT_WAS}: REASON }}`"
         ))
 }
 

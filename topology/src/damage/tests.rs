@@ -1,5 +1,6 @@
 //! An error hides no other finding, and causes no false one.
 
+use crate::resolve::test_project;
 use crate::testing::load_section;
 
 const MANIFEST: &str = "\
@@ -68,4 +69,63 @@ fn a_broken_reference_withholds_the_findings_about_absences() {
 #[test]
 fn a_syntax_error_withholds_every_warning() {
     assert_codes("consumers:", "\tconsumers:", &["yaml::syntax"]);
+}
+
+#[test]
+fn a_broken_key_causes_no_policy_violation() {
+    let text = "\
+environments:
+  dev: { cluster: {}, settings: { log: { level: info } } }
+  prod: { cluster: {}, services: { log: { settings: { level: info } } } }
+defaults: { internal_topics: { dead_letter: { retention: 3d } } }
+policies:
+  all:
+    reason: All are alike.
+    topics: { require: [protected], retention: { max: 9d }, internal: [dead_letter] }
+    services: { settings: { level: [info] } }
+  small: { reason: Production is small., environments: [prod], topics: { partitions: { max: 3 } } }
+topics:
+  a: { value: string, retention: 2d, protected: true }
+  b: { value: string, retention: 2d, protected: true, partitions: 9, environments: [dev] }
+  c: { value: string, external: true }
+producers: { web: { topics: [a] }, probe: { environments: [dev], topics: [b] } }
+consumers: { log: { topics: [a, c], settings: { level: debug }, on_error: { then: dead_letter } } }
+";
+    let errors = |text: &str| -> Vec<String> {
+        let found = crate::check(&load_section(text)).into_iter();
+        found.filter(|found| found.severity == crate::Severity::Error).map(|found| found.message).collect()
+    };
+    assert_eq!(errors(text), [""; 0]);
+    for (old, new) in [
+        ("protected: true", "protected: yes"),
+        ("external: true", "external: yes"),
+        ("retention: 3d", "retention: soon"),
+        ("log: { level: info", "log: { level: [info]"),
+        ("settings: { level: info", "settings: { level: [info]"),
+        ("9, environments: [dev]", "9, environments: [dve]"),
+        ("[dev], topics", "[dve], topics"),
+    ] {
+        let found = errors(&text.replacen(old, new, 1));
+        assert_eq!(found.len(), 1, "{new}: {found:?}");
+    }
+}
+
+#[test]
+fn a_syntax_error_in_an_included_file_withholds_only_what_that_file_may_affect() {
+    let root = "include: team.yaml
+topics: { wide: { value: string, partitions: 1001 } }
+consumers: { log: { topics: [later] } }";
+    let codes = |unread: &str| -> Vec<&str> {
+        let team =
+            format!("topics:\n  own: {{ value: string, partitions: 1001 }}\n\tlater: {{ value: string }}\n{unread}");
+        crate::check(&test_project(root, &[("team.yaml", team.as_str())])).iter().map(|found| found.code).collect()
+    };
+    assert_eq!(codes("producers: { web: { topics: [wide] } }"), [WIDE, "yaml::syntax"]);
+    for unread in [
+        "environments: { local: { topics: { wide: { partitions: 1 } } } }",
+        "environments: { prod: { cluster: {} } }",
+        "include: more.yaml",
+    ] {
+        assert_eq!(codes(unread), ["yaml::syntax"], "{unread}");
+    }
 }

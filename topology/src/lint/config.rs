@@ -79,7 +79,7 @@ const VENDORS: [&str; 3] = ["confluent.", "redpanda.", "automq."];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut groups: BTreeMap<(Location, &str), Vec<&Topic>> = BTreeMap::new();
-    for topic in &topology.topics {
+    for topic in topology.existing_topics() {
         for (key, value) in &topic.config {
             groups.entry((value.location, key)).or_default().push(topic);
         }
@@ -142,6 +142,9 @@ fn wrong_value(setting: &settings::Setting, value: &str, location: Location, top
         .finding(format!("`{key}` of {} cannot be `{value}`", subject(topics)))
         .label(location, format!("expected {}", setting.kind))
         .note("Kafka refuses to create a topic with this value.");
+    if let Some(meant) = crate::fix::boolean(value).filter(|_| matches!(setting.kind, settings::Kind::Boolean)) {
+        return finding.help(format!("write `{meant}`")).fix(location, meant);
+    }
     match nearest(value, setting.kind.words().iter().copied()) {
         Some(near) => finding.help(format!("did you mean `{near}`?")),
         None if setting.default.is_empty() => finding,

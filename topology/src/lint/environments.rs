@@ -9,7 +9,7 @@ use indexmap::{IndexMap, IndexSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Topic, Topology};
+use crate::ir::{Cluster, Environment, Topic, Topology};
 use crate::name::EnvironmentName;
 use crate::source::Location;
 
@@ -91,10 +91,16 @@ pub(super) fn suffix(names: &[String]) -> String {
     format!(" in {noun} {}", names.join(", "))
 }
 
+/// Whether two environments have a bootstrap server in common, as it is written.
+pub(super) fn share_cluster(one: &Environment, other: &Environment) -> bool {
+    let (Cluster::External(one), Cluster::External(other)) = (&one.cluster, &other.cluster) else { return false };
+    one.bootstrap_servers.value.iter().any(|server| other.bootstrap_servers.value.contains(server))
+}
+
 /// Checks that the current environment has the same client configuration as `base`, which has no overrides.
 pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Diagnostic>) {
     let limit = |topic: &Topic| topic.config.get("max.message.bytes").map(|limit| limit.value.clone());
-    for (topic, declared) in topology.topics.iter().zip(&base.topics) {
+    for (topic, declared) in topology.topics.iter().zip(&base.topics).filter(|(topic, _)| topic.exists) {
         let differences = [
             ("cleanup.policy", "compaction", topic.tombstones != declared.tombstones),
             ("max.message.bytes", "`max.message.bytes`", limit(topic) != limit(declared)),

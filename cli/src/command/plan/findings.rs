@@ -1,10 +1,10 @@
 //! Collects the findings that accompany a plan: those of `lint`, of `--against`, and of the comparison with the registered schemas.
 
 use provision::render::Findings;
-use topology::compatibility::Promise;
+use topology::compatibility::{Comparison, Promise};
 use topology::name::EnvironmentName;
 use topology::source::Sources;
-use topology::{Diagnostic, Severity};
+use topology::{Diagnostic, Severity, Topology};
 
 use crate::args::{PlanArgs, PlanFormat};
 use crate::baseline;
@@ -21,6 +21,8 @@ pub(super) struct PlanFindings<'p> {
     sources: Sources,
     /// The findings of `--against`.
     since_revision: Vec<Diagnostic>,
+    /// The findings of `--against` that the manifest allows. Only the Markdown plan shows them.
+    allowed: Vec<Diagnostic>,
     /// The findings about registered schemas that `--against` does not have.
     since_registered: Vec<Diagnostic>,
     /// The values of manifest tests that do not match their topics. Only the Markdown plan shows them.
@@ -31,24 +33,25 @@ impl<'p> PlanFindings<'p> {
     /// The findings that need no cluster.
     pub(super) fn of(project: &'p Project, args: &'p PlanArgs) -> Result<Self, Failure> {
         let mut sources = project.sources.clone();
-        let since_revision = match &args.against {
+        let Comparison { findings: since_revision, allowed } = match &args.against {
             Some(revision) => baseline::compare(project, revision, Promise::default(), &mut sources)?,
-            None => Vec::new(),
+            None => Comparison::default(),
         };
         let invalid_tests = match project.topology.as_ref().filter(|_| args.format == PlanFormat::Markdown) {
             Some(topology) => operate::testing::validate(&topology.with_environment(None))?,
             None => Vec::new(),
         };
-        Ok(Self { project, args, sources, since_revision, since_registered: Vec::new(), invalid_tests })
+        Ok(Self { project, args, sources, since_revision, allowed, since_registered: Vec::new(), invalid_tests })
     }
 
     pub(super) fn add_registered(&mut self, compared: &Compared) {
         let mut found = planning::schema_findings(self.project, compared, &mut self.sources);
         let location = |finding: &Diagnostic| finding.labels.first().map(|label| label.location);
+        // Registered subjects have the prefix of the environment, and those of a revision do not.
+        let prefixed = format!("`{}", self.project.topology.as_ref().map_or("", Topology::prefix));
+        let identity = |it: &Diagnostic| (it.severity, it.message.replace(&prefixed, "`"), location(it));
         found.retain(|new| {
-            let is_same = |old: &Diagnostic| {
-                (old.severity, &old.message, location(old)) == (new.severity, &new.message, location(new))
-            };
+            let is_same = |old: &Diagnostic| identity(old) == identity(new);
             !self.since_revision.iter().any(is_same)
         });
         self.since_registered = found;
@@ -59,7 +62,7 @@ impl<'p> PlanFindings<'p> {
         terminal.findings(&self.sources, &[&self.since_revision[..], &self.since_registered].concat());
     }
 
-    /// Shows the findings of a manifest whose errors prevent a plan. A review needs them most then.
+    /// Shows the findings if errors of the manifest, or a failure to read the cluster, prevent a plan. A review needs them most then.
     pub(super) fn show_without_plan(&self, scope: &Scope) {
         self.show_changes(scope.terminal);
         let Some(topology) = self.project.topology.as_ref().filter(|_| self.args.format == PlanFormat::Markdown) else {
@@ -70,14 +73,26 @@ impl<'p> PlanFindings<'p> {
             Some(name) => name.parse().ok(),
             None => topology.environment(None).map(|default| default.name.clone()),
         };
-        if let Some(environment) = environment {
-            scope.terminal.result(&self.for_markdown(&self.all()).without_plan(&topology.name.value, &environment));
-        }
+        let Some(environment) = environment else { return };
+        let (all, name) = (self.all(), &topology.name.value);
+        let comment = if self.project.has_errors() {
+            self.for_markdown(&all).without_plan(name, &environment)
+        } else {
+            self.for_markdown(&all).without_cluster(name, &environment)
+        };
+        scope.terminal.result(&comment);
     }
 
     /// Every finding; those about changes come first.
     pub(super) fn all(&self) -> Vec<Diagnostic> {
-        [&self.since_revision[..], &self.since_registered, &self.project.diagnostics, &self.invalid_tests].concat()
+        [
+            &self.since_revision[..],
+            &self.since_registered,
+            &self.allowed,
+            &self.project.diagnostics,
+            &self.invalid_tests,
+        ]
+        .concat()
     }
 
     pub(super) fn for_markdown<'a>(&'a self, diagnostics: &'a [Diagnostic]) -> Findings<'a> {

@@ -1,11 +1,12 @@
 //! Finds where an included file gives access to, or takes over, the Kafka resources and principals of other files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Checker, Effect, Target};
+use super::{Checker, Effect, Target, written_topics};
 use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::ir::{
-    Access, Action, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, Topology, Trait,
+    Access, Action, Cluster, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, TopicId, Topology,
+    Trait,
 };
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
@@ -26,6 +27,7 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     let needs = if topology.access.is_some() { needs(topology) } else { Vec::new() };
     let resources = Resources::of(topology, &needs);
     renames(checker, &resources);
+    prefixed_topics(checker, &resources);
     groups(checker, &resources);
     let Some(access) = &topology.access else { return };
     for need in &needs {
@@ -46,15 +48,15 @@ const DENIES: &str = "denies access to";
 impl Resources {
     fn of(topology: &Topology, needs: &[Need]) -> Self {
         let mut all: BTreeMap<Resource, Vec<Known>> = BTreeMap::new();
+        let rests = rests(topology);
         let mut add = |resource, name: String, pattern, target: Target| {
-            let topic = (resource == Resource::Topic).then(|| name.clone());
-            all.entry(resource).or_default().push(Known { name, pattern, target: Target { topic, ..target } });
+            let names: Vec<String> = rests.iter().map(|rest| format!("{rest}{name}")).collect();
+            let target = Target { topic: (resource == Resource::Topic).then_some(name), ..target };
+            let known = names.into_iter().map(|name| Known { name, pattern, target: target.clone() });
+            all.entry(resource).or_default().extend(known);
         };
         for (id, topic) in topology.topics() {
-            let mut target = Target::topic(topology, id);
-            if topic.external.is_some() {
-                target = Target { description: format!("external {}", target.description), declared: None, ..target };
-            }
+            let target = granted_topic(topology, id);
             if let Some(was) = &topic.was {
                 let previous = target.clone().part(&format!("the previous name `{was}`"));
                 add(Resource::Topic, was.to_string(), Pattern::Literal, previous);
@@ -99,6 +101,30 @@ impl Resources {
     }
 }
 
+/// The prefixes of the environments that may share a cluster; the empty one stands for those without a prefix.
+fn prefixes(topology: &Topology) -> BTreeSet<&str> {
+    let external = topology.environments.iter().filter(|it| matches!(it.cluster, Cluster::External(_)));
+    external.map(|environment| environment.overrides.namespace.prefix()).collect()
+}
+
+/// An environment reaches the resources of another whose prefix begins with its own, by the rest of that prefix.
+fn rests(topology: &Topology) -> BTreeSet<&str> {
+    let (prefixes, mut found) = (prefixes(topology), BTreeSet::from([""]));
+    for own in &prefixes {
+        found.extend(prefixes.iter().copied().filter_map(|other| other.strip_prefix(*own)));
+    }
+    found
+}
+
+/// A topic as the object of an ACL. No file owns an external one.
+fn granted_topic(topology: &Topology, id: TopicId) -> Target {
+    let target = Target::topic(topology, id);
+    if topology[id].external.is_none() {
+        return target;
+    }
+    Target { description: format!("external {}", target.description), declared: None, ..target }
+}
+
 fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
@@ -113,6 +139,32 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
         for known in resources.of_type(Resource::Topic) {
             if known.name == was.value.as_str() && !is_declared() {
                 checker.check(Effect::new(Action::Override, &verb, was.location), &known.target);
+            }
+        }
+    }
+}
+
+/// Wherever a topic has no prefix, its name can be the one that another topic has in an environment with a prefix.
+fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
+    let topology = checker.topology;
+    for prefix in prefixes(topology).into_iter().chain(rests(topology)).filter(|prefix| !prefix.is_empty()) {
+        for (id, topic) in topology.topics() {
+            let was = topic.was.iter().map(|was| (&was.value, was.location));
+            for (name, location) in was.chain([(&topic.name, topic.declared)]) {
+                let Some(rest) = name.as_str().strip_prefix(prefix) else { continue };
+                let mut written = topology.services.iter().flat_map(written_topics);
+                let (action, verb) = match topic.external {
+                    None => (Action::Override, format!("declares `{name}`, a prefixed name of")),
+                    Some(_) if written.any(|to| to.value == id) => {
+                        (Action::Write, format!("writes to `{name}`, a prefixed name of"))
+                    }
+                    Some(_) => continue,
+                };
+                for known in resources.of_type(Resource::Topic) {
+                    if known.name == rest && known.target.declared.is_some() {
+                        checker.check(Effect::new(action, &verb, location), &known.target);
+                    }
+                }
             }
         }
     }
@@ -181,7 +233,7 @@ fn external_readers(checker: &mut Checker<'_>) {
         }
         let verb = format!("lets the principal of external {} `{}` read", service.noun(), service.name);
         for topic in service.reads() {
-            checker.check(Effect::new(Action::Grant, &verb, topic.location), &Target::topic(topology, topic.value));
+            checker.check(Effect::new(Action::Grant, &verb, topic.location), &granted_topic(topology, topic.value));
         }
     }
 }
@@ -195,9 +247,24 @@ fn written_principal<'t>(
     overridden.or(topology[id].principal.as_ref())
 }
 
+/// The grants and the allowing entries of `access.acls`, by their principal.
+fn grants_by_principal(access: &Access) -> BTreeMap<&str, Vec<Target>> {
+    let grants =
+        access.grants.iter().map(|grant| (grant.principal.value.as_str(), "a grant", grant.principal.location));
+    let allowing = access.acls.iter().filter(|entry| !entry.value.is_denial);
+    let acls = allowing.map(|entry| (entry.value.principal.as_str(), "an ACL", entry.location));
+    let mut all: BTreeMap<&str, Vec<Target>> = BTreeMap::new();
+    for (principal, noun, location) in grants.chain(acls) {
+        let target = Target::unowned(format!("principal `{}` of {noun}", principal.escape_debug()));
+        all.entry(principal).or_default().push(Target { declared: Some(location), ..target });
+    }
+    all
+}
+
 /// A team that runs a service as a principal, or sets its password, has all its ACLs. Its quota can stop its clients.
 fn principals(checker: &mut Checker<'_>, access: &Access) {
     let topology = checker.topology;
+    let granted = grants_by_principal(access);
     let mut users: BTreeMap<String, Target> = BTreeMap::new();
     for user in &access.users {
         let target = Target { declared: Some(user.name.location), ..Target::unowned(format!("user `{}`", user.name)) };
@@ -213,12 +280,14 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
             let target = Target::service(topology, id).part(&format!("principal `{principal}`"));
             services.entry(principal).or_default().push(target);
         }
-        for (id, service) in topology.services() {
+        let absent = &environment.overrides.namespace.absent_services;
+        for (id, service) in topology.services().filter(|(id, _)| !absent.contains_key(id)) {
             let Some(written) = written_principal(topology, id, environment) else { continue };
             let verb = format!("runs {} `{}` as", service.noun(), service.name);
             let others = services.get(written.value.as_str()).into_iter().flatten();
             let others = others.filter(|other| other.declaration != Some(Declaration::Service(id)));
-            for other in others.chain(users.get(written.value.as_str())) {
+            let grants = granted.get(written.value.as_str()).into_iter().flatten();
+            for other in others.chain(users.get(written.value.as_str())).chain(grants) {
                 checker.check(Effect::new(Action::Grant, &verb, written.location).only_in(index), other);
             }
         }
@@ -227,7 +296,8 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
         }
     }
     for user in &access.users {
-        for holder in &holders[&format!("User:{}", user.name)] {
+        let principal = format!("User:{}", user.name);
+        for holder in holders[&principal].iter().chain(granted.get(principal.as_str()).into_iter().flatten()) {
             checker.check(Effect::new(Action::Grant, "sets the password of", user.name.location), holder);
         }
     }

@@ -135,6 +135,24 @@ fn a_user_and_a_service_of_different_files_with_one_principal_are_both_reported(
 }
 
 #[test]
+fn a_file_cannot_take_over_a_principal_to_which_another_gives_access() {
+    let user = "access: { users: { x: { password: \"${X}\" } } }";
+    let delegation = "delegations: [{ to: teams/audit/team.yaml, may: grant, declared_in: teams/ops/team.yaml }]";
+    for (access, expected) in [
+        ("grants: [{ principal: \"User:x\", read: [logs] }]", 1),
+        ("acls: [{ principal: \"User:x\", allow: read, topic: logs }]", 1),
+        ("acls: [{ principal: \"User:x\", deny: read, topic: logs }]", 0),
+    ] {
+        let ops = format!("topics: {{ logs: {{ value: string }} }}\naccess: {{ {access} }}");
+        let more = [("teams/ops/team.yaml", ops.as_str())];
+        for audit in [user.to_owned(), consumer("principal: \"User:x\"")] {
+            assert_eq!(messages("", &audit, &more).len(), expected, "{audit} {access}");
+            assert_eq!(messages(delegation, &audit, &more), [""; 0], "{audit} {access}");
+        }
+    }
+}
+
+#[test]
 fn a_delegation_covers_only_its_files_names_and_environments() {
     for (keys, is_covered) in [
         ("to: teams/audit/team.yaml, topics: [payments]", true),
@@ -210,6 +228,8 @@ fn a_file_without_declarations_can_set_policies_and_define_environments_but_not_
     assert_eq!(count("policies: { p: { reason: All., topics: { partitions: { max: 9 } } } }"), 0);
     assert_eq!(count("environments: { prod: { cluster: {} } }"), 0);
     assert_eq!(count("environments: { prod: { cluster: {}, defaults: { topics: { retention: 1h } } } }"), 1);
+    assert_eq!(count("environments: { prod: { cluster: {}, prefix: prod. } }"), 1);
+    assert_eq!(count("environments: { prod: { cluster: {}, kubernetes: { priority_class: low } } }"), 1);
 }
 
 #[test]
@@ -262,4 +282,49 @@ fn says_who_crosses_which_boundary() {
         ("policy", findings(STRICT, OVERRIDE)),
         ("delegation", findings("delegations: [{ to: teams/adit/team.yaml, may: [overide] }, { may: write }]", "{}")),
     ]));
+}
+
+#[test]
+fn the_prefixed_names_of_another_file_are_beyond_the_boundary() {
+    let root = r#"include: [teams/*/team.yaml]
+environments:
+  dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
+  qa: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa. }
+  eu: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa.eu. }
+  prod: { cluster: { provider: external, bootstrap_servers: kafka:9092 } }
+access: {}"#;
+    let count = |audit: &str| {
+        crossings(&test_project(root, &[("teams/audit/team.yaml", audit), ("teams/billing/team.yaml", BILLING)])).len()
+    };
+    let external = "topics: { qa.payments: { value: string, external: true, environments: [prod] } }\n";
+    let service =
+        |kind: &str| format!("{external}{kind}: {{ own: {{ topics: [qa.payments], environments: [prod] }} }}");
+    for audit in [
+        "topics: { qa.payments: { value: string, retention: 1h, environments: [dev] } }
+environments: { dev: { topics: { qa.payments: { prefixed: false } } } }"
+            .to_owned(),
+        "topics: { copy: { value: bytes, was: qa.shop-mailer-dead-letters } }".to_owned(),
+        service("producers"),
+        service("consumers").replace("own: {", "own: { external: true, principal: \"User:x\","),
+        "topics: { eu.payments: { value: string } }".to_owned(),
+        grant("read: [audits], group: qa.shop-mailer"),
+        consumer("group: qa.shop-mailer"),
+        "environments: { dev: { topics: { payments: { prefixed: false } } } }".to_owned(),
+        "environments: { dev: { services: { mailer: { kubernetes: { priority_class: low } } } } }".to_owned(),
+    ] {
+        assert_eq!(count(&audit), 1, "{audit}");
+    }
+    for audit in [service("consumers"), grant("read: [audits], group: qa.analytics")] {
+        assert_eq!(count(&audit), 0, "{audit}");
+    }
+}
+
+#[test]
+fn a_service_writes_only_in_its_environments() {
+    let root = "delegations: [{ to: teams/audit/team.yaml, may: [write], environments: [local] }]";
+    let count = |environments: &str| {
+        let audit = format!("producers: {{ load: {{ topics: [payments], environments: [{environments}] }} }}");
+        messages(root, &audit, &[]).len()
+    };
+    assert_eq!(["local", "prod", "local, prod"].map(count), [0, 1, 1]);
 }

@@ -103,3 +103,67 @@ fn reports_what_an_environment_cannot_have() {
         assert!(matches!(&found[..], [one] if one.ends_with(expected)), "{new}: {found:?}");
     }
 }
+
+#[test]
+fn rules_and_policies_skip_what_an_environment_lacks() {
+    let text = r#"environments:
+  dev: { cluster: {}, prefix: dev. }
+  prod:
+    cluster: { provider: external, bootstrap_servers: kafka:9092 }
+    topics: { a: { partitions: 8 } }
+schemas: { order: schemas/order.avsc }
+topics:
+  a: { key: string, value: string, retention: 2d }
+  b: { key: string, value: string, cleanup: compact, environments: [dev] }
+  c: { key: string, value: string, environments: [dev] }
+  d: { value: order, environments: [dev] }
+processors:
+  joiner:
+    environments: [dev]
+    principal: "User:me"
+    on_error: { then: dead_letter }
+    flow:
+      left: { source: a }
+      right: { table: b }
+      both: { from: left, join: right, into: string, map: other }
+      out: { from: both, sink: c }
+access: { grants: [{ principal: "User:me", write: [b] }] }
+policies:
+  strict:
+    reason: Production is strict.
+    environments: [prod]
+    topics: { retention: { max: 3d }, internal: true }
+    acls: { principal: { not: "User:me" } }
+"#;
+    let errors = |text: &str| -> Vec<&str> {
+        let found = crate::check(&load_section(text)).into_iter();
+        found.filter(|found| found.severity == crate::Severity::Error).map(|found| found.code).collect()
+    };
+    assert_eq!(errors(text), [""; 0]);
+    let everywhere = errors(&text.replace("environments: [dev]", "environments: [dev, prod]"));
+    for code in ["registry::missing", "flow::not-co-partitioned", "policy::violation"] {
+        assert!(everywhere.contains(&code), "{code}: {everywhere:?}");
+    }
+}
+
+const TWO_PREFIXES: &str = "environments:
+  dev:
+    cluster: { provider: external, bootstrap_servers: kafka:9092 }
+    prefix: dev.
+    topics: { mine: { prefixed: false } }
+  prod: { cluster: { provider: external, bootstrap_servers: [kafka:9092] }, prefix: prod. }
+topics:
+  orders: { value: string, retention: 9d }
+  mine: { value: string, environments: [dev] }
+";
+
+#[test]
+fn a_topic_without_the_prefix_does_not_name_one_of_another_environment() {
+    assert_eq!(messages(TWO_PREFIXES), [""; 0]);
+    for (old, new, verb) in [("mine", "prod.orders", "manages"), ("[dev]", "[dev], was: prod.orders", "copies")] {
+        let text = TWO_PREFIXES.replace(old, new);
+        assert_eq!(messages(&text), [format!("environment `dev` {verb} topic `prod.orders` of environment `prod`")]);
+        assert_eq!(messages(&text.replace("[kafka:9092]", "[other:9092]")), [""; 0]);
+        assert_eq!(messages(&text.replace("prefixed: false", "prefixed: true")), [""; 0]);
+    }
+}
