@@ -28,7 +28,7 @@ use topology::Topology;
 use topology::ir::{Cluster, Environment};
 use topology::yaml::{Document, comment};
 
-pub use self::kustomization::{KUSTOMIZATION, is_generated};
+pub use self::kustomization::{KUSTOMIZATION, is_generated, is_kustomization};
 pub use self::network::{Namespace, Placement};
 use self::strimzi::Kafka;
 use self::upgrade::Previous;

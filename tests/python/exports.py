@@ -17,8 +17,6 @@ COMPOSE = json.loads(files("check_jsonschema").joinpath("builtin_schemas/vendor/
 
 others = []
 for path in sorted(Path(sys.argv[1]).rglob("*.yaml")):
-    if path.name == "kustomization.yaml":
-        continue
     for document in filter(None, yaml.safe_load_all(path.read_text())):
         print(path, document.get("kind", "compose"), file=sys.stderr)
         if "apiVersion" not in document:

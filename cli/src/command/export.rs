@@ -1,6 +1,7 @@
 //! `export`: renders the system for other tools, and writes the files or prints them.
 
 mod existing;
+mod kustomization;
 mod resources;
 
 use std::path::Path;
@@ -34,12 +35,13 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let deployment = Deployment { topology, environment, resources, image, credentials, console };
             let placement = kubernetes::Placement { namespace: namespace.as_ref(), allow_from };
             let is_exported =
-                |name: &str| name == kubernetes::KUSTOMIZATION || kubernetes::file_names().any(|own| own == name);
+                |name: &str| kubernetes::is_kustomization(name) || kubernetes::file_names().any(|own| own == name);
             let previous = existing::previous(previous, output, is_exported)?;
             let mut exported =
                 kubernetes::export_over(deployment, placement, upgrade(&previous, output)).map_err(unsupported)?;
-            keep_own_kustomization(&mut exported, output)?;
+            let surplus = kustomization::keep_existing(&mut exported, output)?;
             deliver(&exported, output, scope)?;
+            kustomization::remove(&surplus, scope)?;
             warn_of_modes(topology, scope);
             warn_of_external_topics(topology, environment, scope);
             warn_of_stale_files(&exported.files, output, scope);
@@ -112,25 +114,6 @@ fn unsupported(error: export::Error) -> Failure {
 
 fn upgrade<'a>(previous: &'a [File], output: &'a ExportOutput) -> Upgrade<'a> {
     Upgrade { previous, output: output.folder.as_ref().map(|folder| folder.to_str().unwrap_or("DIRECTORY")) }
-}
-
-/// Leaves out the kustomization if the output directory has one that the user wrote.
-fn keep_own_kustomization(exported: &mut Exported, output: &ExportOutput) -> Result<(), Failure> {
-    let Some(own) = output.folder.as_deref().map(existing::own_kustomization).transpose()?.flatten() else {
-        return Ok(());
-    };
-    exported.files.retain(|file| file.name != kubernetes::KUSTOMIZATION);
-    let unlisted = exported.files.iter().map(|file| file.name.as_str()).filter(|name| !own.text.contains(name));
-    let unlisted: Vec<&str> = unlisted.collect();
-    if !unlisted.is_empty() {
-        exported.warnings.push(format!(
-            "your own `{}` is left unchanged, and does not list {}\n    \
-             help: add them under `resources`, or move it to another directory as an overlay",
-            own.name,
-            unlisted.join(", ")
-        ));
-    }
-    Ok(())
 }
 
 /// Outputs a Dockerfile, and the ignore file for its build context. On stdout, a second file would corrupt the Dockerfile.

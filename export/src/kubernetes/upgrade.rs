@@ -16,7 +16,7 @@ use topology::ir::Service;
 use topology::{Topology, yaml};
 
 use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
-use super::kustomization::{self, KUSTOMIZATION};
+use super::kustomization::{self, is_kustomization};
 use super::{Content, Namespace, System};
 use crate::resources::Resources;
 use crate::upgrade::{Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
@@ -26,7 +26,6 @@ use crate::{Deployment, Error, Upgrade, login, name};
 #[derive(Default)]
 pub(super) struct Previous {
     documents: Vec<Json>,
-    has_kustomization: bool,
     /// Why files were not read.
     pub(super) warnings: Vec<String>,
 }
@@ -44,13 +43,15 @@ struct Comparison<'a> {
 
 impl Previous {
     pub(super) fn read(upgrade: Upgrade<'_>, deployment: Deployment<'_>, namespace: Option<&Namespace>) -> Self {
-        let kustomization = upgrade.previous.iter().find(|file| file.name == KUSTOMIZATION);
-        let environment = kustomization.and_then(|file| kustomization::environment(&file.text));
-        let mut previous = Self { has_kustomization: kustomization.is_some(), ..Self::default() };
+        let listing = upgrade
+            .previous
+            .iter()
+            .find(|file| is_kustomization(&file.name) && kustomization::is_generated(&file.text));
+        let environment = listing.and_then(|file| kustomization::environment(&file.text));
+        let mut previous = Self::default();
         // A file that an exported kustomization does not list is left over from a still earlier export.
-        let listing = kustomization.filter(|_| environment.is_some());
         let is_listed = |name: &str| listing.is_none_or(|file| file.text.contains(&format!("- {name}")));
-        for file in upgrade.previous.iter().filter(|file| file.name != KUSTOMIZATION && is_listed(&file.name)) {
+        for file in upgrade.previous.iter().filter(|file| !is_kustomization(&file.name) && is_listed(&file.name)) {
             match yaml::read(&file.text) {
                 Some(documents) => previous.documents.extend(documents),
                 None => previous.warnings.push(unreadable(file)),
@@ -118,16 +119,13 @@ impl System<'_> {
         }
         warnings.extend(comparison.controller_warning());
         let (before, after) = (comparison.before(&topics)?, comparison.after()?);
-        let needs_option = upgrade.output.is_some() && !previous.has_kustomization && !files.is_empty();
         let mut steps = comparison.preparation(&topics, !before.is_empty());
-        if steps.is_empty() && before.is_empty() && after.is_empty() && !needs_option {
+        if steps.is_empty() && before.is_empty() && after.is_empty() {
             return Ok(warnings);
         }
         steps.append(before);
-        let why = if needs_option { " Use `-k` from now on, because `-f` rejects kustomization.yaml." } else { "" };
         match upgrade.path("").filter(|_| !files.is_empty()) {
-            Some(path) => steps
-                .run(format!("Apply this export, or your overlay of it.{why}"), [format!("kubectl apply -k {path}")]),
+            Some(path) => steps.run("Apply this export, or your overlay of it.", [format!("kubectl apply -k {path}")]),
             None => steps.manual("Apply this export."),
         }
         steps.append(after);

@@ -183,3 +183,24 @@ fn damaged_and_foreign_files_cause_no_deletion() {
     let own = fs::read_to_string(folder.path().join("kubernetes/kustomization.yaml")).expect("it exists");
     assert_eq!(own, "resources: [services.yaml, network.yaml]\n");
 }
+
+#[test]
+fn a_directory_has_one_kustomization_which_keeps_its_name() {
+    let folder = released();
+    let path = |name: &str| folder.path().join("kubernetes").join(name);
+    let export = || {
+        assert_eq!(steps(&reported(folder.path(), &KUBERNETES)), "");
+        let names = ["Kustomization", "kustomization.yaml", "kustomization.yml"];
+        names.into_iter().filter(|name| path(name).exists()).collect::<Vec<_>>()
+    };
+    assert_eq!(export(), ["Kustomization"]);
+    fs::rename(path("Kustomization"), path("kustomization.yml")).expect("it is writable");
+    assert_eq!(export(), ["kustomization.yml"]);
+    fs::copy(path("kustomization.yml"), path("Kustomization")).expect("it is writable");
+    edit(folder.path(), &[("  prod:\n", "  prod:\n    kubernetes: { autoscaling: false }\n")]);
+    reported(folder.path(), &KUBERNETES);
+    assert_eq!(export(), ["kustomization.yml"]);
+    assert!(!fs::read_to_string(path("kustomization.yml")).expect("it exists").contains("scaling.yaml"));
+    fs::write(path("kustomization.yaml"), "resources: [services.yaml]\n").expect("it is writable");
+    assert_eq!(export(), ["kustomization.yaml"]);
+}

@@ -5,15 +5,12 @@
 use std::io;
 use std::path::Path;
 
-use export::{File, kubernetes};
+use export::File;
 use topology::load::ProjectFiles as _;
 
 use crate::args::{ExportOutput, ExportPrevious};
 use crate::failure::Failure;
 use crate::project::{OnDisk, read_file};
-
-/// The names under which Kustomize finds a kustomization.
-const KUSTOMIZATIONS: [&str; 3] = [kubernetes::KUSTOMIZATION, "kustomization.yml", "Kustomization"];
 
 /// The files of `--previous`, or else those in the output directory. `is_exported` selects the names of one format.
 pub(super) fn previous(
@@ -35,12 +32,6 @@ pub(super) fn previous(
     Ok(files)
 }
 
-/// The user's own kustomization in a directory.
-pub(super) fn own_kustomization(folder: &Path) -> Result<Option<File>, Failure> {
-    let files = directory(folder, |name| KUSTOMIZATIONS.contains(&name))?;
-    Ok(files.into_iter().find(|file| !kubernetes::is_generated(&file.text)))
-}
-
 /// The content of a file; `None` if there is none.
 pub(super) fn text(path: &Path) -> Result<Option<String>, Failure> {
     match read_file(path) {
@@ -51,7 +42,7 @@ pub(super) fn text(path: &Path) -> Result<Option<String>, Failure> {
 }
 
 /// The selected files of a directory, by name; none if it is not a directory.
-fn directory(folder: &Path, is_selected: fn(&str) -> bool) -> Result<Vec<File>, Failure> {
+pub(super) fn directory(folder: &Path, is_selected: fn(&str) -> bool) -> Result<Vec<File>, Failure> {
     if !folder.is_dir() {
         return Ok(Vec::new());
     }

@@ -40,7 +40,8 @@ fn every_export_replaces_the_previous_one_through_its_steps() {
             let (_, errors) = printed(&mut server.shell("! kubectl apply -k kubernetes --dry-run=server"));
             assert!(errors.contains("is invalid"), "{change} needs its steps: {errors}");
         }
-        server.run(&format!("{NO_KAFKA}\n{}", if steps.is_empty() { "kubectl apply -k kubernetes" } else { &steps }));
+        // Without steps, the command of release 81ac2068 still applies.
+        server.run(&format!("{NO_KAFKA}\n{}", if steps.is_empty() { "kubectl apply -f kubernetes" } else { &steps }));
         server.assert_matches(&project.join("kubernetes"), change);
         let claim = |name| server.bound_claim(name)["spec"].clone();
         match change {
@@ -125,7 +126,7 @@ impl ApiServer {
 
     /// The cluster has the exported resources and no others, with their immutable fields and their Secrets.
     fn assert_matches(&self, directory: &Path, change: &str) {
-        let kustomization = fs::read_to_string(directory.join("kustomization.yaml")).expect("it is exported");
+        let kustomization = fs::read_to_string(directory.join("Kustomization")).expect("it is exported");
         let files = kustomization.lines().filter_map(|line| line.strip_prefix("  - "));
         let exported: Vec<Value> = files.flat_map(|name| documents(&directory.join(name))).collect();
         let live = self.get(&format!("{KINDS},secrets --all-namespaces"));
