@@ -104,6 +104,10 @@ fn a_link_to_the_outside_is_refused_before_anything_changes() {
         (".topology/local/logs/web.log", "outside/secret", "logs web"),
         ("deploy", "outside", "export grafana deploy"),
         ("deploy/alerts.yaml", "outside/secret", "export grafana deploy"),
+        ("deploy/topics.yaml", "outside", "export kubernetes --previous deploy"),
+        ("deploy/compose.yaml", "outside/missing", "export compose --previous deploy"),
+        ("deployed", "outside/secret", "export systemd --previous deployed"),
+        (".dockerignore", "outside/secret", "export dockerfile -o ."),
         ("prices.yaml", "outside/secret", "cost --prices prices.yaml"),
         ("plan.json", "outside/secret", "apply plan.json"),
         ("other.avsc", "outside/secret", "schema fmt other.avsc"),
@@ -198,6 +202,22 @@ fn links_inside_the_repository_work() {
         checkout.run(command).expect_code(0);
     }
     assert!(repository.join("build/web/Cargo.toml").is_file() && checkout.home.path().join("outside/secret").exists());
+}
+
+#[test]
+fn an_export_skips_a_masked_unit_and_reads_no_ignore_file_outside() {
+    let checkout = Checkout::new();
+    checkout.link("units/shop-log.service", "/dev/null");
+    let report = checkout.run("export systemd -o units").expect_code(0).stderr;
+    assert!(report.contains("skipped: the unit `shop-log.service`"), "{report}");
+    assert!(checkout.project.join("units/shop-log.service").is_symlink());
+
+    fs::write(checkout.home.path().join(".dockerignore"), MARKER).expect("the directory is writable");
+    let manifest = format!("{MANIFEST}runtime: {{ path: ../../outside }}\n");
+    fs::write(checkout.project.join("topology.yaml"), manifest).expect("the project is writable");
+    let report = checkout.run("export dockerfile -o .").expect_code(0).stderr;
+    let ignored = fs::read_to_string(checkout.project.join("Dockerfile.dockerignore")).expect("it is exported");
+    assert!(report.contains("its .dockerignore is not read") && !ignored.contains(MARKER), "{report}{ignored}");
 }
 
 #[test]

@@ -48,17 +48,17 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
         }
         ExportCommand::Dockerfile { console: true, image, output } => {
             let (file, context) = console_dockerfile(&project, topology, image.name.as_ref())?;
-            put_dockerfile(file, (topology, &project.root.join(context.directory())), output, scope)?;
+            put_dockerfile(file, (topology, &project.root, &context), output, scope)?;
         }
         ExportCommand::Dockerfile { console: false, image, output } => {
             if !codegen::is_rust_project(topology) {
                 return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")
                     .help("build the image of a service with `command` yourself, and name it with `image`"));
             }
-            let context = project.root.join(dockerfile::context(topology, &project.root).directory());
+            let context = dockerfile::context(topology, &project.root);
             put_dockerfile(
                 dockerfile::file(topology, &project.root, image.name.as_ref()),
-                (topology, &context),
+                (topology, &project.root, &context),
                 output,
                 scope,
             )?;
@@ -90,11 +90,9 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let (credentials, console) = (Credentials::default(), console.then_some(Console { manifest }));
             let deployment = Deployment { topology, environment, resources, image: None, credentials, console };
             let previous = existing::previous(previous, output, |name| name.ends_with(".service"))?;
-            deliver(
-                &systemd::export_over(deployment, upgrade(&previous, output)).map_err(unsupported)?,
-                output,
-                scope,
-            )?;
+            let mut exported = systemd::export_over(deployment, upgrade(&previous, output)).map_err(unsupported)?;
+            skip_masked_units(&mut exported, output);
+            deliver(&exported, output, scope)?;
         }
         ExportCommand::Asyncapi { api_version, format, output } => {
             let format = match format {
@@ -116,15 +114,28 @@ fn upgrade<'a>(previous: &'a [File], output: &'a ExportOutput) -> Upgrade<'a> {
     Upgrade { previous, output: output.folder.as_ref().map(|folder| folder.to_str().unwrap_or("DIRECTORY")) }
 }
 
+/// Omits the units that are masked in the output directory, because their text would be written to `/dev/null`.
+fn skip_masked_units(exported: &mut Exported, output: &ExportOutput) {
+    let Some(folder) = &output.folder else { return };
+    let is_masked = |file: &File| existing::is_masked(&folder.join(&file.name));
+    for File { name, .. } in exported.files.iter().filter(|file| is_masked(file)) {
+        exported.skipped.push(format!(
+            "the unit `{name}`, because it is masked in the output directory\n    \
+             help: omit it from any upgrade steps, or remove its link to /dev/null and export again"
+        ));
+    }
+    exported.files.retain(|file| !is_masked(file));
+}
+
 /// Outputs a Dockerfile, and the ignore file for its build context. On stdout, a second file would corrupt the Dockerfile.
 fn put_dockerfile(
     file: File,
-    (topology, context): (&Topology, &Path),
+    (topology, root, context): (&Topology, &Path, &dockerfile::BuildContext),
     output: &ExportOutput,
     scope: &Scope,
 ) -> Result<(), Failure> {
     if output.folder.is_some() {
-        let existing = existing::text(&context.join(".dockerignore"))?;
+        let existing = existing::dockerignore(root, context.directory(), scope)?;
         let ignored = dockerfile::ignore_file_for(&file.name, topology, existing.as_deref());
         return put(&[file, ignored], output, scope);
     }
@@ -189,7 +200,8 @@ fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope
 /// Names the files of an earlier export that this one has not replaced, which `kubectl apply -f` would still apply.
 fn warn_of_stale_files(written: &[File], output: &ExportOutput, scope: &Scope) {
     let others = kubernetes::file_names().filter(|name| written.iter().all(|file| file.name != *name));
-    for path in others.filter_map(|name| Some(output.folder.as_ref()?.join(name))).filter(|path| path.exists()) {
+    let paths = others.filter_map(|name| Some(output.folder.as_ref()?.join(name)));
+    for path in paths.filter(|path| path.symlink_metadata().is_ok()) {
         scope
             .terminal
             .report(&format!("warning: {} is not part of this export; delete it if it is stale", path.display()));

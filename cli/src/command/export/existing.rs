@@ -1,16 +1,17 @@
 //! Reads the existing files that an export depends on: the previous export, and the `.dockerignore` of a build context.
 //!
-//! `export` reads no other file besides the manifest and its sources.
+//! `export` reads no other file besides the manifest and its sources. A path is checked before its type is, so that a link
+//! which leaves the repository is refused whatever it leads to.
 
-use std::io;
 use std::path::Path;
 
 use export::File;
-use topology::load::ProjectFiles as _;
+use worktree::{Entry, Files};
 
 use crate::args::{ExportOutput, ExportPrevious};
+use crate::command::Scope;
+use crate::disk;
 use crate::failure::Failure;
-use crate::project::{OnDisk, read_file};
 
 /// The files of `--previous`, or else those in the output directory. `is_exported` selects the names of one format.
 pub(super) fn previous(
@@ -23,7 +24,7 @@ pub(super) fn previous(
     };
     let mut files = directory(path, is_exported)?;
     if !path.is_dir() {
-        files.extend(text(path)?.map(|text| File { name: path.display().to_string(), text }));
+        files.extend(disk::read(path)?.map(|text| File { name: path.display().to_string(), text }));
     }
     if files.is_empty() {
         return Err(Failure::usage(format!("`{}` has no export of this format", path.display()))
@@ -32,33 +33,44 @@ pub(super) fn previous(
     Ok(files)
 }
 
-/// The content of a file; `None` if there is none.
-pub(super) fn text(path: &Path) -> Result<Option<String>, Failure> {
-    match read_file(path) {
-        Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(unreadable(path, &error)),
-    }
-}
-
-/// The selected files of a directory, by name; none if it is not a directory.
+/// The selected files of a directory, sorted by name; none if it is not a directory.
 pub(super) fn directory(folder: &Path, is_selected: fn(&str) -> bool) -> Result<Vec<File>, Failure> {
+    disk::check_paths(Files::NAMED, [folder])?;
     if !folder.is_dir() {
         return Ok(Vec::new());
     }
-    let mut entries = OnDisk(folder).list("").map_err(|error| unreadable(folder, &error))?;
-    entries.retain(|entry| !entry.is_directory && is_selected(&entry.name));
-    entries.sort_by(|one, other| one.name.cmp(&other.name));
+    let entries = Files::NAMED
+        .list(folder)
+        .map_err(|error| Failure::world(format!("`{}` could not be read", folder.display())).because(&error))?;
     let mut files = Vec::new();
-    for entry in entries {
-        // A masked systemd unit is a link to a device.
-        let path = folder.join(&entry.name);
-        let content = if path.is_file() { text(&path)? } else { None };
-        files.extend(content.map(|text| File { name: entry.name, text }));
+    for Entry { name, .. } in entries {
+        let (path, name) = (folder.join(&name), name.to_string_lossy().into_owned());
+        if !is_selected(&name) || is_masked(&path) {
+            continue;
+        }
+        disk::check_paths(Files::NAMED, [&path])?;
+        if path.is_file() {
+            files.extend(disk::read(&path)?.map(|text| File { name, text }));
+        }
     }
     Ok(files)
 }
 
-fn unreadable(path: &Path, error: &io::Error) -> Failure {
-    Failure::world(format!("`{}` could not be read", path.display())).because(error)
+/// Whether a path is a systemd unit that `systemctl mask` has replaced with a link. The link is not followed.
+pub(super) fn is_masked(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "service" || extension == "target")
+        && path.read_link().is_ok_and(|target| target == Path::new("/dev/null"))
+}
+
+/// The `.dockerignore` of a build context. The manifest chooses the context, so it is read only inside the repository.
+pub(super) fn dockerignore(root: &Path, context: &str, scope: &Scope) -> Result<Option<String>, Failure> {
+    if Files::of(root).resolve(context).is_err() {
+        scope.terminal.report(&format!(
+            "warning: the build context `{}` is outside the repository, so its .dockerignore is not read\n    \
+             help: if it has one, add its patterns to the top of the exported ignore file, which Docker reads instead",
+            context.escape_default()
+        ));
+        return Ok(None);
+    }
+    disk::read(&root.join(context).join(".dockerignore"))
 }
