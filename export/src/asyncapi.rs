@@ -69,11 +69,16 @@ fn document(topology: &Topology, version: &str) -> Value {
     document
 }
 
-/// The servers and security schemes of the external clusters.
+/// The servers and security schemes of the external clusters that have all channels, under the same names.
 fn servers(topology: &Topology) -> (Map<String, Value>, Map<String, Value>) {
     let (mut servers, mut logins) = (Map::new(), Map::new());
     for environment in &topology.environments {
         let Cluster::External(cluster) = &environment.cluster else { continue };
+        let other = topology.with_environment(Some(environment.name.as_str()));
+        let has_topic = |(id, topic): (TopicId, &Topic)| other[id].exists && other[id].name == topic.name;
+        if other.prefix() != topology.prefix() || !topology.topics().all(has_topic) {
+            continue;
+        }
         let scheme = security::scheme(environment);
         for (address, number) in cluster.bootstrap_servers.value.iter().zip(1..) {
             let name =
@@ -233,7 +238,7 @@ fn reference(topology: &Topology, id: SchemaId) -> Value {
 /// The schemas that topics use, with their names.
 fn used_schemas(topology: &Topology) -> BTreeMap<SchemaId, String> {
     let sides =
-        topology.topics.iter().flat_map(|topic| [topic.payload(Side::Key).value, topic.payload(Side::Value).value]);
+        topology.existing_topics().flat_map(|topic| [topic.payload(Side::Key).value, topic.payload(Side::Value).value]);
     sides.flat_map(|payload| topology.schemas_of(payload)).map(|id| (id, topology[id].name.to_string())).collect()
 }
 

@@ -3,6 +3,7 @@
 mod api_server;
 mod console;
 mod deployments;
+mod environments;
 mod hostile;
 mod images;
 mod logins;

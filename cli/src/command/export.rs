@@ -26,7 +26,10 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     let environment = || project::environment(topology, &scope.global);
     let manifest = &project.manifest.to_string_lossy();
     match command {
-        ExportCommand::Grafana { folder } => write(folder, &grafana::files(topology), scope)?,
+        ExportCommand::Grafana { folder } => {
+            environment()?;
+            write(folder, &grafana::files(topology), scope)?;
+        }
         ExportCommand::Kubernetes { namespace, allow_from, console, credentials, image, output, previous } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
@@ -95,6 +98,7 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             deliver(&exported, output, scope)?;
         }
         ExportCommand::Asyncapi { api_version, format, output } => {
+            environment()?;
             let format = match format {
                 AsyncapiFormat::Yaml => asyncapi::Format::Yaml,
                 AsyncapiFormat::Json => asyncapi::Format::Json,

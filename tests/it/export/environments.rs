@@ -1,0 +1,39 @@
+//! Exports of environments that share a cluster.
+
+use serde_json::Value;
+use topology_tests::binary::run;
+use topology_tests::project::manifest;
+
+use super::exported;
+
+const SHARED: &str = r#"
+topology: shop
+version: 1
+environments:
+  dev:
+    prefix: dev.
+    cluster: &shared
+      provider: external
+      bootstrap_servers: "main-kafka-bootstrap.kafka.svc:9093"
+      security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: "${USER}", password: "${PASSWORD}" }
+  staging: { prefix: staging-, cluster: *shared }
+topics:
+  orders: { key: string, value: string, partitions: 2 }
+  traces: { value: string, environments: [dev] }
+producers:
+  web: { topics: [orders] }
+consumers:
+  billing: { topics: [orders] }
+  viewer: { topics: [traces], environments: [dev] }
+access: {}
+"#;
+
+#[test]
+fn an_asyncapi_document_has_only_the_servers_with_its_channels() {
+    let folder = manifest(SHARED);
+    let text = exported(folder.path(), &["asyncapi", "--env", "staging", "--format", "json"]);
+    let document: Value = serde_json::from_str(&text).expect("it is JSON");
+    let names = |key: &str| document[key].as_object().expect("it is a mapping").keys().cloned().collect::<Vec<_>>();
+    assert_eq!([names("servers"), names("channels")], [["staging"], ["staging-orders"]]);
+    run(folder.path(), &["export", "asyncapi", "--env", "other"]).expect_code(2);
+}
