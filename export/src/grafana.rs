@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use topology::Topology;
+use topology::ir::Service;
 
 use crate::{File, name};
 
@@ -98,9 +99,11 @@ const SIZE: (usize, usize) = (12, 8);
 /// Renders `dashboard.json` and `alerts.yaml`.
 pub fn files(topology: &Topology) -> [File; 2] {
     let dashboard = format!("{:#}\n", dashboard(topology.name.value.as_str()));
-    let down = topology.generated_services().map(|service| {
-        SERVICE_DOWN.replace("TOPOLOGY", topology.name.value.as_str()).replace("SERVICE", service.name.as_str())
-    });
+    // The name of a service is lower case, but a prefix could contain a placeholder.
+    let rule = |service: &Service| {
+        SERVICE_DOWN.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
+    };
+    let down = topology.generated_services().map(rule);
     [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS.to_owned() + &down.collect::<String>())]
 }
 

@@ -1,5 +1,7 @@
 //! Exports of environments that share a cluster.
 
+use std::fs;
+
 use serde_json::Value;
 use topology_tests::binary::run;
 use topology_tests::project::manifest;
@@ -36,4 +38,12 @@ fn an_asyncapi_document_has_only_the_servers_with_its_channels() {
     let names = |key: &str| document[key].as_object().expect("it is a mapping").keys().cloned().collect::<Vec<_>>();
     assert_eq!([names("servers"), names("channels")], [["staging"], ["staging-orders"]]);
     run(folder.path(), &["export", "asyncapi", "--env", "other"]).expect_code(2);
+}
+
+#[test]
+fn a_ready_instance_of_another_environment_does_not_silence_an_alert() {
+    let folder = manifest(SHARED);
+    exported(folder.path(), &["grafana", "monitoring", "--env", "staging"]);
+    let alerts = fs::read_to_string(folder.path().join("monitoring/alerts.yaml")).expect("it is exported");
+    assert!(alerts.contains(r#"{topology="staging-shop", name="billing"}"#) && !alerts.contains("viewer"), "{alerts}");
 }

@@ -13,6 +13,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
 
 use super::{BUCKET_BOUNDS_MICROS, Metrics, Series};
+use crate::schema::prefix;
 use crate::service::drops::DropReason;
 
 impl Metrics {
@@ -121,7 +122,7 @@ impl Collector for Metrics {
         let out = &mut Families(encoder);
         if let Some((info, readiness)) = self.service.get() {
             // Kubernetes service discovery often sets the label `service` itself.
-            let labels = [("topology", info.topology), ("name", info.name)];
+            let labels = [("topology", prefix::name(info.topology)), ("name", info.name)];
             let is_ready = i64::from(readiness.report().reasons.is_empty());
             out.gauges("topology_service_ready", "1 if this instance is ready.", [(labels, is_ready)])?;
         }
