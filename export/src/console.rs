@@ -36,7 +36,7 @@ impl Console<'_> {
 
 pub(crate) fn client(topology: &Topology) -> Client<'static> {
     let name = service::free_name(topology, "console");
-    let principal = format!("User:{}-{name}", topology.name.value).parse();
+    let principal = format!("User:{}-{name}", crate::name::system(topology)).parse();
     Client { name, principal: principal.expect("letters, digits and `-` are allowed"), service: None }
 }
 

@@ -94,7 +94,7 @@ pub fn export_over(
     let Deployment { topology, environment, resources, image, credentials, console } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     text::check(Deployment { topology, ..deployment })?;
-    let previous = Previous::read(upgrade, deployment, placement.namespace);
+    let previous = Previous::read(upgrade, Deployment { topology, ..deployment }, placement.namespace);
     let resources = &previous.keep_partitions(topology, resources);
     let kafka = Kafka::of(topology, environment, placement.namespace)?;
     let system = System { topology, environment, resources, image, credentials, console, placement, kafka };
@@ -156,7 +156,7 @@ impl System<'_> {
              -l 'app.kubernetes.io/part-of={},app.kubernetes.io/component in (producer,consumer,processor,aggregate)'",
             self.kubectl(),
             if upgrade.output.is_some() { "-k <DIRECTORY>" } else { "-f <FILE>" },
-            name::label(self.topology.name.value.as_str()),
+            self.part_of(),
         )
     }
 
@@ -199,7 +199,12 @@ impl System<'_> {
 
     /// The resource name of a service or another component.
     fn name(&self, part: &str) -> String {
-        name::workload(&format!("{}-{part}", self.topology.name.value))
+        name::workload(&format!("{}-{part}", name::system(self.topology)))
+    }
+
+    /// The label `app.kubernetes.io/part-of`.
+    fn part_of(&self) -> String {
+        name::label(&name::system(self.topology))
     }
 
     /// The name, namespace and labels of a resource.
@@ -222,7 +227,7 @@ impl System<'_> {
     fn selector(&self, part: &str) -> Json {
         json!({
             "app.kubernetes.io/name": name::label(part),
-            "app.kubernetes.io/part-of": name::label(self.topology.name.value.as_str()),
+            "app.kubernetes.io/part-of": self.part_of(),
         })
     }
 

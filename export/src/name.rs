@@ -3,6 +3,8 @@
 //! A valid name is unchanged. Otherwise, disallowed characters are replaced and a hash of the original is appended to
 //! avoid collisions.
 
+use topology::Topology;
+
 /// The maximum length of a DNS label and of a label value.
 const LABEL: usize = 63;
 const CLUSTER: usize = 36;
@@ -12,6 +14,15 @@ const USER: usize = 31;
 const WORKLOAD: usize = 52;
 /// The maximum length of a resource name.
 const RESOURCE: usize = 253;
+
+/// The name of a topology in its selected environment: `shop-dev` with the prefix `dev.`, so that environments can share a namespace.
+pub(crate) fn system(topology: &Topology) -> String {
+    let (name, prefix) = (&topology.name.value, topology.prefix());
+    let Some(stem) = prefix.strip_suffix(['.', '_', '-']) else { return name.to_string() };
+    let mut others = topology.environments.iter().map(|other| other.overrides.namespace.prefix());
+    let is_ambiguous = others.any(|other| other != prefix && other.strip_suffix(['.', '_', '-']) == Some(stem));
+    label(&format!("{name}-{}", if is_ambiguous { prefix } else { stem }))
+}
 
 /// The name of a Kafka cluster, short enough for Strimzi's suffixes.
 pub(crate) fn cluster(name: &str) -> String {

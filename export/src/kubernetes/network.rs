@@ -54,7 +54,7 @@ impl System<'_> {
         if !is_restricted && declared.values().all(|port| port.value.allow_from.is_none()) {
             return None;
         }
-        let own = json!({ "app.kubernetes.io/part-of": name::label(self.topology.name.value.as_str()) });
+        let own = json!({ "app.kubernetes.io/part-of": self.part_of() });
         let peers = [vec![json!({ "podSelector": { "matchLabels": own } })], self.allowed_namespaces()].concat();
         let of_ports = service::ports(service).into_iter().filter_map(|(name, number)| {
             let mut rule = json!({ "ports": [{ "protocol": "TCP", "port": number }] });

@@ -58,11 +58,13 @@ impl Previous {
             }
         }
         let namespace = namespace.map(Namespace::as_str);
-        let is_elsewhere = previous.objects().any(|object| object.has_pods() && !object.may_be_in(namespace));
+        let part_of = name::label(&name::system(deployment.topology));
+        let is_own = |object: &Object<'_>| object.may_be_in(namespace) && object.labels[0] == part_of;
+        let is_elsewhere = previous.objects().any(|object| object.has_pods() && !is_own(&object));
         if let Some(other) = environment.filter(|other| is_elsewhere && *other != deployment.environment.name.as_str())
         {
             let warning = format!(
-                "the previous export is that of environment `{}` in another namespace, so it is not compared\n    \
+                "the previous export is that of environment `{}` in another namespace or with other names, so it is not compared\n    \
                  help: give each environment its own directory",
                 other.escape_default()
             );

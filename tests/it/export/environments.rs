@@ -6,7 +6,8 @@ use serde_json::Value;
 use topology_tests::binary::run;
 use topology_tests::project::manifest;
 
-use super::exported;
+use super::deployments::find;
+use super::{exported, kubernetes};
 
 const SHARED: &str = r#"
 topology: shop
@@ -46,4 +47,22 @@ fn a_ready_instance_of_another_environment_does_not_silence_an_alert() {
     exported(folder.path(), &["grafana", "monitoring", "--env", "staging"]);
     let alerts = fs::read_to_string(folder.path().join("monitoring/alerts.yaml")).expect("it is exported");
     assert!(alerts.contains(r#"{topology="staging-shop", name="billing"}"#) && !alerts.contains("viewer"), "{alerts}");
+}
+
+#[test]
+fn environments_with_prefixes_share_a_namespace() {
+    let folder = manifest(SHARED);
+    for environment in ["dev", "staging"] {
+        let all = kubernetes(folder.path(), &["--env", environment, "--namespace", "shop", "--console"]);
+        let system = format!("shop-{environment}");
+        let selector = &find(&all, "Deployment", &format!("{system}-billing"))["spec"]["selector"];
+        assert_eq!(selector["matchLabels"]["app.kubernetes.io/part-of"], system);
+        for object in all.iter().filter(|object| object["metadata"]["namespace"] == "shop") {
+            assert!(object["metadata"]["name"].as_str().is_some_and(|name| name.starts_with(&system)), "{object}");
+        }
+    }
+    let export = |environment| run(folder.path(), &["export", "kubernetes", "--env", environment, "-o", "deploy"]);
+    export("dev").expect_code(0);
+    let report = export("staging").expect_code(0).stderr;
+    assert!(report.contains("is not compared") && !report.contains("kubectl delete"), "{report}");
 }
