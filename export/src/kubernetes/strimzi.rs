@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
-use topology::access::DeclaredAcl;
+use topology::access::{self, DeclaredAcl};
 use topology::ir::{Clients, Cluster, Environment, Limit, Security, SecurityProtocol, Trait, Usage};
 use topology::name::PrincipalName;
 use topology::yaml::Document;
@@ -48,6 +48,8 @@ pub(super) struct Kafka {
     /// Whether the cluster is named after this topology, and so is exported with it.
     is_own: bool,
     brokers: u32,
+    /// The ACLs of the environments that have the same address and another prefix.
+    shared_acls: Vec<DeclaredAcl>,
 }
 
 impl Kafka {
@@ -70,6 +72,7 @@ impl Kafka {
                 custom_listener: None,
                 is_own: true,
                 brokers,
+                shared_acls: Vec::new(),
             }));
         };
         // Which cluster an address with variables names is not known until it is deployed.
@@ -100,6 +103,7 @@ impl Kafka {
             custom_listener,
             is_own: is_internal && name == own,
             brokers,
+            shared_acls: shared_acls(topology, host),
         }))
     }
 
@@ -237,7 +241,11 @@ impl Kafka {
         let is_managed = |login: &Login| *login != Login::Token || topology.access.is_some();
         let Some(login) = self.login.filter(is_managed) else { return Ok(Vec::new()) };
         acls::check_denials(topology)?;
-        let (users, mut names) = (principals(topology, others), BTreeSet::new());
+        let (mut users, mut names) = (principals(topology, others), BTreeSet::new());
+        // A user is one resource in all environments, so without these, applying one would revoke the ACLs of the others.
+        for (principal, acls) in principals(topology, &self.shared_acls) {
+            users.entry(principal).and_modify(|own| own.extend(acls));
+        }
         for principal in users.keys() {
             if let Some(name) = names.replace(login.user_name(principal)?) {
                 return Err(Error::NameCollision(name));
@@ -245,6 +253,12 @@ impl Kafka {
         }
         let users = users.iter().map(|(principal, acls)| self.user(topology, (login, principal), acls));
         users.chain(self.is_defined().then(|| Ok(self.administrator(topology, login)))).collect()
+    }
+
+    /// Whether another environment on this cluster has ACLs for the `KafkaUser` with this name.
+    pub(super) fn is_shared_user(&self, name: &str) -> bool {
+        let mut users = self.shared_acls.iter().filter_map(|known| known.acl.principal.parse::<PrincipalName>().ok());
+        self.login.is_some_and(|login| users.any(|user| login.user_name(&user).is_ok_and(|user| user == name)))
     }
 
     /// The super user for `topology` commands.
@@ -317,6 +331,20 @@ impl Kafka {
         }
         Ok(document)
     }
+}
+
+/// The ACLs of the environments with another prefix whose first broker is `host`.
+fn shared_acls(topology: &Topology, host: &str) -> Vec<DeclaredAcl> {
+    let is_shared = |other: &&Environment| {
+        let Cluster::External(cluster) = &other.cluster else { return false };
+        let address = cluster.bootstrap_servers.value.first().and_then(|address| address.split_once(':'));
+        address.is_some_and(|(name, _)| name == host) && other.overrides.namespace.prefix() != topology.prefix()
+    };
+    let mut acls = Vec::new();
+    for other in topology.environments.iter().filter(is_shared) {
+        acls.extend(access::declared(&topology.with_environment(Some(other.name.as_str()))));
+    }
+    acls
 }
 
 /// A resource that is not pruned when it is no longer exported.

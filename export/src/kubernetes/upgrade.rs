@@ -210,7 +210,10 @@ impl<'a> Comparison<'a> {
             "Give each new ServiceAccount its IAM role, and restart its pods.",
             roles.map(|account| account.command("annotate", "eks.amazonaws.com/role-arn=...")),
         );
-        let unused = of_kinds(&self.removed, &[&PASSIVE[..], &["KafkaTopic"]].concat());
+        let mut unused = of_kinds(&self.removed, &[&PASSIVE[..], &["KafkaTopic"]].concat());
+        if let Some(kafka) = &self.system.kafka {
+            unused.retain(|object| object.kind != "KafkaUser" || !kafka.is_shared_user(object.name));
+        }
         steps.run("Delete the resources that are no longer exported.", unused.iter().flat_map(Object::delete));
         let cluster = of_kinds(&self.removed, &["Kafka", "KafkaNodePool"]);
         if !cluster.is_empty() {

@@ -7,6 +7,7 @@ use topology_tests::binary::run;
 use topology_tests::project::manifest;
 
 use super::deployments::find;
+use super::upgrades::{edit, steps};
 use super::{exported, kubernetes};
 
 const SHARED: &str = r#"
@@ -65,4 +66,19 @@ fn environments_with_prefixes_share_a_namespace() {
     export("dev").expect_code(0);
     let report = export("staging").expect_code(0).stderr;
     assert!(report.contains("is not compared") && !report.contains("kubectl delete"), "{report}");
+}
+
+#[test]
+fn a_shared_strimzi_user_keeps_the_acls_of_the_other_environment() {
+    let folder = manifest(SHARED);
+    let all = kubernetes(folder.path(), &["--env", "staging"]);
+    let acls = find(&all, "KafkaUser", "shop-billing")["spec"]["authorization"].to_string();
+    assert!(acls.contains("dev.orders") && acls.contains("staging-orders"), "{acls}");
+    assert!(all.iter().all(|object| object["metadata"]["name"] != "shop-viewer"));
+
+    let export = || run(folder.path(), &["export", "kubernetes", "--env", "staging", "-o", "deploy"]).expect_code(0);
+    export();
+    edit(folder.path(), &[("billing: { topics: [orders]", "billing: { environments: [dev], topics: [orders]")]);
+    let steps = steps(&export().stderr);
+    assert!(steps.contains("delete deployment shop-staging-billing") && !steps.contains("kafkauser"), "{steps}");
 }
