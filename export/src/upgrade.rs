@@ -83,6 +83,16 @@ impl Steps {
         self.0.push((instruction.into(), Vec::new()));
     }
 
+    /// Adds the step for a prefix that differs from the previous one.
+    pub(crate) fn change_prefix(&mut self, old: &str, new: &str) {
+        if old != new {
+            self.manual(
+                "The prefix changes, so the services start with empty topics, groups and state. Nothing is copied.\n\
+                 Stop the writes, and wait until the groups have no lag and, for each outbox, the metric topology_outbox_seconds is 0.",
+            );
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

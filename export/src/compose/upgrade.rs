@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use topology::ir::Service;
+use topology::ir::{Namespace, Service};
 use topology::yaml;
 
 use super::{FILE, KAFKA, OUTSIDE, REGISTRY};
@@ -78,6 +78,7 @@ fn before(deployment: Deployment<'_>, [old, new]: [Project<'_>; 2], topics: &Top
     if !required.is_subset(&known) {
         steps.manual(format!("Set {} in the environment or in .env.", listed(required.difference(&known))));
     }
+    steps.change_prefix(old.prefix(), new.prefix());
     let is_same = old.name == new.name;
     let removed: Vec<&str> = old.services().filter(|name| !is_same || new.service(name).is_null()).collect();
     let successor = |name: &str| {
@@ -138,6 +139,12 @@ impl<'a> Project<'a> {
 
     fn service(self, name: &str) -> &'a Json {
         &self.json["services"][name]
+    }
+
+    /// The prefix of its services; empty if they have none.
+    fn prefix(self) -> &'a str {
+        let prefix = |name: &str| self.service(name)["environment"][Namespace::PREFIX_VARIABLE].as_str();
+        self.services().find_map(prefix).unwrap_or_default()
     }
 
     fn brokers(self) -> usize {

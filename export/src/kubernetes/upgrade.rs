@@ -184,6 +184,9 @@ impl<'a> Comparison<'a> {
             "Provide the new secrets and files. Replace each `...` and <VARIABLE> with its value.",
             self.system.provide(&self.references())?,
         );
+        if let Some(old) = self.old.iter().find_map(Object::prefix) {
+            steps.change_prefix(old, self.system.topology.prefix());
+        }
         self.release_topics(&mut steps);
         let running = self.replace_workloads(&mut steps);
         steps.append(topics.steps(&|services| stop(&running, services)));

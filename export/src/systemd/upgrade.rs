@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::ir::Service;
+use topology::ir::{Namespace, Service};
 
 use super::{BROKERS, REGISTRY, System, UNITS, suffix};
 use crate::resources::Resources;
@@ -44,6 +44,7 @@ impl System<'_> {
         } else if old != new {
             let mut steps = Steps::default();
             provide(&old, &new, &mut steps);
+            steps.change_prefix(prefix(&old), prefix(&new));
             steps.run("Create the topics, schemas and ACLs that the services need.", [topics.command("apply")]);
             self.remove(&old, &new, upgrade, &mut steps);
             self.install(&old, &new, upgrade, &mut steps);
@@ -136,6 +137,12 @@ fn provide(old: &Units<'_>, new: &Units<'_>, steps: &mut Steps) {
     for requirement in &needs(new) - &needs(old) {
         steps.manual(requirement);
     }
+}
+
+/// The prefix of the services; empty if they have none.
+fn prefix<'a>(units: &Units<'a>) -> &'a str {
+    let mut variables = units.values().copied().flat_map(|text| values(text, "Environment="));
+    variables.find_map(|line| line.strip_prefix(Namespace::PREFIX_VARIABLE)?.strip_prefix('=')).unwrap_or_default()
 }
 
 /// The current and the previous name of a service.

@@ -82,3 +82,17 @@ fn a_shared_strimzi_user_keeps_the_acls_of_the_other_environment() {
     let steps = steps(&export().stderr);
     assert!(steps.contains("delete deployment shop-staging-billing") && !steps.contains("kafkauser"), "{steps}");
 }
+
+#[test]
+fn a_new_prefix_has_upgrade_steps() {
+    for format in ["kubernetes", "compose", "systemd"] {
+        let folder = manifest(SHARED);
+        let export = || steps(&run(folder.path(), &["export", format, "-o", "deploy"]).expect_code(0).stderr);
+        export();
+        edit(folder.path(), &[("prefix: dev.", "prefix: test.")]);
+        let first = export();
+        assert!(first.contains("The prefix changes"), "{format}: {first}");
+        assert_eq!(first.contains("delete deployment shop-dev-billing"), format == "kubernetes", "{first}");
+        assert_eq!(export(), "", "{format}");
+    }
+}

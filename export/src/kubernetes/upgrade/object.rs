@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
-use topology::ir::Service;
+use topology::ir::{Namespace, Service};
 
 use crate::name;
 
@@ -88,6 +88,14 @@ impl<'a> Object<'a> {
         let name = self.spec()["topicName"].as_str().unwrap_or(self.name);
         let partitions = self.spec()["partitions"].as_u64()?.try_into().ok()?;
         (self.kind == "KafkaTopic").then(|| (name.escape_default().to_string(), partitions))
+    }
+
+    /// The prefix that its pods use; `None` unless it is the workload of a service.
+    pub(super) fn prefix(&self) -> Option<&'a str> {
+        let container = &self.spec()["template"]["spec"]["containers"][0];
+        let variables = container["env"].as_array().filter(|_| container["name"] == "service")?;
+        let variable = variables.iter().find(|variable| variable["name"] == Namespace::PREFIX_VARIABLE);
+        Some(variable.and_then(|variable| variable["value"].as_str()).unwrap_or_default())
     }
 
     /// The Secrets and `ConfigMaps` that it reads, each with a key.
