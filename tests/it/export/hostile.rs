@@ -19,6 +19,14 @@ use topology_tests::project::manifest;
 use self::readers::Readers;
 
 const SCHEMA: &str = r#"{"type":"record","name":"Order","fields":[]}"#;
+const DECIDER: &str = "impl Aggregate for Account {}";
+/// The files that the template names: the place of the path, a word in it, and the content.
+const FILES: [(&str, &str, &str); 4] = [
+    ("/schemas/order/file", "order", SCHEMA),
+    ("/include", "team", "{}"),
+    ("/processors/counts/functions", "counts", ""),
+    ("/aggregates/account/functions", "account", DECIDER),
+];
 
 /// Syntax of YAML, shells, systemd, Compose, Kubernetes and Dockerfiles. The commands in it are harmless.
 const VISIBLE: [&str; 30] = [
@@ -40,15 +48,17 @@ const CONTROL: [&str; 12] = [
     "\u{feff}",
 ];
 
-const EXPORTS: [&[&str]; 8] = [
+const EXPORTS: [&[&str]; 10] = [
     &["kubernetes", "--env", "strimzi", "--namespace", "shop"],
     &["kubernetes", "--env", "oidc", "--console"],
+    &["kubernetes", "--env", "file"],
+    &["kubernetes", "--env", "msk"],
     &["compose", "--env", "oidc"],
     &["compose", "--env", "plain"],
     &["compose", "--env", "local"],
     &["systemd", "--env", "oidc", "-o", "units"],
     &["dockerfile", "--console", "-o", "."],
-    &["asyncapi"],
+    &["asyncapi", "--env", "oidc"],
 ];
 
 /// The text for each place, by its number, and whether it precedes the string.
@@ -126,8 +136,10 @@ fn check(seed: u64, readers: &Readers) {
                 (*place, (if places.contains(place) { text.clone() } else { marker(*place) }, *is_first))
             };
             let manifest = filled(&template, &texts.iter().map(text).collect(), &mut 0);
-            let schema = manifest["schemas"]["order"]["file"].as_str().expect("it is a path");
-            fs::write(folder.path().join(schema), SCHEMA).expect("it is writable");
+            for (pointer, _, content) in FILES {
+                let path = manifest.pointer(pointer).and_then(Value::as_str).expect("it is a path");
+                fs::write(folder.path().join(path), content).expect("it is writable");
+            }
             fs::write(folder.path().join("topology.yaml"), ascii(&manifest)).expect("it is writable");
             run(folder.path(), &[&["export"], words].concat())
         };
@@ -168,7 +180,10 @@ fn accepted_texts(template: &Value, seed: u64) -> Texts {
         let is_first = random.bool();
         let is_accepted = |text: &String| {
             let manifest = ascii(&filled(template, &[(place, (text.clone(), is_first))].into(), &mut 0));
-            let read = |_: &str| io::Result::Ok(SCHEMA.as_bytes().to_vec());
+            let read = |path: &str| {
+                let (_, _, content) = FILES.into_iter().find(|(_, word, _)| path.contains(*word)).unwrap_or_default();
+                io::Result::Ok(content.as_bytes().to_vec())
+            };
             topology::check(&topology::load("topology.yaml", manifest, &read))
                 .iter()
                 .all(|finding| finding.severity < Severity::Error)

@@ -57,7 +57,7 @@ impl Readers {
     }
 
     fn kubernetes(&self, export: &str, folder: &Path) -> Value {
-        let hash = export.split_once("name: shop-schemas-").map(|(_, rest)| &rest[..8]);
+        let hash = export.split_once("-schemas-").map(|(_, rest)| &rest[..8]);
         let export = hash.map_or(export.to_owned(), |hash| export.replace(hash, "hash"));
         let words = ["kubectl", "patch", "--local", "-f", "input.yaml", "--type", "merge", "-p", "{}", "-o", "json"];
         let mut documents = self.tool(&words, &export, folder).unwrap_or_else(|| {
@@ -114,7 +114,7 @@ fn shell(script: &str, folder: &Path) -> Value {
 
 /// The settings of each unit, from the dump that systemd prints at its debug level.
 fn systemd(directory: &Path) -> Value {
-    let units = ["shop-web.service", "shop-ledger.service"].map(|name| directory.join(name));
+    let units = ["web", "ledger", "counts", "account"].map(|name| directory.join(format!("shop-{name}.service")));
     let mut command = Command::new("systemd-analyze");
     let output = command.args(["verify", "--man=no"]).args(units).env("SYSTEMD_LOG_LEVEL", "debug").output();
     let dump = String::from_utf8(output.expect("it is installed").stdout).expect("it is UTF-8");
@@ -132,7 +132,7 @@ fn systemd(directory: &Path) -> Value {
         })
     };
     let settings: Vec<Value> = dump.split("\n\t").filter_map(setting).collect();
-    assert_eq!(settings.iter().filter(|setting| setting.get("Command Line").is_some()).count(), 2, "{dump}");
+    assert_eq!(settings.iter().filter(|setting| setting.get("Command Line").is_some()).count(), 4, "{dump}");
     settings.into()
 }
 

@@ -1,19 +1,40 @@
 # The test adds text to every string: in place of a `§`, or else at one end. It adds text to a key only in place of a `§`.
+# A URL gets it in the path, because before that an `@` would make it a login, which exports omit.
 topology: shop
 version: 1
+runtime: { path: runtime }
+include: team§.yaml
+allow: { "topic::single-replica": This is a test. }
+delegations:
+  - { to: "team*", may: override, topics: [audit], services: [auditor], declared_in: "team*", environments: [plain], doc: For SRE. }
+policies:
+  rules:
+    reason: Reviewers need it.
+    severity: warning
+    environments: [local]
+    topics: { matching: none, name: any, partitions: { min: 1 }, config: { compression.type: { one_of: zstd, not: gzip } } }
+    services: { matching: none, name: any, group: books, principal: { matching: any }, image: any, settings: { "title§": Shop } }
+    schemas: { matching: none, name: any }
+    acls: { matching: none, principal: "User:bi§", host: 10.0.0.7 }
+    exemptions:
+      - { topic: orders, reason: It is old., until: "2099-03-31" }
+      - { service: web, reason: It is old. }
+      - { schema: order, reason: It is old. }
+      - { principal: "User:bi§", reason: It is old. }
 environments:
   strimzi:
+    prefix: dev§.
     cluster:
       provider: external
       bootstrap_servers: "shop-kafka-bootstrap.kafka.svc:9093,b§.example.com:9093"
       security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: admin, password: "${PASSWORD§}" }
-    registry: { url: "https://registry§.example.com", username: shop, password: "${REGISTRY}" }
+    registry: { url: "https://registry.example.com/§", username: shop, password: "${REGISTRY}", ca_file: registry-ca.crt }
     kubernetes:
       volume: { size: 5Gi, class: fast }
       image_pull_secrets: login
       node_selector: { "disk§": ssd }
       tolerations: [{ key: dedicated, value: streams }]
-      spread: zone
+      spread: [zone, { topology_key: host }]
       priority_class: high
     settings: { ledger: { greeting: hi, api_key: "${API_KEY}" } }
   oidc:
@@ -33,14 +54,49 @@ environments:
       url: "https://${HOST}/§"
       token: { command: [print-token, now] }
       headers: { "x-team§": sales }
-    services: { ledger: { settings: { greeting: hi } } }
+    topics: { orders: { retention: 8d, config: { "confluent.other§": text }, traffic: { rate: 5/s, size: 1KiB } } }
+    services:
+      ledger: { settings: { greeting: hi }, principal: "User:books§", image: example.com/books }
+      counts: { settings: { limit: many }, resources: { requests: { cpu: 250m, memory: 1Gi } } }
   plain:
     cluster: { provider: external, bootstrap_servers: "b§.example.com:9092" }
     registry: local
+    allow: { "topic::single-replica": This is a test. }
+  file:
+    cluster:
+      provider: external
+      bootstrap_servers: "b§.example.com:9093"
+      security: { protocol: sasl_ssl, mechanism: oauthbearer, token: { file: /run/§token } }
+    registry: { url: "https://shop:secret@registry.example.com/§", cert_file: registry.crt, key_file: registry.key, key_password: "${KEY}" }
+  msk:
+    cluster:
+      provider: external
+      bootstrap_servers: "b§.example.com:9098"
+      security: { protocol: sasl_ssl, mechanism: aws-msk-iam, region: eu-west-1 }
+    registry: { url: "https://registry.example.com/§" }
   local: { cluster: { provider: embedded, brokers: 1 } }
-defaults: { topics: { replication_factor: 1, partitions: 2 } }
+defaults:
+  topics: { replication_factor: 1, partitions: 2, retention: 7d, config: { "confluent.default§": text } }
+  internal_topics: { dead_letter: { retention: 3d } }
 schemas:
-  order: { file: "order§.avsc", metadata: { properties: { "team§": sales } } }
+  order:
+    doc: An order.
+    file: "order§.avsc"
+    type: Order
+    compatibility_group: major
+    metadata: { properties: { "team§": sales }, tags: { "id§": [PII] }, sensitive: [key] }
+    rules:
+      domain:
+        - name: positive
+          doc: A rule.
+          kind: condition
+          mode: write
+          type: CEL
+          expr: message.amount > 0
+          tags: [PII]
+          params: { "limit§": low }
+          on_success: NONE
+          on_failure: ERROR
 topics:
   orders:
     doc: The orders.
@@ -49,12 +105,20 @@ topics:
     value: order
     retention: 7d
     config: { "confluent.setting§": text, leader.replication.throttled.replicas: "0:1" }
+  totals: { key: string, value: long, was: sums }
+  texts: { key: string, value: string }
+  traces: { key: string, value: string, environments: [plain], allow: { "topic::single-replica": This is a test. } }
+  names: { key: string, value: string, cleanup: compact }
+  commands: { key: string, value: order }
+  events: { key: string, value: order, retention: forever }
 producers:
+  probe: { topics: [traces], environments: [plain], was: tracer, principal: "User:probe§" }
   web: { doc: Takes orders., owner: sales, topics: [orders], settings: { title: { default: Shop, doc: The title. } } }
 consumers:
   ledger:
     doc: Books orders.
     topics: [orders]
+    owner: finance
     group: books
     principal: "User:ledger§"
     command: [python3, ledger.py, "--§=1"]
@@ -62,11 +126,66 @@ consumers:
     ready: /ready§
     ports: { api: { port: 3000, allow_from: [ingress] } }
     settings: { greeting: hello, farewell: bye, api_key: { type: secret } }
+  mailer:
+    topics: [totals]
+    produces: [texts]
+    deadline: 30s
+    downtime: 1h
+    on_error: { backoff: 1s, retry_topics: [1m], then: dead_letter }
+processors:
+  counts:
+    doc: Counts orders.
+    owner: sales
+    was: counter
+    group: counting
+    principal: "User:counts§"
+    functions: counts§.rs
+    idle: 1m
+    max_producer_delay: 1m
+    max_clock_skew: 1h
+    settings: { limit: few }
+    kubernetes: { volume: { class: slow }, node_selector: { "pool§": streams } }
+    flow:
+      texts: { source: texts }
+      some: { from: texts, filter: 'event != "§"' }
+      upper: { from: some, map: 'format!("{}§", event)', into: string }
+      keyed: { from: upper, key_by: 'format!("{}§", event)' }
+      once: { from: keyed, dedupe: 10m }
+      count: { from: once, window: { tumbling: 1d, grace: 10s, time_zone: Europe/Paris }, aggregate: count(), into: long, was: number }
+      out: { from: count, sink: totals, headers: { "origin§": '"§"' } }
+    tests:
+      counts§:
+        given: [{ in: texts, key: a, value: b, at: 0s, headers: { "trace§": id } }, { wait: 2d }]
+        expect: { totals: [{ key: b, value: 1 }] }
+  joins:
+    flow:
+      texts: { source: texts }
+      names: { global: names }
+      named: { from: texts, join: names, "on": 'format!("{}§", event)', into: string, map: 'format!("§")' }
+      seen: { from: named, peek: 'drop("§")' }
+      words: { from: seen, flat_map: 'vec!["§".to_owned()]', into: string }
+      all: { merge: [words, named] }
+      out: { from: all, sink: traces, partition: '"§".len()' }
+    environments: [plain]
+aggregates:
+  account:
+    doc: Decides commands.
+    owner: finance
+    was: wallet
+    group: accounts
+    principal: "User:account§"
+    commands: commands
+    events: events
+    state: order
+    functions: account§.rs
+    settings: { currency: euro }
 access:
-  grants: [{ principal: "User:analytics§", read: [orders], group: reports }]
+  grants: [{ principal: "User:analytics§", read: [orders], write: [texts], group: reports }]
   acls:
     - { principal: "User:bi§", allow: read, topic: hr, host: 10.0.0.7 }
     - { principal: "User:bi§", allow: read, group: bi }
     - { principal: "User:bi§", allow: write, transactional_id: load }
-  users: { "audit§": { password_file: audit.txt } }
-  quotas: [{ client_id: batch, producer_byte_rate: 1MiB }]
+    - { principal: "User:bi§", allow: describe, delegation_token: token }
+    - { principal: "User:bi§", allow: describe_tokens, user: "User:etl§" }
+  users: { "audit§": { password_file: audit.txt }, etl: { password: "${ETL§}" } }
+  quotas: [{ client_id: batch, producer_byte_rate: 1MiB }, { user: etl, consumer_byte_rate: 1MiB }]
