@@ -105,6 +105,10 @@ fn a_link_to_the_outside_is_refused_before_anything_changes() {
         ("deploy", "outside", "export grafana deploy"),
         ("deploy/alerts.yaml", "outside/secret", "export grafana deploy"),
         ("compose.yaml", "outside/secret", "export compose -o ."),
+        ("deploy/topics.yaml", "outside", "export kubernetes --previous deploy"),
+        ("deploy/compose.yaml", "outside/missing", "export compose --previous deploy"),
+        ("deployed", "outside/secret", "export systemd --previous deployed"),
+        (".dockerignore", "outside/secret", "export dockerfile -o ."),
         ("prices.yaml", "outside/secret", "cost --prices prices.yaml"),
         ("plan.json", "outside/secret", "apply plan.json"),
         ("other.avsc", "outside/secret", "schema fmt other.avsc"),
@@ -267,6 +271,22 @@ fn git_takes_neither_its_repository_nor_its_program_from_a_checkout() {
     let outcome = binary::run_with(&checkout.project, &["lint", "--against", "HEAD"], &[("PATH", &path)]);
     let said = outcome.expect_code(0).transcript();
     assert!(!said.contains("the project is new"), "{said}");
+}
+
+#[test]
+fn an_export_skips_a_masked_unit_and_reads_no_ignore_file_outside() {
+    let checkout = Checkout::new();
+    checkout.link("units/shop-log.service", "/dev/null");
+    let report = checkout.run("export systemd -o units").expect_code(0).stderr;
+    assert!(report.contains("skipped: the unit `shop-log.service`"), "{report}");
+    assert!(checkout.project.join("units/shop-log.service").is_symlink());
+
+    fs::write(checkout.home.path().join(".dockerignore"), MARKER).expect("the directory is writable");
+    let manifest = format!("{MANIFEST}runtime: {{ path: ../../outside }}\n");
+    fs::write(checkout.project.join("topology.yaml"), manifest).expect("the project is writable");
+    let report = checkout.run("export dockerfile -o .").expect_code(0).stderr;
+    let ignored = fs::read_to_string(checkout.project.join("Dockerfile.dockerignore")).expect("it is exported");
+    assert!(report.contains("its .dockerignore is not read") && !ignored.contains(MARKER), "{report}{ignored}");
 }
 
 #[test]

@@ -16,7 +16,7 @@ use topology::ir::Service;
 use topology::{Topology, yaml};
 
 use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
-use super::kustomization::{self, KUSTOMIZATION};
+use super::kustomization::{self, is_kustomization};
 use super::{Content, Namespace, System};
 use crate::resources::Resources;
 use crate::upgrade::{Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
@@ -26,7 +26,6 @@ use crate::{Deployment, Error, Upgrade, login, name};
 #[derive(Default)]
 pub(super) struct Previous {
     documents: Vec<Json>,
-    has_kustomization: bool,
     /// Why files were not read.
     pub(super) warnings: Vec<String>,
 }
@@ -44,24 +43,28 @@ struct Comparison<'a> {
 
 impl Previous {
     pub(super) fn read(upgrade: Upgrade<'_>, deployment: Deployment<'_>, namespace: Option<&Namespace>) -> Self {
-        let kustomization = upgrade.previous.iter().find(|file| file.name == KUSTOMIZATION);
-        let environment = kustomization.and_then(|file| kustomization::environment(&file.text));
-        let mut previous = Self { has_kustomization: kustomization.is_some(), ..Self::default() };
+        let listing = upgrade
+            .previous
+            .iter()
+            .find(|file| is_kustomization(&file.name) && kustomization::is_generated(&file.text));
+        let environment = listing.and_then(|file| kustomization::environment(&file.text));
+        let mut previous = Self::default();
         // A file that an exported kustomization does not list is left over from a still earlier export.
-        let listing = kustomization.filter(|_| environment.is_some());
         let is_listed = |name: &str| listing.is_none_or(|file| file.text.contains(&format!("- {name}")));
-        for file in upgrade.previous.iter().filter(|file| file.name != KUSTOMIZATION && is_listed(&file.name)) {
+        for file in upgrade.previous.iter().filter(|file| !is_kustomization(&file.name) && is_listed(&file.name)) {
             match yaml::read(&file.text) {
                 Some(documents) => previous.documents.extend(documents),
                 None => previous.warnings.push(unreadable(file)),
             }
         }
         let namespace = namespace.map(Namespace::as_str);
-        let is_elsewhere = previous.objects().any(|object| object.has_pods() && !object.may_be_in(namespace));
+        let part_of = name::label(&name::system(deployment.topology));
+        let is_own = |object: &Object<'_>| object.may_be_in(namespace) && object.labels[0] == part_of;
+        let is_elsewhere = previous.objects().any(|object| object.has_pods() && !is_own(&object));
         if let Some(other) = environment.filter(|other| is_elsewhere && *other != deployment.environment.name.as_str())
         {
             let warning = format!(
-                "the previous export is that of environment `{}` in another namespace, so it is not compared\n    \
+                "the previous export is that of environment `{}` in another namespace or with other names, so it is not compared\n    \
                  help: give each environment its own directory",
                 other.escape_default()
             );
@@ -118,16 +121,13 @@ impl System<'_> {
         }
         warnings.extend(comparison.controller_warning());
         let (before, after) = (comparison.before(&topics)?, comparison.after()?);
-        let needs_option = upgrade.output.is_some() && !previous.has_kustomization && !files.is_empty();
         let mut steps = comparison.preparation(&topics, !before.is_empty());
-        if steps.is_empty() && before.is_empty() && after.is_empty() && !needs_option {
+        if steps.is_empty() && before.is_empty() && after.is_empty() {
             return Ok(warnings);
         }
         steps.append(before);
-        let why = if needs_option { " Use `-k` from now on, because `-f` rejects kustomization.yaml." } else { "" };
         match upgrade.path("").filter(|_| !files.is_empty()) {
-            Some(path) => steps
-                .run(format!("Apply this export, or your overlay of it.{why}"), [format!("kubectl apply -k {path}")]),
+            Some(path) => steps.run("Apply this export, or your overlay of it.", [format!("kubectl apply -k {path}")]),
             None => steps.manual("Apply this export."),
         }
         steps.append(after);
@@ -184,6 +184,9 @@ impl<'a> Comparison<'a> {
             "Provide the new secrets and files. Replace each `...` and <VARIABLE> with its value.",
             self.system.provide(&self.references())?,
         );
+        if let Some(old) = self.old.iter().find_map(Object::prefix) {
+            steps.change_prefix(old, self.system.topology.prefix());
+        }
         self.release_topics(&mut steps);
         let running = self.replace_workloads(&mut steps);
         steps.append(topics.steps(&|services| stop(&running, services)));
@@ -210,7 +213,10 @@ impl<'a> Comparison<'a> {
             "Give each new ServiceAccount its IAM role, and restart its pods.",
             roles.map(|account| account.command("annotate", "eks.amazonaws.com/role-arn=...")),
         );
-        let unused = of_kinds(&self.removed, &[&PASSIVE[..], &["KafkaTopic"]].concat());
+        let mut unused = of_kinds(&self.removed, &[&PASSIVE[..], &["KafkaTopic"]].concat());
+        if let Some(kafka) = &self.system.kafka {
+            unused.retain(|object| object.kind != "KafkaUser" || !kafka.is_shared_user(object.name));
+        }
         steps.run("Delete the resources that are no longer exported.", unused.iter().flat_map(Object::delete));
         let cluster = of_kinds(&self.removed, &["Kafka", "KafkaNodePool"]);
         if !cluster.is_empty() {
