@@ -33,7 +33,7 @@ if [ -n "${REGISTRY_OAUTH_TOKEN_ENDPOINT:-}" ]; then
     option data-urlencode "${REGISTRY_OAUTH_AUDIENCE:+audience=$REGISTRY_OAUTH_AUDIENCE}"
   )
   token=$(send "$grant" --fail "$REGISTRY_OAUTH_TOKEN_ENDPOINT" | tr -d '\\[:space:]' | sed -n 's/.*"access_token":"\([^"]*\)".*/\1/p')
-  [ -n "$token" ] || { echo "$REGISTRY_OAUTH_TOKEN_ENDPOINT returned no access token" >&2; exit 1; }
+  [ -n "$token" ] || { echo "the token endpoint returned no access token" >&2; exit 1; }
 fi
 login=$(
   option user "${REGISTRY_USERNAME:+$REGISTRY_USERNAME:$REGISTRY_PASSWORD}"

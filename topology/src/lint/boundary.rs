@@ -12,7 +12,9 @@ mod subjects;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Action, Declaration, DelegatedScope, Delegation, Environment, Service, ServiceId, TopicId, Topology};
+use crate::ir::{
+    Action, Declaration, DelegatedScope, Delegation, Environment, Service, ServiceId, Topic, TopicId, Topology,
+};
 use crate::resolve::word::text_of;
 use crate::source::{FileId, Location, Spanned};
 
@@ -116,7 +118,8 @@ impl Target {
         let topic = &topology[id];
         Self {
             description: format!("topic `{}`", topic.name),
-            declared: Some(topic.declared),
+            // The ownership records belong to no file, whichever declares them.
+            declared: Some(topic.declared).filter(|_| topic.name.as_str() != Topic::OWNERSHIP_RECORDS),
             declaration: Some(Declaration::Topic(id)),
             topic: Some(topic.name.to_string()),
         }

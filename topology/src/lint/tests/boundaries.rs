@@ -153,6 +153,18 @@ fn a_file_cannot_take_over_a_principal_to_which_another_gives_access() {
 }
 
 #[test]
+fn a_file_does_not_control_the_ownership_records_by_declaring_them() {
+    let declared = "topics: { __topology_claims: { key: string, value: string } }\n";
+    for access in [
+        "access: { grants: [{ principal: \"User:x\", write: [__topology_claims] }] }",
+        "producers: { forge: { topics: [__topology_claims] } }",
+    ] {
+        let found = messages("", &format!("{declared}{access}"), &[]);
+        assert!(matches!(&found[..], [one] if one.contains("`__topology_claims`")), "{found:?}");
+    }
+}
+
+#[test]
 fn a_delegation_covers_only_its_files_names_and_environments() {
     for (keys, is_covered) in [
         ("to: teams/audit/team.yaml, topics: [payments]", true),

@@ -67,7 +67,7 @@ fn restricts_the_values_of_topic_configuration() {
 
 #[test]
 fn a_rule_with_a_mistake_causes_no_violation() {
-    for rule in ["{ max: soon }", "{ not: [soon] }", "{ matching: \"(\" }", "{ mx: 1h }", "{}", "[]"] {
+    for rule in ["{ max: soon }", "{ not: [soon] }", "{ matching: \"(\" }", "{ beyond: 1h }", "{}", "[]"] {
         let found = narrate(&manifest(&format!("topics: {{ config: {{ segment.ms: {rule} }} }}"), &system("", "")));
         assert!(found.starts_with("error[") && !found.contains("policy::violation"), "{rule}: {found}");
     }
