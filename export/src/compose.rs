@@ -21,6 +21,7 @@ use crate::image::ImagePattern;
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, Value};
 use crate::shell::quoted;
+use crate::upgrade::Inventory;
 use crate::{Credentials, Deployment, Error, Exported, File, Upgrade, login, name, registration, text};
 
 /// The name of the exported file.
@@ -118,9 +119,13 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
             document[section] = entries.into();
         }
     }
-    warnings.extend(upgrade::warnings(Deployment { topology, ..deployment }, &document, upgrade));
+    let needs_apply =
+        brokers == 0 || service::has_schemas(topology) && !service::has_local_registry(topology, environment);
+    let inventory = needs_apply.then(|| Inventory::of(topology, environment, resources));
+    warnings.extend(upgrade::warnings(Deployment { topology, ..deployment }, &document, inventory.as_ref(), upgrade));
     let header = format!("{HEADER}{}", if console.is_some() { CONSOLE_NOTE } else { "" });
-    let file = File::new(FILE, Document::new(document).note("", header).to_string());
+    let mut file = File::new(FILE, Document::new(document).note("", header).to_string());
+    file.text.extend(inventory.as_ref().map(Inventory::comment));
     Ok(Exported { files: vec![file], skipped: Vec::new(), warnings })
 }
 

@@ -14,6 +14,7 @@ use topology::ir::{Command, Environment, Port, Service};
 
 use crate::login::{self, Client};
 use crate::service::{self, SecretScope, Variable};
+use crate::upgrade::Inventory;
 use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, console, text};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
@@ -50,7 +51,7 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
     let name = &topology.name.value;
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
     let system = System { topology, environment, credentials, programs, given };
-    let mut files = vec![system.target()];
+    let mut files = vec![system.target(&Inventory::of(topology, environment, deployment.resources))];
     let listeners = listeners(topology, console);
     let mut free = (FIRST_PORT..=u16::MAX).filter(|port| !listeners.contains_key(port));
     let crates = service_crates(topology);
@@ -125,12 +126,13 @@ fn listeners(topology: &Topology, console: Option<Console<'_>>) -> BTreeMap<u16,
 }
 
 impl System<'_> {
-    fn target(&self) -> File {
+    fn target(&self, inventory: &Inventory) -> File {
         let (name, programs) = (&self.topology.name.value, &self.programs);
         let text = format!(
             "# {UNITS}/{name}.target\n\
              # All services of `{name}`. Build them with `cargo build --release`, and install them in {programs}.\n\
-             [Unit]\nDescription=The services of {name}\n\n[Install]\nWantedBy=multi-user.target\n"
+             [Unit]\nDescription=The services of {name}\n\n[Install]\nWantedBy=multi-user.target\n\n{}",
+            inventory.comment()
         );
         File { name: format!("{name}.target"), text }
     }

@@ -3,13 +3,16 @@
 //! Applying files only adds and updates. Each format compares its output with the previous files, and lists what must be
 //! stopped, replaced or moved besides. No step deletes data that cannot be restored from Kafka.
 //!
+//! * `inventory`: the record of the topics in an export that does not create them.
 //! * `topics`: the changes of topics that only `topology` commands can make.
 
+mod inventory;
 mod topics;
 
 use topology::Topology;
 use topology::ir::Service;
 
+pub(crate) use self::inventory::Inventory;
 pub(crate) use self::topics::TopicChanges;
 use crate::shell::quoted;
 use crate::{File, service};

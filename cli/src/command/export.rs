@@ -92,7 +92,8 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let resources = &resources::of(topology, environment);
             let (credentials, console) = (Credentials::default(), console.then_some(Console { manifest }));
             let deployment = Deployment { topology, environment, resources, image: None, credentials, console };
-            let previous = existing::previous(previous, output, |name| name.ends_with(".service"))?;
+            let is_unit = |name: &str| matches!(name.rsplit_once('.'), Some((_, "service" | "target")));
+            let previous = existing::previous(previous, output, is_unit)?;
             let mut exported = systemd::export_over(deployment, upgrade(&previous, output)).map_err(unsupported)?;
             skip_masked_units(&mut exported, output);
             deliver(&exported, output, scope)?;

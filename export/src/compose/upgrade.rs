@@ -12,7 +12,7 @@ use topology::yaml;
 use super::{FILE, KAFKA, OUTSIDE, REGISTRY};
 use crate::service::{self, STATE};
 use crate::text::is_variable_name;
-use crate::upgrade::{Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
+use crate::upgrade::{Inventory, Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
 use crate::{Deployment, Upgrade};
 
 /// The image that copies a volume.
@@ -25,8 +25,14 @@ struct Project<'a> {
     json: &'a Json,
 }
 
-/// The warnings about replacing the previous export, or an unknown one, with `document`.
-pub(super) fn warnings(deployment: Deployment<'_>, document: &Json, upgrade: Upgrade<'_>) -> Vec<String> {
+/// The warnings about replacing the previous export, or an unknown one, with `document`. It has an inventory unless it creates all
+/// topics and schemas itself.
+pub(super) fn warnings(
+    deployment: Deployment<'_>,
+    document: &Json,
+    inventory: Option<&Inventory>,
+    upgrade: Upgrade<'_>,
+) -> Vec<String> {
     let (mut warnings, mut documents) = (Vec::new(), Vec::new());
     for file in upgrade.previous {
         match yaml::read(&file.text) {
@@ -40,8 +46,13 @@ pub(super) fn warnings(deployment: Deployment<'_>, document: &Json, upgrade: Upg
         Project { name: deployment.topology.name.value.as_str(), json: document },
     );
     let addresses = (&*format!("localhost:{OUTSIDE}"), &*format!("http://localhost:{REGISTRY}"));
-    let partitions = old.filter(|old| old.name == new.name).map(Project::partitions).unwrap_or_default();
-    let topics = TopicChanges::new(deployment.topology, deployment.environment, addresses, partitions);
+    // New brokers have no topics to change.
+    let previous = old.filter(|old| new.brokers() == 0 || old.name == new.name && old.brokers() > 0).map(|old| {
+        let mut previous = Inventory::read(upgrade.previous);
+        previous.partitions.extend(old.partitions());
+        previous
+    });
+    let topics = TopicChanges::new(deployment.topology, deployment.environment, addresses, previous.as_ref());
     warnings.extend(topics.warnings(deployment.resources, &|services| old.unwrap_or(new).stop(services)));
     let Some(old) = old else {
         let stop = |old: &str| format!("docker compose -p {} stop {old}", new.name);
@@ -58,7 +69,7 @@ pub(super) fn warnings(deployment: Deployment<'_>, document: &Json, upgrade: Upg
             brokers[0], old.name
         ));
     }
-    let mut steps = before(deployment, [old, new], &topics);
+    let mut steps = before(deployment, [old, new], &topics, inventory);
     let caches = old.services().filter(|name| old.has_cache(name) && !(old.name == new.name && new.has_volume(name)));
     let caches: Vec<String> = caches.map(|name| format!("docker volume rm --force {}_{name}", old.name)).collect();
     if !steps.is_empty() || !caches.is_empty() {
@@ -72,7 +83,12 @@ pub(super) fn warnings(deployment: Deployment<'_>, document: &Json, upgrade: Upg
 }
 
 /// The steps before `docker compose up`.
-fn before(deployment: Deployment<'_>, [old, new]: [Project<'_>; 2], topics: &TopicChanges<'_>) -> Steps {
+fn before(
+    deployment: Deployment<'_>,
+    [old, new]: [Project<'_>; 2],
+    topics: &TopicChanges<'_>,
+    inventory: Option<&Inventory>,
+) -> Steps {
     let mut steps = Steps::default();
     let (known, required) = (old.variables(), new.variables());
     if !required.is_subset(&known) {
@@ -116,14 +132,13 @@ fn before(deployment: Deployment<'_>, [old, new]: [Project<'_>; 2], topics: &Top
             new.name, old.name
         ));
     }
-    let migration = topics.steps(&|services| old.stop(services));
     let (old_topics, new_topics) = (old.topics(), new.topics());
     let is_changed =
         is_same && old_topics.iter().any(|(name, options)| new_topics.get(name).is_some_and(|new| new != options));
-    if migration.is_empty() && (is_changed || new.brokers() == 0 && !steps.is_empty()) {
-        steps.run("Update the topics; the export changes no existing topic.", [topics.command("apply")]);
+    if is_changed || inventory.is_some_and(|new| topics.differ_from(new)) || new.brokers() == 0 && !steps.is_empty() {
+        topics.apply(&mut steps);
     }
-    steps.append(migration);
+    steps.append(topics.steps(&|services| old.stop(services)));
     steps
 }
 

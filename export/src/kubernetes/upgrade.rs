@@ -19,13 +19,15 @@ use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
 use super::kustomization::{self, is_kustomization};
 use super::{Content, Namespace, System};
 use crate::resources::Resources;
-use crate::upgrade::{Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
+use crate::upgrade::{Inventory, Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
 use crate::{Deployment, Error, Upgrade, login, name};
 
 /// The resources of the previous export.
 #[derive(Default)]
 pub(super) struct Previous {
     documents: Vec<Json>,
+    /// Its topics, from its comments or from its `KafkaTopic` resources.
+    inventory: Inventory,
     /// Why files were not read.
     pub(super) warnings: Vec<String>,
 }
@@ -51,12 +53,16 @@ impl Previous {
         let mut previous = Self::default();
         // A file that an exported kustomization does not list is left over from a still earlier export.
         let is_listed = |name: &str| listing.is_none_or(|file| file.text.contains(&format!("- {name}")));
-        for file in upgrade.previous.iter().filter(|file| !is_kustomization(&file.name) && is_listed(&file.name)) {
+        let files = upgrade.previous.iter().filter(|file| !is_kustomization(&file.name) && is_listed(&file.name));
+        for file in files.clone() {
             match yaml::read(&file.text) {
                 Some(documents) => previous.documents.extend(documents),
                 None => previous.warnings.push(unreadable(file)),
             }
         }
+        let mut inventory = Inventory::read(files);
+        inventory.partitions.extend(previous.objects().filter_map(|object| object.topic()));
+        previous.inventory = inventory;
         let namespace = namespace.map(Namespace::as_str);
         let part_of = name::label(&name::system(deployment.topology));
         let is_own = |object: &Object<'_>| object.may_be_in(namespace) && object.labels[0] == part_of;
@@ -77,17 +83,13 @@ impl Previous {
         self.documents.iter().filter_map(Object::of)
     }
 
-    fn partitions(&self) -> BTreeMap<String, u32> {
-        self.objects().filter_map(|object| object.topic()).collect()
-    }
-
     /// The resources with the previous partition counts of the internal topics that `topology apply` never grows either.
     /// More partitions would separate their keys from their state.
     pub(super) fn keep_partitions(&self, topology: &Topology, resources: &Resources) -> Resources {
         let internal = topology.services.iter().flat_map(|service| topology.flow_topics(service));
         let kept: BTreeSet<String> =
             internal.filter(|topic| topic.keeps_partitions).map(|topic| topic.name.to_string()).collect();
-        let (previous, mut resources) = (self.partitions(), resources.clone());
+        let (previous, mut resources) = (&self.inventory.partitions, resources.clone());
         for topic in resources.topics.iter_mut().filter(|topic| kept.contains(&topic.name)) {
             topic.partitions = previous.get(&topic.name).copied().unwrap_or(topic.partitions);
         }
@@ -96,6 +98,11 @@ impl Previous {
 }
 
 impl System<'_> {
+    /// `None` if the topics are Strimzi resources.
+    pub(super) fn inventory(&self) -> Option<Inventory> {
+        self.kafka.is_none().then(|| Inventory::of(self.topology, self.environment, self.resources))
+    }
+
     /// The warnings about replacing the previous export, or an unknown one, with these files.
     pub(super) fn upgrade_warnings(
         &self,
@@ -107,7 +114,8 @@ impl System<'_> {
         let comparison =
             Comparison::new(self, previous, documents.filter_map(|document| Object::of(document.value())).collect());
         let addresses = (&*self.bootstrap_servers(), &*self.registry_url());
-        let topics = TopicChanges::new(self.topology, self.environment, addresses, previous.partitions());
+        let inventory = (!comparison.old.is_empty()).then_some(&previous.inventory);
+        let topics = TopicChanges::new(self.topology, self.environment, addresses, inventory);
         let mut warnings = topics.warnings(self.resources, &|services| stop(&comparison.new, services));
         if comparison.old.is_empty() {
             let delete = |old: &str| {
@@ -167,12 +175,12 @@ impl<'a> Comparison<'a> {
         let needs_review =
             self.pairs.iter().any(is_changed) || !of_kinds(&self.removed, &["KafkaTopic", "Job"]).is_empty();
         // The plan of a migration is refused until its services have stopped, and `apply` shows it then.
-        if needs_review && topics.steps(&|_| Vec::new()).is_empty() {
+        if needs_review && !topics.need_migration() {
             let review = "Review the risks, and stop if the plan is refused: Strimzi and the schema Job check nothing.";
             steps.run(review, [topics.command("plan")]);
         }
-        if has_steps && self.system.kafka.is_none() {
-            steps.run("Create the topics, schemas and ACLs that the services need.", [topics.command("apply")]);
+        if self.system.inventory().is_some_and(|new| has_steps || topics.differ_from(&new)) {
+            topics.apply(&mut steps);
         }
         steps
     }

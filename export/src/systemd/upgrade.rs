@@ -9,7 +9,7 @@ use topology::ir::{Namespace, Service};
 use super::{BROKERS, REGISTRY, System, UNITS, suffix};
 use crate::resources::Resources;
 use crate::shell::quoted;
-use crate::upgrade::{Steps, TopicChanges, rename_warning, unrecognised};
+use crate::upgrade::{Inventory, Steps, TopicChanges, rename_warning, unrecognised};
 use crate::{File, Upgrade, service};
 
 /// Where systemd keeps the state directory of a dynamic user.
@@ -22,14 +22,13 @@ impl System<'_> {
     /// The warnings about replacing the previous export, or an unknown one, with `files`.
     pub(super) fn upgrade_warnings(&self, files: &[File], resources: &Resources, upgrade: Upgrade<'_>) -> Vec<String> {
         let (old, new) = (self.units(upgrade.previous), self.units(files));
-        let topics = TopicChanges::new(self.topology, self.environment, (BROKERS, REGISTRY), BTreeMap::new());
-        let running = if old.is_empty() { &new } else { &old };
-        let stop = |services: &[&Service]| {
-            let units = services.iter().flat_map(|service| names(service)).flat_map(|name| instances(running, name));
-            Vec::from_iter(systemctl("stop", units))
-        };
+        let previous = Some(self.inventory(upgrade.previous)).filter(|found| !old.is_empty() || found.digest.is_some());
+        let topics = TopicChanges::new(self.topology, self.environment, (BROKERS, REGISTRY), previous.as_ref());
+        let running = if previous.is_some() { &old } else { &new };
+        let stop =
+            |services: &[&Service]| Vec::from_iter(systemctl("stop", remaining(running, &new, services).into_iter()));
         let mut warnings = topics.warnings(resources, &stop);
-        if old.is_empty() {
+        if previous.is_none() {
             warnings.extend(unrecognised(upgrade));
             warnings.extend(self.topology.deployed_services().filter_map(|service| {
                 rename_warning(self.topology, service, |old| {
@@ -41,16 +40,25 @@ impl System<'_> {
                     )
                 })
             }));
-        } else if old != new {
+        } else if old != new || topics.differ_from(&self.inventory(files)) {
             let mut steps = Steps::default();
             provide(&old, &new, &mut steps);
             steps.change_prefix(prefix(&old), prefix(&new));
-            steps.run("Create the topics, schemas and ACLs that the services need.", [topics.command("apply")]);
+            topics.apply(&mut steps);
             self.remove(&old, &new, upgrade, &mut steps);
+            steps.append(topics.steps(&stop));
             self.install(&old, &new, upgrade, &mut steps);
+            let stopped = remaining(&old, &new, &topics.stopped());
+            steps.run("Start the units that were stopped.", systemctl("start", stopped.into_iter()));
             warnings.push(steps.upgrade_warning());
         }
         warnings
+    }
+
+    /// The inventory in the target of this topology.
+    fn inventory(&self, files: &[File]) -> Inventory {
+        let header = format!("# {UNITS}/{}.target", self.topology.name.value);
+        Inventory::read(files.iter().filter(|file| file.text.lines().any(|line| line == header)))
     }
 
     /// The units of this topology in files, each of which may have several. Each begins with its path, in a comment.
@@ -110,7 +118,9 @@ impl System<'_> {
     fn install(&self, old: &Units<'_>, new: &Units<'_>, upgrade: Upgrade<'_>, steps: &mut Steps) {
         let differing: Vec<&str> =
             new.iter().filter(|(name, text)| old.get(*name) != Some(*text)).map(|(name, _)| *name).collect();
-        let paths: Vec<String> = differing.iter().filter_map(|name| upgrade.path(name)).collect();
+        let mut paths: Vec<String> = differing.iter().filter_map(|name| upgrade.path(name)).collect();
+        // The target has the inventory, and `--previous` may name the installed units.
+        paths.extend(upgrade.path(&format!("{}.target", self.topology.name.value)));
         let (changed, added): (Vec<&str>, Vec<&str>) = differing.iter().partition(|name| old.contains_key(*name));
         let commands = [
             (!paths.is_empty()).then(|| format!("sudo install --mode 644 {} {UNITS}", paths.join(" "))),
@@ -180,6 +190,12 @@ fn instances<'a>(units: &Units<'a>, service: &str) -> Vec<&'a str> {
     };
     let numbered = (1..=units.len()).map_while(|number| named(format!("{service}-{number}")));
     named(service.to_owned()).map_or_else(|| numbered.collect(), |only| vec![only])
+}
+
+/// The old units of services that the new export has too. Another step removes the others.
+fn remaining<'a>(old: &Units<'a>, new: &Units<'_>, services: &[&Service]) -> Vec<&'a str> {
+    let units = services.iter().flat_map(|service| instances(old, service.name.as_str()));
+    units.filter(|unit| new.contains_key(*unit)).collect()
 }
 
 /// What the comments of a unit ask the operator to provide.

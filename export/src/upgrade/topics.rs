@@ -1,11 +1,9 @@
 //! Finds the changes of topics that no exported file can make: copying a renamed topic, and moving state to new partitions.
 
-use std::collections::BTreeMap;
-
 use topology::Topology;
 use topology::ir::{Cluster, Environment, FlowTopic, Service, TopicId};
 
-use super::Steps;
+use super::{Inventory, Steps};
 use crate::resources::Resources;
 use crate::service;
 
@@ -17,8 +15,8 @@ pub(crate) struct TopicChanges<'a> {
     topology: &'a Topology,
     /// The options that point a `topology` command at the deployed cluster.
     target: String,
-    /// The partition counts in the previous export; empty if it has no topics.
-    previous: BTreeMap<String, u32>,
+    /// `None` without a previous export.
+    previous: Option<&'a Inventory>,
 }
 
 /// A topic with `was`.
@@ -34,7 +32,7 @@ impl<'a> TopicChanges<'a> {
         topology: &'a Topology,
         environment: &Environment,
         (brokers, registry): (&str, &str),
-        previous: BTreeMap<String, u32>,
+        previous: Option<&'a Inventory>,
     ) -> Self {
         let mut target = format!("--env {}", environment.name);
         if !matches!(environment.cluster, Cluster::External(_)) {
@@ -51,42 +49,71 @@ impl<'a> TopicChanges<'a> {
         format!("topology {words} {}", self.target)
     }
 
-    /// The steps for the changes that the previous export proves to be pending.
+    /// Whether the previous export has another inventory, or none.
+    pub(crate) fn differ_from(&self, new: &Inventory) -> bool {
+        self.previous.is_some_and(|previous| previous.digest != new.digest)
+    }
+
+    /// Whether a topic must be copied, or state moved.
+    pub(crate) fn need_migration(&self) -> bool {
+        self.pending_renames().next().is_some() || self.grown().next().is_some()
+    }
+
+    /// Adds the step with `topology apply`. A migration has its own, which must wait until its services have stopped.
+    pub(crate) fn apply(&self, steps: &mut Steps) {
+        if !self.need_migration() {
+            let instruction = format!("Create or update the topics, schemas and ACLs.{}", self.caveat());
+            steps.run(instruction, [self.command("apply")]);
+        }
+    }
+
+    /// The services that a migration stops.
+    pub(crate) fn stopped(&self) -> Vec<&'a Service> {
+        let mut stopped: Vec<&'a Service> = self.grown().collect();
+        for rename in self.pending_renames() {
+            stopped.extend(self.clients(&rename));
+        }
+        stopped.sort_by_key(|service| &service.name);
+        stopped.dedup_by_key(|service| service.name.clone());
+        stopped
+    }
+
+    /// The steps of a migration. The services that were removed or renamed must have stopped before them.
     pub(crate) fn steps(&self, stop: Stop<'_>) -> Steps {
         let mut steps = Steps::default();
-        let renames: Vec<Rename<'_>> = self.renames().filter(|rename| self.is_pending(rename)).collect();
-        let grown: Vec<&Service> =
-            self.topology.deployed_services().filter(|service| self.has_grown(service)).collect();
-        if renames.is_empty() && grown.is_empty() {
+        if !self.need_migration() {
             return steps;
         }
-        for service in &grown {
+        for service in self.grown() {
             steps.manual(format!(
                 "A source of `{}` gets more partitions. If it uses event time or joins two inputs, pause the producers, and \
                  wait until it has no lag.",
                 service.name
             ));
         }
-        let mut stopped: Vec<&Service> =
-            renames.iter().flat_map(|rename| self.clients(rename)).chain(grown.clone()).collect();
-        stopped.sort_by_key(|service| &service.name);
-        stopped.dedup_by_key(|service| service.name.clone());
-        steps.run("Stop the services whose topics are copied or repartitioned.", stop(&stopped));
-        let copies = renames.iter().map(|Rename { old, new, .. }| {
+        steps.run("Stop the services whose topics are copied or repartitioned.", stop(&self.stopped()));
+        let copies = self.pending_renames().map(|Rename { old, new, .. }| {
             format!(
                 "\nThis copies the records and offsets of `{old}` to `{new}`. Stop all other clients of `{old}` first."
             )
         });
-        steps.run(format!("Change the topics.{}", copies.collect::<String>()), [self.command("apply")]);
-        let moves = grown.iter().map(|service| self.command(&format!("processors repartition {}", service.name)));
+        let instruction = format!("Change the topics.{}{}", copies.collect::<String>(), self.caveat());
+        steps.run(instruction, [self.command("apply")]);
+        let moves = self.grown().map(|service| self.command(&format!("processors repartition {}", service.name)));
         steps.run("Move the state to the new partitions.", moves);
         steps
     }
 
-    /// The renames that may or may not be done, and the partition counts that cannot be reached.
+    /// The renames that have no steps, and the partition counts that cannot be reached.
     pub(crate) fn warnings(&self, resources: &Resources, stop: Stop<'_>) -> Vec<String> {
         let renames = self.renames().filter(|rename| !self.is_pending(rename)).map(|rename| {
             let (Rename { old, new, .. }, mut steps) = (&rename, Steps::default());
+            if self.previous.is_some() {
+                return format!(
+                    "topic `{new}` was `{old}`, but no step copies it, because the previous export has the new name or lacks \
+                     the old one\n    help: if that export is not the deployed one, pass the deployed one with `--previous`"
+                );
+            }
             steps.run(format!("Stop the services that use `{old}`."), stop(&self.clients(&rename).collect::<Vec<_>>()));
             steps.run("Stop its other clients, and copy the topic.", [self.command("apply")]);
             steps.manual("Deploy this export and the new programs, and start the services again.");
@@ -96,7 +123,7 @@ impl<'a> TopicChanges<'a> {
             ))
         });
         let shrunk = resources.topics.iter().filter_map(|topic| {
-            let (name, before) = (&topic.name, *self.previous.get(&topic.name)?);
+            let (name, before) = (&topic.name, self.partitions(&topic.name)?);
             let is_declared = self.topology.topics.iter().any(|declared| declared.name.as_str() == name);
             (is_declared && before > topic.partitions).then(|| {
                 format!(
@@ -115,8 +142,38 @@ impl<'a> TopicChanges<'a> {
         })
     }
 
+    fn pending_renames(&self) -> impl Iterator<Item = Rename<'a>> {
+        self.renames().filter(move |rename| self.is_pending(rename))
+    }
+
+    /// Copying again has no effect, so a rename is also pending if the previous export does not tell.
     fn is_pending(&self, rename: &Rename<'_>) -> bool {
-        self.previous.contains_key(rename.old) && !self.previous.contains_key(rename.new)
+        self.are_unlisted() || self.partitions(rename.old).is_some() && self.partitions(rename.new).is_none()
+    }
+
+    /// The partition count of a topic in the previous export.
+    fn partitions(&self, topic: &str) -> Option<u32> {
+        self.previous?.partitions.get(topic).copied()
+    }
+
+    /// Whether there is a previous export, and its topics are unknown.
+    fn are_unlisted(&self) -> bool {
+        self.previous.is_some_and(|previous| previous.partitions.is_empty() && previous.digest.is_none())
+    }
+
+    /// The end of the instruction for `topology apply`.
+    fn caveat(&self) -> &'static str {
+        if self.are_unlisted() {
+            "\nThe previous export lists no topics, so this may be done already. If it adds partitions, also move the state \
+             that it reports."
+        } else {
+            ""
+        }
+    }
+
+    fn grown(&self) -> impl Iterator<Item = &'a Service> {
+        let topology = self.topology;
+        topology.deployed_services().filter(move |service| self.has_grown(service))
     }
 
     fn clients(&self, rename: &Rename<'_>) -> impl Iterator<Item = &'a Service> + use<'a> {
@@ -128,10 +185,10 @@ impl<'a> TopicChanges<'a> {
     /// Whether a processor has state that must follow its source into new partitions. `plan` refuses that for an aggregate.
     fn has_grown(&self, service: &Service) -> bool {
         let has_grown = |topic: &FlowTopic| {
-            let before = self.previous.get(topic.name.as_str());
+            let before = self.partitions(topic.name.as_str());
             topic.role.is_changelog()
                 && !topic.keeps_partitions
-                && before.is_some_and(|count| *count < topic.partitions.get())
+                && before.is_some_and(|count| count < topic.partitions.get())
         };
         !service.is_aggregate() && self.topology.flow_topics(service).iter().any(has_grown)
     }

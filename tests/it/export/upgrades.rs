@@ -51,6 +51,26 @@ pub(super) const CHANGES: [(&str, &[(&str, &str)]); 12] = [
     ),
 ];
 
+/// A cluster whose topics no export creates.
+const EXTERNAL: &str = "topology: shop
+version: 1
+environments: { prod: { cluster: { provider: external, bootstrap_servers: 'kafka.example.com:9092' } } }
+topics:
+  orders: { key: string, value: string, partitions: 4 }
+  totals: { key: string, value: long, partitions: 2 }
+producers:
+  web: { topics: [orders], outbox: sqlite }
+processors:
+  counts:
+    flow:
+      rows: { source: orders }
+      count: { from: rows, aggregate: count(), into: long }
+      out: { from: count, sink: totals }
+consumers:
+  billing: { topics: [totals] }
+";
+const FORMATS: [&str; 3] = ["kubernetes", "compose", "systemd"];
+
 /// A project with the exports that release 81ac2068 wrote for it.
 pub(super) fn released() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary directory can be created");
@@ -93,6 +113,79 @@ fn history(words: &[&str]) -> String {
         format!("== {name}\n{report}")
     };
     CHANGES.map(report).join("\n")
+}
+
+/// What an export of [`EXTERNAL`] reports after a change.
+fn report_after(format: &str, replacements: &[(&str, &str)]) -> String {
+    let (folder, words) = (project::manifest(EXTERNAL), ["export", format, "-o", "deploy"]);
+    reported(folder.path(), &words);
+    edit(folder.path(), replacements);
+    reported(folder.path(), &words)
+}
+
+#[track_caller]
+fn assert_in_order(report: &str, parts: &[&str]) {
+    let mut rest = report;
+    for part in parts {
+        rest = rest.split_once(*part).unwrap_or_else(|| panic!("`{part}` is missing or too early: {report}")).1;
+    }
+}
+
+#[test]
+fn changes_that_no_file_makes_need_topology_apply() {
+    for format in FORMATS {
+        assert_eq!(report_after(format, &[]), "", "{format}");
+        for change in [
+            ("partitions: 4", "partitions: 4, retention: 90d"),
+            ("count: { from: rows,", "once: { from: rows, dedupe: 10m }\n      count: { from: once,"),
+            ("consumers:", "access: {}\nconsumers:"),
+        ] {
+            let steps = steps(&report_after(format, &[change]));
+            assert!(steps.contains("\ntopology apply --env prod\n"), "{format}, {change:?}: {steps}");
+        }
+    }
+}
+
+#[test]
+fn state_follows_the_partitions_of_an_external_cluster() {
+    let commands = [
+        ("scale statefulset shop-counts", "kubectl apply"),
+        ("stop counts", "up --build"),
+        ("stop shop-counts.service", "start shop-counts.service"),
+    ];
+    for (format, (stop, start)) in FORMATS.into_iter().zip(commands) {
+        let report = report_after(format, &[("partitions: 4", "partitions: 8")]);
+        assert_in_order(&report, &[stop, "topology apply", "processors repartition counts", start]);
+        assert_eq!(report.matches("topology apply").count(), 1, "{report}");
+    }
+}
+
+#[test]
+fn a_renamed_consumer_stops_before_its_renamed_topic_is_copied() {
+    let renames = [
+        ("  totals: {", "  sums: { was: totals,"),
+        ("sink: totals", "sink: sums"),
+        ("billing: { topics: [totals]", "invoices: { was: billing, topics: [sums]"),
+    ];
+    let stops = ["delete deployment shop-billing", "stop billing", "disable --now shop-billing.service"];
+    for (format, stop) in FORMATS.into_iter().zip(stops) {
+        let report = report_after(format, &renames);
+        assert_in_order(&report, &[stop, "Stop the services whose topics", "topology apply"]);
+        assert_eq!(["# 1. ", "topology apply"].map(|part| report.matches(part).count()), [1, 1], "{report}");
+    }
+}
+
+#[test]
+fn an_export_without_an_inventory_needs_topology_apply_once() {
+    for (format, file) in FORMATS.into_iter().zip(["services.yaml", "compose.yaml", "shop.target"]) {
+        let (folder, words) = (project::manifest(EXTERNAL), ["export", format, "-o", "deploy"]);
+        reported(folder.path(), &words);
+        let path = folder.path().join("deploy").join(file);
+        let text = fs::read_to_string(&path).expect("it is exported");
+        fs::write(&path, text.split_once("# The next export reads").expect("it has one").0).expect("it is writable");
+        assert_in_order(&reported(folder.path(), &words), &["lists no topics", "topology apply --env prod"]);
+        assert_eq!(reported(folder.path(), &words), "", "{format}");
+    }
 }
 
 #[test]
