@@ -109,8 +109,8 @@ fn before(
             .filter(is_new)
             .find(is_it)
     };
-    let databases: Vec<_> =
-        removed.iter().filter(|name| old.has_database(name)).map(|name| (*name, successor(name))).collect();
+    let databases = old.services().filter(|name| old.has_database(name) && !(is_same && new.has_database(name)));
+    let databases: Vec<_> = databases.map(|name| (name, successor(name))).collect();
     for (name, _) in databases.iter().filter(|(_, successor)| successor.is_none()) {
         steps.manual(format!(
             "Stop the writes to the SQLite outbox of `{name}`, and wait until the metric topology_outbox_seconds is 0. Its volume \

@@ -81,15 +81,15 @@ impl System<'_> {
         units
     }
 
-    /// The steps for the units that are gone.
+    /// The steps for the units and the databases that are gone.
     fn remove(&self, old: &Units<'_>, new: &Units<'_>, upgrade: Upgrade<'_>, steps: &mut Steps) {
         let removed: Units<'_> =
             old.iter().filter(|(name, _)| !new.contains_key(*name)).map(|(name, text)| (*name, *text)).collect();
         let system = &self.topology.name.value;
-        let is_deployed = |name: &str| self.topology.deployed_services().any(|service| service.name.as_str() == name);
-        let databases = removed.values().filter_map(|text| database_of(text));
+        let is_used = |name: &str| new.values().any(|text| database_of(text) == Some(name));
+        let databases = old.values().filter_map(|text| database_of(text));
         let mut moves = Vec::new();
-        for name in databases.filter(|name| !is_deployed(name)).collect::<BTreeSet<_>>() {
+        for name in databases.filter(|name| !is_used(name)).collect::<BTreeSet<_>>() {
             let mut services = self.topology.deployed_services().filter(|service| service::has_sqlite(service));
             match services.find(|service| names(service).any(|own| own == name)) {
                 Some(service) => moves.push(format!("sudo mv -T {PRIVATE_STATE}/{system}/{name} {PRIVATE_STATE}/{system}/{}", service.name)),

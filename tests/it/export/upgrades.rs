@@ -189,6 +189,14 @@ fn an_export_without_an_inventory_needs_topology_apply_once() {
 }
 
 #[test]
+fn a_removed_outbox_is_drained_although_its_service_remains() {
+    for format in FORMATS {
+        let report = report_after(format, &[(", outbox: sqlite", "")]);
+        assert!(report.contains("topology_outbox_seconds is 0"), "{format}: {report}");
+    }
+}
+
+#[test]
 fn kubernetes_upgrades_have_exact_steps() {
     insta::assert_snapshot!(history(&KUBERNETES));
 }
