@@ -196,8 +196,11 @@ impl<'a> Comparison<'a> {
             steps.change_prefix(old, self.system.topology.prefix());
         }
         self.release_topics(&mut steps);
-        let running = self.replace_workloads(&mut steps);
+        self.remove_workloads(&mut steps);
+        let running: Vec<Object<'a>> = self.pairs.iter().map(|[old, _]| *old).collect();
         steps.append(topics.steps(&|services| stop(&running, services)));
+        // An expansion leaves pods without their StatefulSet, which nothing could then scale down.
+        self.replace_workloads(&mut steps);
         // Without Cruise Control, the Topic Operator rejects this change.
         let has_other_replicas =
             |[old, new]: &[Object<'_>; 2]| old.kind == "KafkaTopic" && old.spec()["replicas"] != new.spec()["replicas"];
@@ -256,8 +259,8 @@ impl<'a> Comparison<'a> {
         );
     }
 
-    /// Deletes what is removed or cannot be updated. Returns the old objects that remain.
-    fn replace_workloads(&self, steps: &mut Steps) -> Vec<Object<'a>> {
+    /// Deletes the workloads that are no longer exported, and drains or moves their databases.
+    fn remove_workloads(&self, steps: &mut Steps) {
         let databases = self.removed.iter().filter(|old| volumes::has_database(old));
         let databases: Vec<_> = databases.map(|old| (old, self.successor(old))).collect();
         for (old, _) in databases.iter().filter(|(_, successor)| successor.is_none()) {
@@ -270,7 +273,10 @@ impl<'a> Comparison<'a> {
         for (old, new) in databases.iter().filter_map(|(old, new)| Some((*old, (*new)?))) {
             volumes::hand_over(old, new, steps);
         }
-        let mut remaining = Vec::new();
+    }
+
+    /// Deletes the resources that cannot be updated.
+    fn replace_workloads(&self, steps: &mut Steps) {
         for [old, new] in &self.pairs {
             let has_other_volumes = volumes::differ(old, new);
             if has_other_volumes && volumes::grow(old, new) && !old.conflicts_with(new) {
@@ -282,11 +288,8 @@ impl<'a> Comparison<'a> {
                     format!("Delete the {} `{}`, because an immutable field changes.", old.kind, old.name),
                     old.delete(),
                 );
-            } else {
-                remaining.push(*old);
             }
         }
-        remaining
     }
 
     /// The new workload that continues with the database of a removed one.

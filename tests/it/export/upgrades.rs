@@ -197,6 +197,13 @@ fn a_removed_outbox_is_drained_although_its_service_remains() {
 }
 
 #[test]
+fn a_processor_whose_volume_grows_too_stops_before_its_state_moves() {
+    let larger = ("  counts:\n", "  counts:\n    kubernetes: { volume: { size: 50Gi } }\n");
+    let report = report_after("kubernetes", &[("partitions: 4", "partitions: 8"), larger]);
+    assert_in_order(&report, &["scale statefulset shop-counts", "processors repartition", "--cascade=orphan"]);
+}
+
+#[test]
 fn kubernetes_upgrades_have_exact_steps() {
     insta::assert_snapshot!(history(&KUBERNETES));
 }
