@@ -204,6 +204,15 @@ fn a_processor_whose_volume_grows_too_stops_before_its_state_moves() {
 }
 
 #[test]
+fn the_claim_of_a_renamed_outbox_grows_or_is_reported_as_unchanged() {
+    for (volume, step) in [("size: 50Gi", "patch pvc state-shop-site-0"), ("class: fast", "keeps its size and class")] {
+        let renamed = format!("  site: {{ was: web, kubernetes: {{ volume: {{ {volume} }} }},");
+        let report = report_after("kubernetes", &[("  web: {", renamed.as_str())]);
+        assert_in_order(&report, &["Move the volume", step, "kubectl apply"]);
+    }
+}
+
+#[test]
 fn kubernetes_upgrades_have_exact_steps() {
     insta::assert_snapshot!(history(&KUBERNETES));
 }

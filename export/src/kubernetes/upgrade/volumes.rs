@@ -40,9 +40,8 @@ pub(super) fn grow(old: &Object<'_>, new: &Object<'_>) -> bool {
 }
 
 pub(super) fn expand(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
-    let resources = &new.spec()["volumeClaimTemplates"][0]["spec"]["resources"];
     let claims = old.kubectl(&format!("get pvc -l {} -o name", old.selector()));
-    let patch = old.kubectl(&format!("patch \"$claim\" -p '{}'", json!({ "spec": { "resources": resources } })));
+    let patch = old.kubectl(&format!("patch \"$claim\" -p '{}'", size_patch(new)));
     let otherwise = if has_database(old) {
         "the volume keeps its size"
     } else {
@@ -58,15 +57,26 @@ pub(super) fn expand(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
     );
 }
 
+/// The patch that gives a claim the size of a workload's template.
+fn size_patch(object: &Object<'_>) -> Json {
+    let resources = &object.spec()["volumeClaimTemplates"][0]["spec"]["resources"];
+    json!({ "spec": { "resources": resources } })
+}
+
+/// Why the claim of a workload with a database does not follow its template.
+fn kept_claim(object: &Object<'_>) -> String {
+    format!(
+        "The claim `state-{}-0` has an SQLite database, so it keeps its size and class. To replace it, first {DRAIN}, and \
+         copy the database yourself.",
+        object.name
+    )
+}
+
 /// The step for another class or a smaller size.
 pub(super) fn replace(old: &Object<'_>, steps: &mut Steps) {
     let mut commands = old.delete();
     let outcome = if has_database(old) {
-        format!(
-            "The claim `state-{}-0` has an SQLite database, so it keeps its size and class. To replace it, first {DRAIN}, and \
-             copy the database yourself.",
-            old.name
-        )
+        kept_claim(old)
     } else {
         commands.push(old.kubectl(&format!("delete pvc -l {} --ignore-not-found", old.selector())));
         "The new pods get new volumes, and restore their state from the changelogs.".to_owned()
@@ -85,7 +95,7 @@ pub(super) fn abandon(old: &Object<'_>, steps: &mut Steps) {
     ));
 }
 
-/// The step that binds the volume of a deleted workload to the claim of its successor.
+/// The steps that bind the volume of a deleted workload to the claim of its successor. That claim is a copy of the old one.
 pub(super) fn hand_over(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
     let [from, to] = [old, new].map(|object| format!("state-{}-0", object.name));
     let metadata = json!({ "name": to, "labels": new.spec()["selector"]["matchLabels"] });
@@ -103,4 +113,17 @@ pub(super) fn hand_over(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
         r#"kubectl patch pv "$volume" -p '{"spec":{"claimRef":null}}'"#.to_owned(),
     ];
     steps.run(format!("Move the volume with the SQLite database of `{}` to the claim `{to}`.", old.name), commands);
+    if grow(old, new) {
+        steps.run(
+            format!(
+                "Expand the claim `{to}`. If the storage class does not allow expansion, the volume keeps its size."
+            ),
+            [
+                new.kubectl(&format!("wait '--for=jsonpath={{.status.phase}}=Bound' pvc/{to} --timeout=5m")),
+                new.kubectl(&format!("patch pvc {to} -p '{}'", size_patch(new))),
+            ],
+        );
+    } else if differ(old, new) {
+        steps.manual(kept_claim(new));
+    }
 }
