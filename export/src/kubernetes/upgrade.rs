@@ -266,9 +266,17 @@ impl<'a> Comparison<'a> {
         for (old, _) in databases.iter().filter(|(_, successor)| successor.is_none()) {
             volumes::abandon(old, steps);
         }
+        let has_workload = |name: &str| self.pairs.iter().any(|[old, _]| old.has_pods() && old.name == name);
+        let (autoscalers, workloads): (Vec<Object<'a>>, Vec<Object<'a>>) = of_kinds(&self.removed, &ACTIVE)
+            .into_iter()
+            .partition(|old| old.kind == "ScaledObject" && has_workload(old.name));
+        steps.run(
+            "Delete the autoscalers that are no longer exported. They would override `replicas`.",
+            autoscalers.iter().flat_map(Object::delete),
+        );
         steps.run(
             "Delete the workloads that this export does not update. They would keep running.",
-            of_kinds(&self.removed, &ACTIVE).iter().flat_map(Object::delete),
+            workloads.iter().flat_map(Object::delete),
         );
         for (old, new) in databases.iter().filter_map(|(old, new)| Some((*old, (*new)?))) {
             volumes::hand_over(old, new, steps);

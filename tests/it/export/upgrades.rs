@@ -213,6 +213,13 @@ fn the_claim_of_a_renamed_outbox_grows_or_is_reported_as_unchanged() {
 }
 
 #[test]
+fn ending_autoscaling_deletes_no_workload() {
+    let report = report_after("kubernetes", &[("prod: {", "prod: { kubernetes: { autoscaling: false },")]);
+    assert_in_order(&report, &["Delete the autoscalers", "delete scaledobject shop-billing"]);
+    assert!(!report.contains("Delete the workloads"), "{report}");
+}
+
+#[test]
 fn kubernetes_upgrades_have_exact_steps() {
     insta::assert_snapshot!(history(&KUBERNETES));
 }
