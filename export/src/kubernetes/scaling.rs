@@ -69,7 +69,29 @@ impl System<'_> {
             .map_or(settings.max_replicas.map_or(instances, |max| instances.min(max.value)), |min| min.value)
     }
 
+    /// Why a service is not autoscaled, if the manifest asks for it or declares the bound that prevents it.
+    pub(super) fn skipped_bounds(&self, service: &Service) -> Option<String> {
+        let (min, max) = self.replica_bounds(service)?;
+        let settings = self.settings(Some(service));
+        let is_declared = service.workload.kubernetes.autoscaling.is_some()
+            || settings.min_replicas.is_some()
+            || settings.max_replicas.is_some_and(|declared| declared.value <= min);
+        (min >= max && is_declared).then(|| {
+            format!(
+                "the `autoscaling` of `{}`, because its minimum of {min} is not below its maximum of {max}; it gets `replicas: {min}`\n    \
+                 help: set `autoscaling.min`, by default `instances`, below both `autoscaling.max` and the partition count, or set \
+                 `autoscaling: false`",
+                service.name
+            )
+        })
+    }
+
     fn scalable_range(&self, service: &Service) -> Option<(u32, u32)> {
+        self.replica_bounds(service).filter(|(min, max)| min < max)
+    }
+
+    /// The minimum and the maximum, which may be equal or crossed; `None` for a producer, and if autoscaling is off.
+    fn replica_bounds(&self, service: &Service) -> Option<(u32, u32)> {
         let (settings, partitions) =
             (self.settings(Some(service)), service::max_instances(self.topology, service)?.get());
         let is_known = service.reads_as_group().all(|topic| self.topology[topic.value].known_partitions().is_some());
@@ -77,7 +99,7 @@ impl System<'_> {
             .max_replicas
             .map_or(partitions, |max| if is_known { partitions.min(max.value) } else { max.value });
         let min = self.min_replicas(service);
-        (min < max && settings.autoscaling.is_none_or(|is_on| is_on.value)).then_some((min, max))
+        settings.autoscaling.is_none_or(|is_on| is_on.value).then_some((min, max))
     }
 
     pub(super) fn scaling_file(&self) -> Result<Content, Error> {

@@ -119,6 +119,7 @@ impl System<'_> {
             if own.autoscaling.as_ref().is_some_and(|is_on| is_on.value) && service.reading().is_none() {
                 skipped.push(format!("the `autoscaling` of `{name}`, because a producer has no consumer lag\n    help: set `instances` instead"));
             }
+            skipped.extend(self.skipped_bounds(service));
         }
         skipped
     }

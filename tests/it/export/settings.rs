@@ -83,6 +83,23 @@ fn services_have_the_settings_of_the_environment_unless_they_declare_their_own()
 }
 
 #[test]
+fn bounds_that_leave_no_range_are_reported() {
+    for (keys, is_reported) in [
+        ("kubernetes: { autoscaling: { min: 12, max: 20 } }", true),
+        ("instances: 3, kubernetes: { autoscaling: { max: 2 } }", true),
+        ("kubernetes: { autoscaling: { min: 2, max: 20 } }", false),
+        ("instances: 8", false),
+    ] {
+        let folder = manifest(&format!(
+            "topology: shop\nversion: 1\ntopics: {{ a: {{ value: string, partitions: 8 }} }}\n\
+             consumers: {{ billing: {{ topics: [a], {keys} }} }}\n"
+        ));
+        let report = run(folder.path(), &["export", "kubernetes", "--namespace", "shop"]).expect_code(0).stderr;
+        assert_eq!(report.contains("skipped: the `autoscaling` of `billing`"), is_reported, "{keys}: {report}");
+    }
+}
+
+#[test]
 fn mistakes_in_the_settings_are_located() {
     let folder = manifest(
         "topology: shop
