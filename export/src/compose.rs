@@ -103,6 +103,7 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
     system.kafka();
     system.registry();
     let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(service::missing_settings(topology, environment));
     warnings.extend(login::local_registry_note(topology, environment));
     if let Some(console) = console {
         system.console(console);

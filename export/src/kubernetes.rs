@@ -34,7 +34,7 @@ use self::strimzi::Kafka;
 use self::upgrade::Previous;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
-use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, login, name, text};
+use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, login, name, service, text};
 
 /// The inputs shared by all resources.
 struct System<'t> {
@@ -102,6 +102,7 @@ pub fn export_over(
     let mut skipped: Vec<String> = system.skipped_scaling().into_iter().chain(system.skipped_schemas()).collect();
     skipped.extend(system.skipped_settings());
     let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(service::missing_settings(topology, environment));
     warnings.extend(login::local_registry_note(topology, environment));
     match (&system.kafka, &environment.cluster) {
         (Some(kafka), Cluster::External(_)) => {

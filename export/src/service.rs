@@ -6,7 +6,7 @@
 use std::num::NonZeroU32;
 
 use topology::Topology;
-use topology::ir::{Cluster, Database, Environment, Port, Registry, Service, ServiceKind};
+use topology::ir::{Cluster, Database, Environment, Port, Registry, Service, ServiceKind, SettingKind};
 use topology::template::Template;
 
 use crate::login::{self, LoginFile};
@@ -151,6 +151,28 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
         }
     };
     service.settings.iter().filter_map(variable).collect()
+}
+
+/// The warnings for the required settings that are not secret, and have no value. A service takes an empty value as unset.
+pub(crate) fn missing_settings(topology: &Topology, environment: &Environment) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for service in topology.deployed_services() {
+        let required = service.settings.iter().filter(|setting| setting.default.is_none());
+        for setting in required.filter(|setting| setting.kind != SettingKind::Secret) {
+            let (owner, name) = (service.name.as_str(), setting.name.as_str());
+            let known = environment.settings.iter().find(|known| known.service == owner && known.setting == name);
+            if known.is_none_or(|known| literal(&known.value).is_some_and(|text| text.is_empty())) {
+                warnings.push(format!(
+                    "setting `{name}` of `{owner}` is required, and has no value in environment `{}`\n    \
+                     help: set it under `services.{owner}.settings` of that environment, give it a `default`, or provide \
+                     `TOPOLOGY_SETTING_{}` when you deploy",
+                    environment.name,
+                    name.to_uppercase()
+                ));
+            }
+        }
+    }
+    warnings
 }
 
 /// The maximum useful number of instances: the largest partition count of the assigned topics. `None` for a producer.

@@ -76,6 +76,7 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
         return Err(Error::NameCollision(twice.name.clone()));
     }
     let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(service::missing_settings(topology, environment));
     warnings.extend(console.and_then(|_| console::acl_note(topology)));
     warnings.extend(listeners.iter().filter(|(_, units)| units.len() > 1).map(|(port, units)| {
         format!("several units listen on port {port}: {}\n    help: run them on different hosts", units.join(", "))

@@ -38,7 +38,7 @@ impl ClientSettings<'_> {
         match template.and_then(only_variable) {
             Some(variable) => format!("{name}=\"${{{variable}}}\"\n"),
             None if template.is_none() && self.is_required_setting(value) => {
-                format!("# Set {name} yourself: it is required, and the environment gives it no value.\n")
+                format!("# Set {name} yourself: it is required, and the manifest has no value for it.\n")
             }
             None => format!("# Set {name} yourself: its value is not printed.\n"),
         }

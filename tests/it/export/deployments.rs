@@ -100,6 +100,21 @@ fn names_that_collide_are_refused() {
 }
 
 #[test]
+fn a_required_setting_without_a_value_is_reported() {
+    let folder = manifest(&SECURED.replace(
+        "greeting: hello",
+        "greeting: { type: string }, limit: { type: int }, pause: 5s, salt: { type: secret }",
+    ));
+    for format in ["kubernetes", "compose", "systemd"] {
+        let report = run(folder.path(), &["export", format]).expect_code(0).stderr;
+        assert!(report.contains("setting `limit` of `billing` is required"), "{format}: {report}");
+        assert_eq!(report.matches("has no value").count(), 1, "{format}: {report}");
+    }
+    let text = run(folder.path(), &["env", "billing", "--format", "dotenv"]).expect_code(0).stdout;
+    assert!(text.contains("TOPOLOGY_SETTING_LIMIT yourself: it is required"), "{text}");
+}
+
+#[test]
 fn a_file_of_an_earlier_export_is_reported() {
     let folder = manifest(SECURED);
     exported(folder.path(), &["kubernetes", "--namespace", "shop", "-o", "deploy"]);
