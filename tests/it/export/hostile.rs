@@ -19,10 +19,16 @@ use topology_tests::project::manifest;
 use self::readers::Readers;
 
 const SCHEMA: &str = r#"{"type":"record","name":"Order","fields":[]}"#;
+const CUSTOMER: &str = r#"{"type":"record","name":"Customer","fields":[]}"#;
+const REFUND: &str = r#"{"type":"record","name":"Refund","fields":[{"name":"to","type":"Customer"}]}"#;
+const INVOICE: &str = "syntax = \"proto3\";\nmessage Invoice {}\n";
 const DECIDER: &str = "impl Aggregate for Account {}";
 /// The files that the template names: the place of the path, a word in it, and the content.
-const FILES: [(&str, &str, &str); 4] = [
+const FILES: [(&str, &str, &str); 7] = [
     ("/schemas/order/file", "order", SCHEMA),
+    ("/schemas/customer", "customer", CUSTOMER),
+    ("/schemas/refund/file", "refund", REFUND),
+    ("/schemas/invoice/file", "invoice", INVOICE),
     ("/include", "team", "{}"),
     ("/processors/counts/functions", "counts", ""),
     ("/aggregates/account/functions", "account", DECIDER),
@@ -48,15 +54,19 @@ const CONTROL: [&str; 12] = [
     "\u{feff}",
 ];
 
-const EXPORTS: [&[&str]; 10] = [
+const EXPORTS: [&[&str]; 14] = [
     &["kubernetes", "--env", "strimzi", "--namespace", "shop"],
     &["kubernetes", "--env", "oidc", "--console"],
     &["kubernetes", "--env", "file"],
     &["kubernetes", "--env", "msk"],
+    &["kubernetes", "--env", "command"],
+    &["kubernetes", "--env", "fixed"],
     &["compose", "--env", "oidc"],
+    &["compose", "--env", "command"],
     &["compose", "--env", "plain"],
     &["compose", "--env", "local"],
     &["systemd", "--env", "oidc", "-o", "units"],
+    &["systemd", "--env", "command", "-o", "units"],
     &["dockerfile", "--console", "-o", "."],
     &["asyncapi", "--env", "oidc"],
 ];

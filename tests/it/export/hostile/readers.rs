@@ -114,7 +114,8 @@ fn shell(script: &str, folder: &Path) -> Value {
 
 /// The settings of each unit, from the dump that systemd prints at its debug level.
 fn systemd(directory: &Path) -> Value {
-    let units = ["web", "ledger", "counts", "account"].map(|name| directory.join(format!("shop-{name}.service")));
+    let units =
+        ["web", "feed", "ledger", "counts", "account"].map(|name| directory.join(format!("shop-{name}.service")));
     let mut command = Command::new("systemd-analyze");
     let output = command.args(["verify", "--man=no"]).args(units).env("SYSTEMD_LOG_LEVEL", "debug").output();
     let dump = String::from_utf8(output.expect("it is installed").stdout).expect("it is UTF-8");
@@ -132,7 +133,7 @@ fn systemd(directory: &Path) -> Value {
         })
     };
     let settings: Vec<Value> = dump.split("\n\t").filter_map(setting).collect();
-    assert_eq!(settings.iter().filter(|setting| setting.get("Command Line").is_some()).count(), 4, "{dump}");
+    assert_eq!(settings.iter().filter(|setting| setting.get("Command Line").is_some()).count(), 5, "{dump}");
     settings.into()
 }
 

@@ -1,5 +1,6 @@
 # The test adds text to every string: in place of a `§`, or else at one end. It adds text to a key only in place of a `§`.
 # A URL gets it in the path, because before that an `@` would make it a login, which exports omit.
+# No export has the text of the missing keys: `upcast`, a cluster's `version`, and some of `policies`, `tests`, `allow`, `traffic` and stages.
 topology: shop
 version: 1
 runtime: { path: runtime }
@@ -36,6 +37,21 @@ environments:
       tolerations: [{ key: dedicated, value: streams }]
       spread: [zone, { topology_key: host }]
       priority_class: high
+    defaults:
+      topics: { retention: 9d, config: { "confluent.environment§": text } }
+      internal_topics: &retention { dead_letter: { retention: 4d }, retry: { retention: 5d }, repartition: { retention: 30d } }
+    services:
+      counts:
+        internal_topics: *retention
+        ports: { api: { port: 3001, allow_from: [gateway] } }
+        resources: { limits: { cpu: "2", memory: 2Gi } }
+        kubernetes: &kubernetes
+          volume: { size: 6Gi, class: slow }
+          image_pull_secrets: mirror
+          node_selector: { "pool§": streams }
+          tolerations: [{ key: spot, value: always }]
+          spread: [rack, { topology_key: node }]
+          priority_class: low
     settings: { ledger: { greeting: hi, api_key: "${API_KEY}" } }
   oidc:
     cluster:
@@ -73,12 +89,29 @@ environments:
       provider: external
       bootstrap_servers: "b§.example.com:9098"
       security: { protocol: sasl_ssl, mechanism: aws-msk-iam, region: eu-west-1 }
-    registry: { url: "https://registry.example.com/§" }
+    registry: { url: "https://registry.example.com/§", token: "${TOKEN§}" }
+  command:
+    cluster:
+      provider: external
+      bootstrap_servers: "b§.example.com:9093"
+      security: { protocol: sasl_ssl, mechanism: oauthbearer, token: { command: [print-token, now] } }
+    registry:
+      url: "https://registry.example.com/§"
+      token: { endpoint: "https://id.example.com/§", client_id: shop, client_secret: "${SECRET}", scope: schemas, audience: registry }
+  fixed:
+    cluster:
+      provider: external
+      bootstrap_servers: "b§.example.com:9093"
+      security: { protocol: sasl_ssl, mechanism: oauthbearer, token: "${TOKEN§}" }
+    registry: { url: "https://registry.example.com/§", token: { file: registry.jwt } }
   local: { cluster: { provider: embedded, brokers: 1 } }
 defaults:
   topics: { replication_factor: 1, partitions: 2, retention: 7d, config: { "confluent.default§": text } }
-  internal_topics: { dead_letter: { retention: 3d } }
+  internal_topics: *retention
 schemas:
+  customer: customer§.avsc
+  refund: { file: refund§.avsc, references: { "Customer§": customer } }
+  invoice: { file: invoice§.proto, message: Invoice }
   order:
     doc: An order.
     file: "order§.avsc"
@@ -97,6 +130,12 @@ schemas:
           params: { "limit§": low }
           on_success: NONE
           on_failure: ERROR
+      migration:
+        - { name: upgrade, doc: A rule., kind: transform, mode: upgrade, type: JSONATA, expr: amount, tags: [PII],
+            params: { "limit§": low }, on_success: NONE, on_failure: ERROR }
+      encoding:
+        - { name: encrypt, doc: A rule., kind: transform, mode: write, type: ENCRYPT_PAYLOAD, expr: amount, tags: [PII],
+            params: { "limit§": low }, on_success: NONE, on_failure: ERROR }
 topics:
   orders:
     doc: The orders.
@@ -108,12 +147,24 @@ topics:
   totals: { key: string, value: long, was: sums }
   texts: { key: string, value: string }
   traces: { key: string, value: string, environments: [plain], allow: { "topic::single-replica": This is a test. } }
+  # With references, Kubernetes would have no schema Job.
+  refunds: { key: string, value: refund, environments: [plain] }
+  invoices: { key: string, value: invoice }
   names: { key: string, value: string, cleanup: compact }
   commands: { key: string, value: order }
   events: { key: string, value: order, retention: forever }
 producers:
   probe: { topics: [traces], environments: [plain], was: tracer, principal: "User:probe§" }
   web: { doc: Takes orders., owner: sales, topics: [orders], settings: { title: { default: Shop, doc: The title. } } }
+  feed:
+    topics: [invoices]
+    command: [python3, feed.py]
+    image: example.com/feed
+    ready: /ready§
+    settings: { source: bank }
+    ports: &ports { api: { port: 3002, allow_from: [ingress] } }
+    resources: &resources { requests: { cpu: 250m, memory: 1Gi }, limits: { cpu: "2", memory: 2Gi } }
+    kubernetes: *kubernetes
 consumers:
   ledger:
     doc: Books orders.
@@ -125,13 +176,18 @@ consumers:
     image: example.com/ledger
     ready: /ready§
     ports: { api: { port: 3000, allow_from: [ingress] } }
-    settings: { greeting: hello, farewell: bye, api_key: { type: secret } }
+    settings: { greeting: hello, farewell: bye, footer: { default: Thanks, doc: The footer. }, api_key: { type: secret } }
   mailer:
     topics: [totals]
     produces: [texts]
     deadline: 30s
     downtime: 1h
     on_error: { backoff: 1s, retry_topics: [1m], then: dead_letter }
+    was: sender
+    environments: [strimzi, oidc, plain, local]
+    internal_topics: *retention
+    resources: *resources
+    kubernetes: *kubernetes
 processors:
   counts:
     doc: Counts orders.
@@ -141,10 +197,15 @@ processors:
     principal: "User:counts§"
     functions: counts§.rs
     idle: 1m
+    downtime: 1h
     max_producer_delay: 1m
     max_clock_skew: 1h
-    settings: { limit: few }
-    kubernetes: { volume: { class: slow }, node_selector: { "pool§": streams } }
+    settings: { limit: few, unit: { default: piece, doc: The unit. } }
+    ports: *ports
+    resources: *resources
+    kubernetes: *kubernetes
+    on_error: { backoff: 1s, then: dead_letter }
+    internal_topics: *retention
     flow:
       texts: { source: texts }
       some: { from: texts, filter: 'event != "§"' }
@@ -158,6 +219,7 @@ processors:
         given: [{ in: texts, key: a, value: b, at: 0s, headers: { "trace§": id } }, { wait: 2d }]
         expect: { totals: [{ key: b, value: 1 }] }
   joins:
+    on_error: { retry_topics: [1m], then: dead_letter }
     flow:
       texts: { source: texts }
       names: { global: names }
@@ -178,7 +240,13 @@ aggregates:
     events: events
     state: order
     functions: account§.rs
-    settings: { currency: euro }
+    settings: { currency: euro, bank: { default: ours, doc: The bank. } }
+    environments: [strimzi, oidc, plain, command, local]
+    ports: *ports
+    resources: *resources
+    kubernetes: *kubernetes
+    on_error: { backoff: 1s, then: dead_letter }
+    internal_topics: *retention
 access:
   grants: [{ principal: "User:analytics§", read: [orders], write: [texts], group: reports }]
   acls:
