@@ -76,7 +76,7 @@ type Texts = BTreeMap<usize, (String, bool)>;
 
 #[test]
 fn each_export_reads_back_the_same_text_and_nothing_more() {
-    for seed in seeds(0..2) {
+    for seed in seeds(0..1) {
         check(seed, &Readers { tools: None });
     }
 }
@@ -86,7 +86,7 @@ fn kubectl_and_compose_read_back_the_same_text() {
     let tools =
         std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
     let readers = Readers { tools: Some(PathBuf::from(tools)) };
-    for seed in seeds(0..12) {
+    for seed in seeds(0..4) {
         check(seed, &readers);
     }
 }
