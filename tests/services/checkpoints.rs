@@ -297,12 +297,13 @@ pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
     };
     let mut orders = 1;
     for edits in [&["stateless counter", "stateless counter"][..], &["stateless counter once"]] {
-        process("declaring counter");
-        edits.iter().for_each(|role| process(role));
+        for role in edits {
+            process(role);
+        }
         expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
         counter.replay();
         process("counter");
-        orders += 2 + i64::try_from(edits.len()).expect("they are few");
+        orders += 1 + i64::try_from(edits.len()).expect("they are few");
         let (_, count) = admin::committed_pairs(&cluster, "counts")
             .into_iter()
             .rfind(|(key, _)| key == b"customer-0")

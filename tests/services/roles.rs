@@ -52,7 +52,6 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),
         "stateless counter" => counts::stateless(info("counter")).run(),
         "stateless counter once" => counts::stateless(info("counter")).exactly_once().run(),
-        "declaring counter" => counts::counter(info("counter")).holds_back(&[]).run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),
         "account" | "account on disk" => accounts::account(info("account")),

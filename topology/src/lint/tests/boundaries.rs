@@ -298,13 +298,13 @@ fn says_who_crosses_which_boundary() {
 
 #[test]
 fn the_prefixed_names_of_another_file_are_beyond_the_boundary() {
-    let root = r#"include: [teams/*/team.yaml]
+    let root = r"include: [teams/*/team.yaml]
 environments:
   dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
   qa: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa. }
   eu: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: qa.eu. }
   prod: { cluster: { provider: external, bootstrap_servers: kafka:9092 } }
-access: {}"#;
+access: {}";
     let count = |audit: &str| {
         crossings(&test_project(root, &[("teams/audit/team.yaml", audit), ("teams/billing/team.yaml", BILLING)])).len()
     };
