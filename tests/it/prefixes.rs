@@ -395,6 +395,7 @@ fn a_restart_leaves_the_instances_of_another_environment_running() {
     let folder = project::manifest(&manifest.replace("[cat]", "[sleep, '600']"));
     let shared = Shared::new(folder.path());
     shared.run("apply --yes --env staging");
+    shared.run("apply --yes --env dev");
     let mut up = Up::start_with(folder.path(), &["--env", "dev"], &shared.variables());
     up.wait_for("in environment dev after", 0, 120);
     for (environment, is_stopped) in [("staging", false), ("dev", true)] {
