@@ -277,10 +277,7 @@ impl Checker<'_> {
             None => ("which it does not own".to_owned(), "the root manifest".to_owned()),
         };
         let scope = match (effect.action, &target.topic, service_name(self.topology, target)) {
-            (Action::DefineEnvironments | Action::SetPolicies, ..) => String::new(),
-            (_, None, None) => {
-                target.declared.map(|it| format!(", declared_in: {}", path(it.file))).unwrap_or_default()
-            }
+            (Action::DefineEnvironments | Action::SetPolicies, ..) | (_, None, None) => String::new(),
             (_, Some(topic), _) => format!(", topics: [{topic:?}]"),
             (_, None, Some(service)) => format!(", services: [{service}]"),
         };

@@ -247,24 +247,9 @@ fn written_principal<'t>(
     overridden.or(topology[id].principal.as_ref())
 }
 
-/// The grants and the allowing entries of `access.acls`, by their principal.
-fn grants_by_principal(access: &Access) -> BTreeMap<&str, Vec<Target>> {
-    let grants =
-        access.grants.iter().map(|grant| (grant.principal.value.as_str(), "a grant", grant.principal.location));
-    let allowing = access.acls.iter().filter(|entry| !entry.value.is_denial);
-    let acls = allowing.map(|entry| (entry.value.principal.as_str(), "an ACL", entry.location));
-    let mut all: BTreeMap<&str, Vec<Target>> = BTreeMap::new();
-    for (principal, noun, location) in grants.chain(acls) {
-        let target = Target::unowned(format!("principal `{}` of {noun}", principal.escape_debug()));
-        all.entry(principal).or_default().push(Target { declared: Some(location), ..target });
-    }
-    all
-}
-
 /// A team that runs a service as a principal, or sets its password, has all its ACLs. Its quota can stop its clients.
 fn principals(checker: &mut Checker<'_>, access: &Access) {
     let topology = checker.topology;
-    let granted = grants_by_principal(access);
     let mut users: BTreeMap<String, Target> = BTreeMap::new();
     for user in &access.users {
         let target = Target { declared: Some(user.name.location), ..Target::unowned(format!("user `{}`", user.name)) };
@@ -286,8 +271,7 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
             let verb = format!("runs {} `{}` as", service.noun(), service.name);
             let others = services.get(written.value.as_str()).into_iter().flatten();
             let others = others.filter(|other| other.declaration != Some(Declaration::Service(id)));
-            let grants = granted.get(written.value.as_str()).into_iter().flatten();
-            for other in others.chain(users.get(written.value.as_str())).chain(grants) {
+            for other in others.chain(users.get(written.value.as_str())) {
                 checker.check(Effect::new(Action::Grant, &verb, written.location).only_in(index), other);
             }
         }
@@ -296,8 +280,7 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
         }
     }
     for user in &access.users {
-        let principal = format!("User:{}", user.name);
-        for holder in holders[&principal].iter().chain(granted.get(principal.as_str()).into_iter().flatten()) {
+        for holder in &holders[&format!("User:{}", user.name)] {
             checker.check(Effect::new(Action::Grant, "sets the password of", user.name.location), holder);
         }
     }

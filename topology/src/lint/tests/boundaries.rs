@@ -135,24 +135,6 @@ fn a_user_and_a_service_of_different_files_with_one_principal_are_both_reported(
 }
 
 #[test]
-fn a_file_cannot_take_over_a_principal_to_which_another_gives_access() {
-    let user = "access: { users: { x: { password: \"${X}\" } } }";
-    let delegation = "delegations: [{ to: teams/audit/team.yaml, may: grant, declared_in: teams/ops/team.yaml }]";
-    for (access, expected) in [
-        ("grants: [{ principal: \"User:x\", read: [logs] }]", 1),
-        ("acls: [{ principal: \"User:x\", allow: read, topic: logs }]", 1),
-        ("acls: [{ principal: \"User:x\", deny: read, topic: logs }]", 0),
-    ] {
-        let ops = format!("topics: {{ logs: {{ value: string }} }}\naccess: {{ {access} }}");
-        let more = [("teams/ops/team.yaml", ops.as_str())];
-        for audit in [user.to_owned(), consumer("principal: \"User:x\"")] {
-            assert_eq!(messages("", &audit, &more).len(), expected, "{audit} {access}");
-            assert_eq!(messages(delegation, &audit, &more), [""; 0], "{audit} {access}");
-        }
-    }
-}
-
-#[test]
 fn a_file_does_not_control_the_ownership_records_by_declaring_them() {
     let declared = "topics: { __topology_claims: { key: string, value: string } }\n";
     for access in [
