@@ -5,11 +5,15 @@
 use std::collections::BTreeSet;
 
 use super::{Violation, all_violations};
-use crate::ir::{Declaration, Environment, Policy, TopicId, Topology};
+use crate::ir::{Constraint, Declaration, Environment, Policy, Required, TopicId, Topology};
 use crate::lint::environments::{share_cluster, suffix};
 
 /// The violations of a policy that applies in none of the current environments.
 pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation> {
+    // The protection by one environment stops all from deleting the topic.
+    let constraints = policy.topics.iter().flat_map(|rules| &rules.constraints);
+    let protections = constraints.filter(|it| matches!(it.value, Constraint::Requires(Required::Protected)));
+    let protections: BTreeSet<_> = protections.map(|constraint| constraint.location).collect();
     let mut found = Vec::new();
     for (_, own) in topology.current_environments() {
         for other in policy.environments.iter().flatten().map(|index| &topology.environments[*index]) {
@@ -18,7 +22,8 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
                 continue;
             }
             // With the message that `other` would get, a value that both have is one finding.
-            let all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
+            let mut all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
+            all.retain(|violation| !protections.contains(&violation.rule));
             for mut violation in all.into_iter().filter(|it| it.exempt_as.iter().any(|one| shared.contains(one))) {
                 let (finding, name) = (&mut violation.finding, &own.name);
                 finding.note =

@@ -241,6 +241,8 @@ topics: { a: { value: string, retention: 9d } }
     let expected = [(Severity::Error, message.to_owned())];
     assert_eq!(found(text), expected);
     assert_eq!(found(&text.replace(", retention: 1h", "").replace("9d", "1h")), expected);
+    let protected = text.replace("[kafka:9092] }", "[kafka:9092] }, topics: { a: { protected: true } }");
+    assert_eq!(violations("environments: [prod], topics: { require: [protected] }", &protected), []);
     for (old, new) in [
         ("prefixed: false", "prefixed: true"),
         ("[kafka:9092]", "[other:9092]"),
