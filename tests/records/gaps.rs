@@ -52,5 +52,5 @@ fn a_gap_is_shown_and_only_a_reset_of_the_processor_forgets_its_changelogs() {
     site.run(&["offsets", "skip", "count", "orders:0:6"]).expect_code(0);
     assert_eq!(metadata(), METADATA);
     site.run(&["processors", "reset", "count", "--yes"]).expect_code(0);
-    assert_eq!(metadata(), "");
+    assert_eq!(metadata(), " changelogs1= retired1=0123456789abcdef");
 }

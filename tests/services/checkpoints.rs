@@ -301,6 +301,9 @@ pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
             process(role);
         }
         expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
+        assert!(
+            ask(&cluster, "counter", ("TOPOLOGY_REPLAY", &json!({ "tables": [], "swap": false }))).contains(OUTDATED)
+        );
         counter.replay();
         process("counter");
         orders += 1 + i64::try_from(edits.len()).expect("they are few");

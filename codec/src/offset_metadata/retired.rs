@@ -10,7 +10,7 @@ use super::{CHANGELOGS_LABEL, hash, ids_after};
 
 /// Precedes the ids, at the end of the metadata. The number is the version of the format.
 pub(super) const RETIRED_LABEL: &str = " retired1=";
-/// How many of the latest ids fit beside the other parts.
+/// How many ids fit beside the other parts.
 const MAX_IDS: usize = 16;
 
 /// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and that of its topic id in the lower half.
@@ -18,7 +18,7 @@ pub fn changelog_id(name: &str, topic_id: [u8; 16]) -> u64 {
     u64::from(hash(name.as_bytes())) << 32 | u64::from(hash(&topic_id))
 }
 
-/// The ids of changelogs whose state does not reflect the committed offsets, latest first.
+/// The ids of changelogs whose state does not reflect the committed offsets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RetiredChangelogs(Vec<u64>);
 
@@ -53,6 +53,11 @@ impl RetiredChangelogs {
             }
         }
         metadata
+    }
+
+    /// Whether the metadata has no other part, so that no stateful processor has committed it.
+    pub fn is_only_part(metadata: &str) -> bool {
+        metadata.strip_prefix(CHANGELOGS_LABEL).is_some_and(|rest| rest.starts_with(RETIRED_LABEL))
     }
 
     /// Why a flow cannot use the changelog of this name and [id](changelog_id); `None` if it can.
@@ -90,6 +95,7 @@ mod tests {
         let without_a = committed_after(&both, &["b"], &one);
         assert_eq!(without_a, format!("{one} retired1=e40c292c{:08x}", hash(&TOPIC_ID)));
         let stateless = committed_after(&committed_after(&without_a, &[], ""), &[], "");
+        assert!(RetiredChangelogs::is_only_part(&stateless) && !RetiredChangelogs::is_only_part(&without_a));
         let is_outdated = |name, id| RetiredChangelogs::of(&stateless).outdated(name, changelog_id(name, id)).is_some();
         assert!(is_outdated("a", TOPIC_ID) && is_outdated("b", TOPIC_ID));
         assert!(!is_outdated("a", [8; 16]) && !is_outdated("c", TOPIC_ID));

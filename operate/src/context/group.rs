@@ -158,9 +158,12 @@ impl ClusterContext {
 
     /// Whether a group belongs to a stateful processor.
     pub fn is_stateful(&self, group: &Group) -> bool {
-        let service =
-            self.services().iter().find(|service| Some(service.name.as_str()) == group.owner.service.as_deref());
-        service.and_then(Service::processor).is_some_and(Processor::has_state)
+        self.declared_service(group).and_then(Service::processor).is_some_and(Processor::has_state)
+    }
+
+    /// The service of this manifest that has a group.
+    pub(crate) fn declared_service(&self, group: &Group) -> Option<&Service> {
+        self.services().iter().find(|service| Some(service.name.as_str()) == group.owner.service.as_deref())
     }
 
     /// Fetches the state and the members of a group.

@@ -82,7 +82,11 @@ pub(crate) fn change(
     while_inactive(context, &group, options, || {
         let group = context.group(name)?;
         let offsets = plan(&group)?;
-        let metadata = if context.is_stateful(&group) { str::to_owned } else { retired_changelogs };
+        let metadata = match context.declared_service(&group) {
+            Some(_) if context.is_stateful(&group) => str::to_owned,
+            Some(_) => retire_all,
+            None => retired_changelogs,
+        };
         commit_with(metadata, context, &group, &changed(&group, &offsets))?;
         Ok(OffsetChange::new(&group, &offsets, options))
     })
@@ -90,15 +94,16 @@ pub(crate) fn change(
 
 /// Commits offsets that are detached from every earlier changelog. Those that were not recreated can no longer be used.
 pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
-    let retire_all = |earlier: &str| {
-        let mut retired = RetiredChangelogs::default();
-        retired.add(earlier, []);
-        retired.to_metadata("")
-    };
     commit_with(retire_all, context, group, offsets)
 }
 
-/// The only part of the metadata that a stateless service has.
+fn retire_all(earlier: &str) -> String {
+    let mut retired = RetiredChangelogs::of(earlier);
+    retired.add(earlier, []);
+    retired.to_metadata("")
+}
+
+/// For a group that the manifest does not declare, and which may still use its changelogs.
 fn retired_changelogs(earlier: &str) -> String {
     RetiredChangelogs::of(earlier).to_metadata("")
 }

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionListElem};
+use topology_codec::offset_metadata::RetiredChangelogs;
 
 use crate::client::producer::AckTracker;
 use crate::engine::transactions::ProcessedOffset;
@@ -40,5 +41,10 @@ impl GroupOffset {
         let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
         let metadata = element.metadata().to_owned();
         Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata }
+    }
+
+    /// Whether a stateful processor has committed it together with its state.
+    pub(crate) fn has_checkpoint(&self) -> bool {
+        self.offset.is_some() && !self.metadata.is_empty() && !RetiredChangelogs::is_only_part(&self.metadata)
     }
 }

@@ -108,8 +108,7 @@ impl Recovery {
         let (known, unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
         // A topic without offsets is new in the flow if the group is otherwise intact. Offsets that a tool has set do not prove that.
         let is_intact = offsets.iter().any(|offset| {
-            offset.offset.is_some()
-                && (!offset.metadata.is_empty() || !checkpoints.iter().all(|one| one.inputs.is_empty()))
+            offset.offset.is_some() && (offset.has_checkpoint() || !checkpoints.iter().all(|one| one.inputs.is_empty()))
         });
         let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
         Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
@@ -117,9 +116,17 @@ impl Recovery {
 
     /// Checks that no flow without one of these changelogs has committed any of the offsets.
     pub(super) fn check_retired(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> Result<(), ServiceError> {
-        let Layout { changelogs, repair, .. } = &self.layout;
-        let outdated = |offset: &GroupOffset| changelogs.iter().find_map(|name| ids.outdated(name, &offset.metadata));
-        offsets.iter().find_map(outdated).map_or(Ok(()), |reason| Err(repair.outdated_state(&reason)))
+        self.outdated_among(ids, offsets).map_or(Ok(()), |reason| Err(self.layout.repair.outdated_state(&reason)))
+    }
+
+    /// Why the state cannot continue from these offsets, if a changelog is retired.
+    pub(crate) fn outdated(&self, offsets: &[GroupOffset]) -> KafkaResult<Option<String>> {
+        Ok(self.outdated_among(&self.changelog_ids()?, offsets))
+    }
+
+    fn outdated_among(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> Option<String> {
+        let changelogs = &self.layout.changelogs;
+        offsets.iter().find_map(|offset| changelogs.iter().find_map(|name| ids.outdated(name, &offset.metadata)))
     }
 
     /// Whether a checkpoint shows that the offsets of a topic are in the changelogs, for every partition that was read.
@@ -146,7 +153,7 @@ impl Recovery {
     /// What the checkpoints have for the offsets that the processor has not committed itself.
     fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
         let place = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
-        let is_foreign = |index: &usize| offsets[*index].offset.is_none() || offsets[*index].metadata.is_empty();
+        let is_foreign = |index: &usize| !offsets[*index].has_checkpoint();
         let foreign: Vec<usize> = (0..offsets.len()).filter(is_foreign).collect();
         let ends = self.probe.offsets(&foreign.iter().copied().map(place).collect::<Vec<_>>(), Offset::End)?;
         let wanted: Vec<(usize, i64)> = foreign.into_iter().zip(ends).filter(|(_, end)| *end > 0).collect();
