@@ -21,7 +21,7 @@ use crate::image::ImagePattern;
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, Value};
 use crate::shell::quoted;
-use crate::upgrade::Inventory;
+use crate::upgrade::{Inventory, outboxes};
 use crate::{Credentials, Deployment, Error, Exported, File, Upgrade, login, name, registration, text};
 
 /// The name of the exported file.
@@ -127,6 +127,7 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
     let header = format!("{HEADER}{}", if console.is_some() { CONSOLE_NOTE } else { "" });
     let mut file = File::new(FILE, Document::new(document).note("", header).to_string());
     file.text.extend(inventory.as_ref().map(Inventory::comment));
+    file.text += &outboxes::comment(topology);
     Ok(Exported { files: vec![file], skipped: Vec::new(), warnings })
 }
 

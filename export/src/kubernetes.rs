@@ -115,8 +115,9 @@ pub fn export_over(
     warnings.extend(previous.warnings.iter().cloned());
     warnings.extend(system.upgrade_warnings(&previous, &rendered, upgrade)?);
     let mut files: Vec<File> = rendered.into_iter().map(|(name, content)| content.into_file(name)).collect();
-    if let Some((file, inventory)) = files.iter_mut().min_by_key(|file| file.name != SERVICES).zip(system.inventory()) {
-        file.text += &inventory.comment();
+    if let Some(file) = files.iter_mut().min_by_key(|file| file.name != SERVICES) {
+        file.text.extend(system.inventory().map(|inventory| inventory.comment()));
+        file.text += &crate::upgrade::outboxes::comment(topology);
     }
     if upgrade.output.is_some() && !files.is_empty() {
         files.push(kustomization::file(environment, &files));

@@ -14,7 +14,7 @@ use topology::ir::{Command, Environment, Port, Service};
 
 use crate::login::{self, Client};
 use crate::service::{self, SecretScope, Variable};
-use crate::upgrade::Inventory;
+use crate::upgrade::{Inventory, outboxes};
 use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, console, text};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
@@ -52,6 +52,7 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
     let system = System { topology, environment, credentials, programs, given };
     let mut files = vec![system.target(&Inventory::of(topology, environment, deployment.resources))];
+    files[0].text += &outboxes::comment(topology);
     let listeners = listeners(topology, console);
     let mut free = (FIRST_PORT..=u16::MAX).filter(|port| !listeners.contains_key(port));
     let crates = service_crates(topology);

@@ -4,9 +4,11 @@
 //! stopped, replaced or moved besides. No step deletes data that cannot be restored from Kafka.
 //!
 //! * `inventory`: the record of the topics in an export that does not create them.
+//! * `outboxes`: the same for `outbox: postgres`.
 //! * `topics`: the changes of topics that only `topology` commands can make.
 
 mod inventory;
+pub(crate) mod outboxes;
 mod topics;
 
 use topology::Topology;

@@ -12,7 +12,7 @@ use topology::yaml;
 use super::{FILE, KAFKA, OUTSIDE, REGISTRY};
 use crate::service::{self, STATE};
 use crate::text::is_variable_name;
-use crate::upgrade::{Inventory, Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
+use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
 use crate::{Deployment, Upgrade};
 
 /// The image that copies a volume.
@@ -69,7 +69,8 @@ pub(super) fn warnings(
             brokers[0], old.name
         ));
     }
-    let mut steps = before(deployment, [old, new], &topics, inventory);
+    let mut steps = outboxes::drain(deployment.topology, upgrade.previous);
+    steps.append(before(deployment, [old, new], &topics, inventory));
     let caches = old.services().filter(|name| old.has_cache(name) && !(old.name == new.name && new.has_volume(name)));
     let caches: Vec<String> = caches.map(|name| format!("docker volume rm --force {}_{name}", old.name)).collect();
     if !steps.is_empty() || !caches.is_empty() {

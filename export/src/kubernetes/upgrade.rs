@@ -19,7 +19,7 @@ use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
 use super::kustomization::{self, is_kustomization};
 use super::{Content, Namespace, System};
 use crate::resources::Resources;
-use crate::upgrade::{Inventory, Steps, TopicChanges, listed, rename_warning, unreadable, unrecognised};
+use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
 use crate::{Deployment, Error, Upgrade, login, name};
 
 /// The resources of the previous export.
@@ -129,7 +129,8 @@ impl System<'_> {
         }
         warnings.extend(comparison.controller_warning());
         let (before, after) = (comparison.before(&topics)?, comparison.after()?);
-        let mut steps = comparison.preparation(&topics, !before.is_empty());
+        let mut steps = outboxes::drain(self.topology, upgrade.previous);
+        steps.append(comparison.preparation(&topics, !before.is_empty()));
         if steps.is_empty() && before.is_empty() && after.is_empty() {
             return Ok(warnings);
         }

@@ -9,7 +9,7 @@ use topology::ir::{Namespace, Service};
 use super::{BROKERS, REGISTRY, System, UNITS, suffix};
 use crate::resources::Resources;
 use crate::shell::quoted;
-use crate::upgrade::{Inventory, Steps, TopicChanges, rename_warning, unrecognised};
+use crate::upgrade::{Inventory, Steps, TopicChanges, outboxes, rename_warning, unrecognised};
 use crate::{File, Upgrade, service};
 
 /// Where systemd keeps the state directory of a dynamic user.
@@ -28,6 +28,7 @@ impl System<'_> {
         let stop =
             |services: &[&Service]| Vec::from_iter(systemctl("stop", remaining(running, &new, services).into_iter()));
         let mut warnings = topics.warnings(resources, &stop);
+        let mut steps = outboxes::drain(self.topology, upgrade.previous);
         if previous.is_none() {
             warnings.extend(unrecognised(upgrade));
             warnings.extend(self.topology.deployed_services().filter_map(|service| {
@@ -40,8 +41,7 @@ impl System<'_> {
                     )
                 })
             }));
-        } else if old != new || topics.differ_from(&self.inventory(files)) {
-            let mut steps = Steps::default();
+        } else if old != new || topics.differ_from(&self.inventory(files)) || !steps.is_empty() {
             provide(&old, &new, &mut steps);
             steps.change_prefix(prefix(&old), prefix(&new));
             topics.apply(&mut steps);

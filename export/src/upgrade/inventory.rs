@@ -11,7 +11,7 @@ use crate::resources::{Resources, SubjectSpec, TopicSpec};
 use crate::{File, name};
 
 /// The start of each line, with the version of the format. Lines of another version are ignored.
-const MARKER: &str = "# inventory.v1 ";
+pub(super) const MARKER: &str = "# inventory.v1 ";
 
 /// What an export says about the cluster and the registry.
 #[derive(Debug, Default)]

@@ -197,6 +197,18 @@ fn a_removed_outbox_is_drained_although_its_service_remains() {
 }
 
 #[test]
+fn a_removed_postgres_outbox_is_drained() {
+    for format in FORMATS {
+        let folder = project::manifest(&EXTERNAL.replace("outbox: sqlite", "outbox: postgres"));
+        let report = || reported(folder.path(), &["export", format, "-o", "deploy"]);
+        report();
+        assert_eq!(report(), "", "{format}");
+        edit(folder.path(), &[(", outbox: postgres", "")]);
+        assert_in_order(&report(), &["PostgreSQL outbox of `web`", "topology_outbox_seconds is 0"]);
+    }
+}
+
+#[test]
 fn a_processor_whose_volume_grows_too_stops_before_its_state_moves() {
     let larger = ("  counts:\n", "  counts:\n    kubernetes: { volume: { size: 50Gi } }\n");
     let report = report_after("kubernetes", &[("partitions: 4", "partitions: 8"), larger]);
