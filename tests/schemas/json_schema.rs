@@ -1,9 +1,9 @@
 //! JSON Schema beside a real registry: what reads what; and beside Python's library: what is a schema.
 
-#[path = "../../schema/src/json_schema/compatibility/tests/generate.rs"]
+#[path = "../../crates/schema/src/json_schema/compatibility/tests/generate.rs"]
 mod generate;
 mod peer;
-#[path = "../../schema/src/json_schema/compatibility/tests/rows.rs"]
+#[path = "../../crates/schema/src/json_schema/compatibility/tests/rows.rs"]
 mod rows;
 
 use std::collections::BTreeSet;

@@ -251,7 +251,7 @@ fn console_prints_no_secret(shell: &mut Shell, environment: &str, registry: &str
     poll::until("the console has asked the registry", 60, || {
         request(&address, "GET /schemas", "").ok().filter(|page| page.contains(registry)).ok_or_else(|| console.said())
     });
-    assert_routes_clean(&address, interfaces::routes("console").into_iter().chain(QUERIES.map(str::to_owned)));
+    assert_routes_clean(&address, interfaces::routes("crates/console").into_iter().chain(QUERIES.map(str::to_owned)));
     assert_clean("the console's log", &console.kill());
 }
 

@@ -41,7 +41,7 @@ fn parse(text: &str) -> Result<Document, String> {
 
 /// What `protoc` makes of texts that are files of one name.
 fn protoc(texts: &[String]) -> Vec<Value> {
-    let known = repository().join("schema/src/protobuf/known");
+    let known = repository().join("crates/schema/src/protobuf/known");
     let requests: Vec<Value> = texts.iter().map(|text| json!({"proto": text, "known": known})).collect();
     oracle::python("validity.py", &requests)
 }

@@ -1,0 +1,85 @@
+//! The files of a package, as they lie below `/usr`.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::shell;
+
+/// A file of a package.
+pub(super) struct File {
+    /// Its place below `/usr`.
+    pub(super) path: String,
+    pub(super) is_program: bool,
+    pub(super) bytes: Vec<u8>,
+}
+
+impl File {
+    fn text(path: String, bytes: Vec<u8>) -> Self {
+        Self { path, is_program: false, bytes }
+    }
+}
+
+/// The path of the binary in the tree.
+pub(super) const PROGRAM: &str = "bin/topology";
+
+/// Where each shell looks for completions.
+const COMPLETIONS: [(&str, &str); 3] = [
+    ("bash", "share/bash-completion/completions/topology"),
+    ("zsh", "share/zsh/vendor-completions/_topology"),
+    ("fish", "share/fish/vendor_completions.d/topology.fish"),
+];
+
+/// Everything that is installed: the binary, and what it says of itself.
+pub(super) fn tree(binary: &Path) -> Result<Vec<File>, String> {
+    let program = read(binary)?;
+    let mut files = vec![File { path: PROGRAM.to_owned(), is_program: true, bytes: program }];
+    for (shell, path) in COMPLETIONS {
+        let script = shell::output(Command::new(binary).args(["completions", shell]))?;
+        files.push(File::text(path.to_owned(), script.into_bytes()));
+    }
+    files.extend(manual(binary)?);
+    for name in ["LICENSE-MIT", "LICENSE-APACHE"] {
+        files.push(File::text(format!("share/doc/topology/{name}"), read(&shell::root().join(name))?));
+    }
+    let uplot = read(&shell::root().join("crates/console/src/assets/uplot/LICENSE"))?;
+    files.push(File::text("share/doc/topology/LICENSE-uPlot".to_owned(), uplot));
+    files.push(File::text("share/doc/topology/copyright".to_owned(), COPYRIGHT.into()));
+    files.sort_by(|one, other| one.path.cmp(&other.path));
+    Ok(files)
+}
+
+/// What Debian wants to know of licences, in its own format.
+const COPYRIGHT: &str = "\
+Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
+Upstream-Name: topology
+
+Files: *
+Copyright: 2026 The topology contributors
+License: MIT or Apache-2.0
+ The texts are in LICENSE-MIT and LICENSE-APACHE beside this file.
+
+Files: crates/console/src/assets/uplot/*
+Copyright: 2022 Leon Sorokin
+License: MIT
+ The text is in LICENSE-uPlot beside this file.
+";
+
+/// A page for every command, written by the binary itself.
+fn manual(binary: &Path) -> Result<Vec<File>, String> {
+    let folder = shell::target().join("package/man");
+    drop(fs::remove_dir_all(&folder));
+    shell::output(Command::new(binary).arg("man").arg(&folder))?;
+    let failed = |error: std::io::Error| format!("`{}` cannot be read: {error}", folder.display());
+    let mut pages = Vec::new();
+    for entry in fs::read_dir(&folder).map_err(failed)? {
+        let entry = entry.map_err(failed)?;
+        let path = format!("share/man/man1/{}", entry.file_name().to_string_lossy());
+        pages.push(File::text(path, read(&entry.path())?));
+    }
+    Ok(pages)
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, String> {
+    fs::read(path).map_err(|error| format!("`{}` cannot be read: {error}", path.display()))
+}

@@ -1,0 +1,85 @@
+//! Running other programs, echoed and timed.
+
+use std::ffi::OsStr;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Instant;
+
+/// The folder of the workspace.
+pub(crate) fn root() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("xtask is in `crates/`").to_owned()
+}
+
+/// Cargo's target directory for this workspace.
+pub(crate) fn target() -> PathBuf {
+    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+/// This program. `current_exe` would name a deleted file after a build has replaced it.
+pub(crate) fn this_program() -> PathBuf {
+    target().join("debug/xtask")
+}
+
+/// The `cargo` that runs this program.
+pub(crate) fn cargo() -> Command {
+    command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+/// A program in the workspace, without the variables with which `cargo run` describes this package. The build script of `ring`
+/// watches those, so a cargo that inherits them rebuilds what the developer's own has built.
+pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            command.env_remove(name);
+        }
+    }
+    command.current_dir(root());
+    command
+}
+
+/// Runs a step to its end; its name and time go to stderr.
+pub(crate) fn step(name: &str, command: &mut Command) -> Result<(), String> {
+    timed(name, command.stdout(Stdio::inherit())).map(drop)
+}
+
+/// The same, and returns what it prints on stdout.
+pub(crate) fn step_with_output(name: &str, command: &mut Command) -> Result<String, String> {
+    timed(name, command.stdout(Stdio::piped()))
+}
+
+fn timed(name: &str, command: &mut Command) -> Result<String, String> {
+    eprintln!("\n== {name}");
+    let began = Instant::now();
+    let output = command.spawn().and_then(Child::wait_with_output);
+    let output = output.map_err(|error| format!("{name}: {command:?} did not start: {error}"))?;
+    eprintln!("== {name}: {:.1} s", began.elapsed().as_secs_f64());
+    if !output.status.success() {
+        return Err(format!("{name}: {command:?} ended with {}", output.status));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Reads a text file.
+pub(crate) fn read(path: &Path) -> Result<String, String> {
+    fs::read_to_string(path).map_err(|error| format!("`{}` cannot be read: {error}", path.display()))
+}
+
+/// Writes a text file and creates its directory, unless the file already has this text.
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), String> {
+    if read(path).is_ok_and(|old| old == text) {
+        return Ok(());
+    }
+    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
+    written.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))
+}
+
+/// What a command prints on stdout.
+pub(crate) fn output(command: &mut Command) -> Result<String, String> {
+    let output = command.output().map_err(|error| format!("{command:?} did not start: {error}"))?;
+    if !output.status.success() {
+        return Err(format!("{command:?}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr)));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}

@@ -1,0 +1,74 @@
+//! Builds test binaries, and lists their tests.
+//!
+//! Cargo resolves features from the packages that a command selects. Every build here selects the package
+//! [`features::PACKAGE`], which enables those of the whole workspace, so all builds share their artifacts.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::{features, shell, workspace};
+
+/// The cargo arguments that select every package with tests.
+pub(super) const WORKSPACE: [&str; 1] = ["--workspace"];
+
+/// A test binary.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Suite {
+    /// `runtime` for the unit tests of that directory, `tests/live` for an integration test target.
+    pub(super) name: String,
+    /// The directory of its package, relative to the workspace.
+    pub(super) directory: String,
+    pub(super) executable: PathBuf,
+    /// In the order in which its harness runs them.
+    pub(super) tests: Vec<String>,
+    pub(super) ignored: Vec<String>,
+}
+
+impl Suite {
+    /// Builds every suite, and the programs that tests run. Clippy checks the benchmarks, which no test runs.
+    pub(super) fn build_all() -> Result<Vec<Self>, String> {
+        Self::build(&[&["build", "--tests", "--bin", "topology", "--bin", "shared-kafka"], &WORKSPACE[..]].concat())
+    }
+
+    /// Runs a cargo command that builds, and returns the test binaries among its artifacts.
+    pub(super) fn build(command: &[&str]) -> Result<Vec<Self>, String> {
+        let mut cargo = shell::cargo();
+        cargo.args(command).arg("--message-format=json-render-diagnostics");
+        if !command.contains(&"--workspace") {
+            cargo.args(["--package", features::PACKAGE]);
+        }
+        let messages = shell::step_with_output("build", &mut cargo)?;
+        let mut suites: Vec<Self> = messages.lines().filter_map(Self::of_message).collect();
+        suites.sort_by(|one, other| one.name.cmp(&other.name));
+        for suite in &mut suites {
+            (suite.tests, suite.ignored) = (suite.list(&[])?, suite.list(&["--ignored"])?);
+        }
+        Ok(suites)
+    }
+
+    pub(super) fn has_unit_tests(&self) -> bool {
+        self.name == workspace::short_name(&self.directory)
+    }
+
+    fn list(&self, arguments: &[&str]) -> Result<Vec<String>, String> {
+        let list = shell::output(shell::command(&self.executable).arg("--list").args(arguments))?;
+        Ok(list.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+    }
+
+    fn of_message(line: &str) -> Option<Self> {
+        let message = serde_json::from_str::<Value>(line).ok()?;
+        let (target, is_integration) = (&message["target"], message["target"]["kind"][0] == "test");
+        let directory = Path::new(message["manifest_path"].as_str()?).parent()?;
+        let directory = directory.strip_prefix(shell::root()).unwrap_or(directory).to_string_lossy().into_owned();
+        let package = workspace::short_name(&directory);
+        let name = if is_integration { format!("{package}/{}", target["name"].as_str()?) } else { package.to_owned() };
+        let suite = Self { name, directory, executable: message["executable"].as_str()?.into(), ..Self::default() };
+        (is_integration || message["profile"]["test"] == true).then_some(suite)
+    }
+
+    #[cfg(test)]
+    pub(super) fn of(name: &str, tests: &[&str]) -> Self {
+        Self { name: name.to_owned(), tests: tests.iter().map(ToString::to_string).collect(), ..Self::default() }
+    }
+}
