@@ -64,10 +64,10 @@ pub(crate) fn python(place: &Place) {
 
 pub(crate) fn node(place: &Place) {
     let folder = std::env::var("TOPOLOGY_TEST_NODE").expect(
-        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test interop` sets it",
+        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test interop` sets it",
     );
     let mut node = Command::new("node");
-    node.arg(binary::repository().join("tests/node/registry.cjs"));
+    node.arg(binary::repository().join("tests/peers/node/registry.cjs"));
     node.env("NODE_PATH", PathBuf::from(folder).join("node_modules"));
     if let Some(guard) = &place.guard {
         node.env("NODE_EXTRA_CA_CERTS", &guard.authority);
@@ -79,7 +79,7 @@ fn said_by_python(place: &Place, claims: &str) -> String {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
         .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test interop` sets it");
     let mut python = Command::new(python);
-    python.arg(binary::repository().join("tests/python/registry")).arg(claims);
+    python.arg(binary::repository().join("tests/peers/python/registry")).arg(claims);
     if let Some(guard) = &place.guard {
         python.env("CA_FILE", &guard.authority);
     }

@@ -24,7 +24,7 @@ mod limits;
 mod ownership;
 mod permissions;
 mod plans;
-#[path = "../differential/raw.rs"]
+#[path = "../broker/differential/raw.rs"]
 mod raw;
 mod runs;
 mod secured;

@@ -7,20 +7,20 @@ use serde_json::Value;
 use topology_tests::binary::repository;
 use topology_tests::jars;
 
-/// The answers of a program in `tests/java`, in the order of the requests.
+/// The answers of a program in `tests/peers/java`, in the order of the requests.
 pub(crate) fn java(program: &str, requests: &[Value]) -> Vec<Value> {
     let mut command = Command::new("java");
     command.args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::folder().join("*"));
-    command.arg(repository().join("tests/java").join(program));
+    command.arg(repository().join("tests/peers/java").join(program));
     ask(command, requests)
 }
 
-/// The answers of a program in `tests/python`, in the order of the requests.
+/// The answers of a program in `tests/peers/python`, in the order of the requests.
 pub(crate) fn python(program: &str, requests: &[Value]) -> Vec<Value> {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
         .expect("TOPOLOGY_TEST_PYTHON names a Python with grpcio-tools; `cargo xtask test interop` sets it");
     let mut command = Command::new(python);
-    command.arg(repository().join("tests/python").join(program));
+    command.arg(repository().join("tests/peers/python").join(program));
     ask(command, requests)
 }
 

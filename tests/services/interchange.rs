@@ -10,7 +10,7 @@ use crate::admin::{self, Servers};
 fn java(words: &[&str]) -> Command {
     let mut command = Command::new("java");
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::folder().join("*"));
-    command.arg(repository().join("tests/java/Interchange.java")).args(words).stdout(Stdio::null());
+    command.arg(repository().join("tests/peers/java/Interchange.java")).args(words).stdout(Stdio::null());
     command
 }
 

@@ -15,7 +15,7 @@ use crate::poll;
 /// The program; Debian has it in the package of the same name.
 const PROGRAM: &str = "chromium";
 
-/// The variable that says where the packages of `tests/node` are.
+/// The variable that says where the packages of `tests/peers/node` are.
 const PACKAGES: &str = "TOPOLOGY_TEST_NODE";
 
 /// Gives Chromium its pipes where it looks for them: as the files 3 and 4.
@@ -39,14 +39,14 @@ pub struct Browser {
     _profile: TempDir,
 }
 
-/// A file of the packages of `tests/node`, as a program for [`Browser::evaluate`].
+/// A file of the packages of `tests/peers/node`, as a program for [`Browser::evaluate`].
 ///
 /// # Panics
 ///
 /// If they are not installed.
 pub fn package(file: &str) -> String {
     let packages = std::env::var(PACKAGES).expect(
-        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test interop` sets it",
+        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test interop` sets it",
     );
     let file = std::path::Path::new(&packages).join("node_modules").join(file);
     std::fs::read_to_string(file).expect("the package is installed") + "\n; 0"

@@ -10,23 +10,23 @@ use crate::file_lock;
 /// The lock for all downloads: two Maven processes must not write to one local repository or output directory.
 pub(crate) const MAVEN_LOCK: &str = "maven";
 
-/// The folder with what `tests/java/pom.xml` names, fetched once and again when that file changes.
+/// The folder with what `tests/peers/java/pom.xml` names, fetched once and again when that file changes.
 ///
 /// # Panics
 ///
 /// If Maven cannot fetch them.
 pub fn folder() -> PathBuf {
     static JARS: OnceLock<PathBuf> = OnceLock::new();
-    JARS.get_or_init(|| fetch("tests/java/pom.xml", "java-libraries")).clone()
+    JARS.get_or_init(|| fetch("tests/peers/java/pom.xml", "java-libraries")).clone()
 }
 
-/// The same of `tests/java/strimzi/pom.xml`, whose libraries are of other versions.
+/// The same of `tests/peers/java/strimzi/pom.xml`, whose libraries are of other versions.
 ///
 /// # Panics
 ///
 /// If Maven cannot fetch them.
 pub fn strimzi() -> PathBuf {
-    fetch("tests/java/strimzi/pom.xml", "strimzi-libraries")
+    fetch("tests/peers/java/strimzi/pom.xml", "strimzi-libraries")
 }
 
 /// Fetches what a `pom.xml` of the repository names into a folder of the target directory, unless it is there.

@@ -14,7 +14,7 @@ pub(crate) fn tokens_outlast_an_outage() {
     authority.issue(&project, "deployer", 2100);
     let ports @ [provider, gateway, registry] = ports::free();
     let mut node = Command::new("node");
-    node.arg(binary::repository().join("tests/node/identity.mjs")).arg(project.0.path());
+    node.arg(binary::repository().join("tests/peers/node/identity.mjs")).arg(project.0.path());
     let _provider = Server::start(node.args(ports.map(|port| port.to_string())).env("SECRET", SECRET));
     let issuer = format!("http://127.0.0.1:{provider}");
     let control = |path: &str| poll::until("the provider responds", 60, || get(&format!("{issuer}/{path}")));

@@ -108,7 +108,7 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
     let _service = Service::start("reader", &tap.address, &[&AWS[..], &variables].concat());
     let mut python = Command::new(std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it"));
     python
-        .arg(binary::repository().join("tests/python/msk_token.py"))
+        .arg(binary::repository().join("tests/peers/python/msk_token.py"))
         .arg("eu-west-1")
         .args(of_commands)
         .arg(tap.last());

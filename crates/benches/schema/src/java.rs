@@ -8,12 +8,12 @@ use topology_tests::jars;
 
 use crate::timing::Timing;
 
-/// The figures of `tests/java/AvroSpeed.java` by their names. The versions are given oldest first.
+/// The figures of `tests/peers/java/AvroSpeed.java` by their names. The versions are given oldest first.
 pub(crate) fn figures(versions: &[String]) -> Vec<(String, Timing)> {
     let mut process = Command::new("java")
         .args(["-Xmx512m", "-XX:+UseSerialGC", "-cp"])
         .arg(jars::folder().join("*"))
-        .arg(repository().join("tests/java/AvroSpeed.java"))
+        .arg(repository().join("tests/peers/java/AvroSpeed.java"))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

@@ -82,7 +82,7 @@ fn pip() -> Command {
 }
 
 fn python() -> Result<(), String> {
-    let (home, requirements) = (home("python"), "tests/python/requirements.txt");
+    let (home, requirements) = (home("python"), "tests/peers/python/requirements.txt");
     unless_installed(&home, requirements, || {
         shell::step("python venv", shell::command("python3").args(["-m", "venv"]).arg(&home))?;
         shell::step("python packages", pip().args(["--requirement", requirements]))
@@ -91,9 +91,9 @@ fn python() -> Result<(), String> {
 
 fn node() -> Result<(), String> {
     let home = home("node");
-    unless_installed(&home, "tests/node/package-lock.json", || {
+    unless_installed(&home, "tests/peers/node/package-lock.json", || {
         for name in ["package.json", "package-lock.json"] {
-            shell::write(&home.join(name), &shell::read(&shell::root().join("tests/node").join(name))?)?;
+            shell::write(&home.join(name), &shell::read(&shell::root().join("tests/peers/node").join(name))?)?;
         }
         let install = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel", "error"];
         shell::step("node packages", shell::command("npm").args(install).current_dir(&home))

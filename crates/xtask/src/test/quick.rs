@@ -14,7 +14,7 @@ const BUDGET: Duration = Duration::from_mins(1);
 /// The integration suites with snapshots: the crate that each one tests, its name, and the prefixes of these tests.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
     ("codegen", "codegen/it", &[""]),
-    ("cli", "tests/it", &["cost::", "formats::", "generate::", "lint::", "progress::", "schema::", "state::"]),
+    ("cli", "tests/cli", &["cost::", "formats::", "generate::", "lint::", "progress::", "schema::", "state::"]),
 ];
 
 /// Runs the unit and snapshot tests of one crate, named by its directory or its package, or of all.

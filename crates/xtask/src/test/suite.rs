@@ -15,7 +15,7 @@ pub(super) const WORKSPACE: [&str; 1] = ["--workspace"];
 /// A test binary.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Suite {
-    /// `runtime` for the unit tests of that directory, `tests/live` for an integration test target.
+    /// `runtime` for the unit tests of that directory, `tests/end_to_end` for an integration test target.
     pub(super) name: String,
     /// The directory of its package, relative to the workspace.
     pub(super) directory: String,

@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     fn suites() -> [Suite; 1] {
-        [Suite::of("tests/it", &["lint::a", "lint::on_kafka", "plan::on_kafka"])]
+        [Suite::of("tests/cli", &["lint::a", "lint::on_kafka", "plan::on_kafka"])]
     }
 
     #[test]
@@ -187,19 +187,19 @@ mod tests {
     fn a_test_in_two_tiers_or_in_none_is_refused() {
         let mut suites = suites();
         suites[0].ignored.push("lint::a".to_owned());
-        let rules = Rules::parse("tests/it *_kafka interop\ntests/it plan::* soak").unwrap();
-        let expected = "`tests/it lint::a` is ignored, so no tier runs it; give it a tier in tests/tiers.txt instead\n\
-                        tests/tiers.txt puts `tests/it plan::on_kafka` in interop and soak";
+        let rules = Rules::parse("tests/cli *_kafka interop\ntests/it plan::* soak").unwrap();
+        let expected = "`tests/cli lint::a` is ignored, so no tier runs it; give it a tier in tests/tiers.txt instead\n\
+                        tests/tiers.txt puts `tests/cli plan::on_kafka` in interop and soak";
         assert_eq!(rules.assign(&suites).unwrap_err(), expected);
     }
 
     #[test]
     fn a_pattern_without_a_test_and_an_unknown_option_are_refused() {
         let unused = Rules::parse("\ntests/it lint::a|lint::b soak").unwrap().check_patterns(&suites());
-        assert_eq!(unused.unwrap_err(), "tests/tiers.txt:2: `tests/it` has no test `lint::b`");
-        assert!(Rules::parse("tests/it * nightly").unwrap_err().contains(":1: there is no option `nightly`"));
+        assert_eq!(unused.unwrap_err(), "tests/tiers.txt:2: `tests/cli` has no test `lint::b`");
+        assert!(Rules::parse("tests/cli * nightly").unwrap_err().contains(":1: there is no option `nightly`"));
         let misspelt = Rules::parse("# The locks:\n#   cargo  builds\n\ntests/it * lock=crago");
         assert!(misspelt.unwrap_err().contains(":4: there is no option `lock=crago`"));
-        assert!(Rules::parse("tests/it soak").unwrap_err().contains("SUITE PATTERN OPTION"));
+        assert!(Rules::parse("tests/cli soak").unwrap_err().contains("SUITE PATTERN OPTION"));
     }
 }

@@ -55,7 +55,7 @@ impl Feed {
     pub(super) fn start(cluster: &dyn Servers) -> Self {
         let mut java = Command::new("java");
         java.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::folder().join("*"));
-        java.arg(repository().join("tests/java/LingeringProducers.java")).arg(cluster.servers()).args(LINGER_MS);
+        java.arg(repository().join("tests/peers/java/LingeringProducers.java")).arg(cluster.servers()).args(LINGER_MS);
         let mut java = java.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a JDK is needed");
         let producers = Producers {
             librdkafka: LINGER_MS.map(|linger| producer_with(cluster, ("linger.ms", linger))),

@@ -1,0 +1,232 @@
+//! What `topology export` writes for those who run a system elsewhere.
+
+mod api_server;
+mod console;
+mod deployments;
+mod environments;
+mod hostile;
+mod images;
+mod logins;
+mod settings;
+mod upgrades;
+mod workloads;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use topology_tests::binary::{repository, run};
+use topology_tests::jars;
+use topology_tests::project::manifest;
+
+use super::stable;
+
+/// A secured cluster of Strimzi's, names that Kubernetes does not take, secrets, and texts that could end one too early.
+const SECURED: &str = r#"
+topology: shop
+version: 1
+environments:
+  prod:
+    cluster:
+      provider: external
+      bootstrap_servers: "shop-kafka-bootstrap:9093"
+      security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USERNAME}", password: "${KAFKA_PASSWORD}" }
+    settings: { billing: { api_key: "${API_KEY}", greeting: "it's \"$5\": 10 %" } }
+  elsewhere:
+    cluster:
+      provider: external
+      bootstrap_servers: "b1.example.com:9093"
+      security: { protocol: sasl_ssl, mechanism: plain, username: me, password: hunter2, ca_file: /etc/kafka.pem }
+    settings: { billing: { api_key: hunter2 } }
+topics:
+  Order_Events: { key: string, value: string, partitions: 6, retention: 7d }
+  invoices: { key: string, value: long, partitions: 1 }
+producers:
+  checkout: { topics: [Order_Events], instances: 2 }
+consumers:
+  billing:
+    doc: 'Sends "invoices": 1 for each order # not for $0.'
+    topics: [Order_Events]
+    produces: [invoices]
+    settings: { api_key: { type: secret }, greeting: hello }
+processors:
+  counts:
+    flow:
+      orders: { source: Order_Events }
+      count: { from: orders, aggregate: count(), into: long }
+      out: { from: count, sink: invoices }
+access:
+  grants: [{ principal: "User:analytics", read: [invoices] }]
+"#;
+
+/// The environments of [`fixture`].
+const LOGINS: [&str; 5] = ["strimzi-tls", "strimzi-token", "oidc", "command", "msk"];
+
+/// A project with ports, resources and every kind of login.
+fn fixture() -> PathBuf {
+    repository().join("tests/fixtures/exports").canonicalize().expect("the repository has it")
+}
+
+fn kubernetes(folder: &Path, words: &[&str]) -> Vec<serde_json::Value> {
+    let all = exported(folder, &[&["kubernetes"], words].concat());
+    all.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+}
+
+fn exported(folder: &Path, words: &[&str]) -> String {
+    run(folder, &[&["export"], words].concat()).expect_code(0).stdout
+}
+
+#[test]
+fn a_system_is_written_for_each_place_that_it_can_run_in() {
+    let folder = manifest(SECURED);
+    insta::assert_snapshot!("export_kubernetes", exported(folder.path(), &["kubernetes", "--namespace", "shop"]));
+    insta::assert_snapshot!("export_systemd", exported(folder.path(), &["systemd"]));
+    insta::assert_snapshot!("export_dockerfile", exported(folder.path(), &["dockerfile"]));
+    let local = manifest(&SECURED.replace("elsewhere:", "elsewhere: { cluster: { provider: embedded } }\n  other:"));
+    insta::assert_snapshot!("export_compose", exported(local.path(), &["compose", "--env", "elsewhere"]));
+}
+
+#[test]
+fn no_secret_is_written() {
+    let folder = manifest(SECURED);
+    for format in ["kubernetes", "compose", "systemd", "asyncapi", "dockerfile"] {
+        let text = exported(folder.path(), &[format, "--env", "elsewhere"]);
+        assert!(!text.contains("hunter2"), "{format}:\n{text}");
+    }
+}
+
+#[test]
+fn what_cannot_be_exported_is_told() {
+    let strimzi = |old: &str, new: &str| {
+        let folder = manifest(&SECURED.replace(old, new));
+        stable(folder.path(), &run(folder.path(), &["export", "kubernetes"]))
+    };
+    let folder = manifest(SECURED);
+    let told = [
+        strimzi("mechanism: scram-sha-512", "mechanism: plain"),
+        strimzi("User:analytics", "User:Analytics_EU"),
+        stable(folder.path(), &run(folder.path(), &["export", "kubernetes", "--image", "shop:1"])),
+        stable(folder.path(), &run(folder.path(), &["export", "compose", "--env", "nowhere"])),
+    ];
+    insta::assert_snapshot!("export_refused", told.join("\n"));
+    let nothing = manifest("topology: empty\nversion: 1\n");
+    for format in ["kubernetes", "compose", "systemd", "asyncapi", "dockerfile"] {
+        run(nothing.path(), &["export", format]).expect_code(0);
+    }
+}
+
+#[test]
+fn what_strimzi_cannot_say_of_access_is_told() {
+    let told = |text: &str| run(manifest(text).path(), &["export", "kubernetes"]).expect_code(0).stderr;
+    let login =
+        r#"protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USERNAME}", password: "${KAFKA_PASSWORD}""#;
+    let said = told(&SECURED.replace(login, "protocol: ssl"));
+    assert!(said.contains("skipped: all of `access`"), "{said}");
+    let said = told(&format!("{SECURED}{QUOTAS}"));
+    assert!(said.contains("skipped: the quota of client id batch") && !said.contains("user analytics"), "{said}");
+}
+
+const QUOTAS: &str = "  quotas:
+    - { user: analytics, consumer_byte_rate: 1MiB, request_percentage: 50, controller_mutation_rate: 2.5 }
+    - { client_id: batch, producer_byte_rate: 1MiB }
+";
+
+/// What a program that ends well has printed, and what it has complained about.
+fn printed(command: &mut Command) -> (String, String) {
+    let output = command.output().expect("the program is there");
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    assert!(output.status.success(), "{command:?}: {stdout}{stderr}");
+    (stdout, stderr)
+}
+
+fn node_modules() -> PathBuf {
+    let packages = std::env::var("TOPOLOGY_TEST_NODE").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_NODE");
+    Path::new(&packages).join("node_modules")
+}
+
+/// `cargo xtask test interop` fetches the schemas of Kubernetes, Compose and KEDA.
+#[test]
+fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
+    let python = std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_PYTHON");
+    let (secured, written) = (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("it can be made"));
+    let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
+    let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
+    let logins = fixture();
+    for (folder, environment) in systems.into_iter().chain([(&*logins, "strimzi-tls")]) {
+        let to = written.path().join(environment);
+        for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
+            exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
+        }
+    }
+    let tests = repository().join("tests/peers");
+    let (others, checked) = printed(Command::new(python).arg(tests.join("python/exports.py")).arg(written.path()));
+    let list = written.path().join("others.json");
+    fs::write(&list, others).expect("a temporary folder is writable");
+    let (keda, _) =
+        printed(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", node_modules()));
+    let mut java = Command::new("java");
+    java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
+    let (strimzi, _) = printed(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
+    let kinds = [
+        (
+            checked,
+            &["Deployment", "StatefulSet", "Service", "Job", "NetworkPolicy", "PodDisruptionBudget", "compose"][..],
+        ),
+        (keda, &["ScaledObject", "TriggerAuthentication"]),
+        (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"]),
+    ];
+    for (said, kinds) in kinds {
+        assert!(kinds.iter().all(|kind| said.split_whitespace().any(|word| word == *kind)), "{kinds:?}: {said}");
+    }
+}
+
+#[test]
+fn systemd_finds_nothing_against_the_units() {
+    let with_outbox = SECURED.replace(
+        "instances: 2",
+        "instances: 2, outbox: sqlite, resources: { requests: &r { cpu: 1, memory: 1Gi }, limits: *r }",
+    );
+    let with_outbox = with_outbox.replace("sasl_ssl,", "sasl_ssl, cert_file: a.crt, key_file: a.key,");
+    let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("it can be made"));
+    exported(folder.path(), &["systemd", "--console", "-o", &units.path().to_string_lossy()]);
+    let files: Vec<_> = fs::read_dir(units.path()).expect("it is there").flatten().map(|file| file.path()).collect();
+    for file in &files {
+        // It looks whether the program is installed.
+        let text = fs::read_to_string(file).expect("it was written");
+        let line = |line: &str| {
+            if line.starts_with("ExecStart=/") { "ExecStart=/bin/true\n".to_owned() } else { format!("{line}\n") }
+        };
+        fs::write(file, text.lines().map(line).collect::<String>()).expect("a temporary folder is writable");
+    }
+    let (_, complaints) = printed(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
+    assert!(files.len() == 6 && !complaints.contains("shop"), "{files:?}: {complaints}");
+}
+
+/// The AsyncAPI documents of the examples, each with the name of its example.
+fn asyncapi_documents() -> [(&'static str, serde_json::Value); 5] {
+    ["shop", "parcels", "warehouse", "bank", "../tests/fixtures/exports"].map(|example| {
+        let text = exported(&repository().join("examples").join(example), &["asyncapi", "--format", "json"]);
+        (example, serde_json::from_str(&text).expect("it is JSON"))
+    })
+}
+
+#[test]
+fn an_asyncapi_document_is_one() {
+    for (example, document) in asyncapi_documents() {
+        assert!(document["asyncapi"].is_string(), "{example}: {document}");
+    }
+    insta::assert_snapshot!("export_asyncapi", exported(&repository().join("examples/parcels"), &["asyncapi"]));
+}
+
+/// AsyncAPI publishes its schema as an npm package, which `cargo xtask test interop` fetches.
+#[test]
+fn asyncapi_documents_match_the_published_schema() {
+    let text = fs::read(node_modules().join("@asyncapi/specs/schemas/3.0.0.json")).expect("the package is installed");
+    let specification =
+        jsonschema::validator_for(&serde_json::from_slice(&text).expect("it is JSON")).expect("it is a schema");
+    for (example, document) in asyncapi_documents() {
+        let errors = specification.iter_errors(&document);
+        let errors: Vec<String> = errors.map(|error| format!("{}: {error}", error.instance_path())).collect();
+        assert!(errors.is_empty(), "{example}: {errors:#?}");
+    }
+}

@@ -1,0 +1,182 @@
+//! Submits exports to a real Kubernetes API server with the CRDs of Strimzi and KEDA, and loads them with Docker Compose.
+//!
+//! No scheduler runs, so no pod starts. `cargo xtask test soak` installs the programs, and names their directory in
+//! `TOPOLOGY_TEST_KUBERNETES`.
+
+mod upgrades;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use topology_tests::binary::repository;
+use topology_tests::deployed::{Process, Specification, items, text};
+use topology_tests::project::manifest;
+use topology_tests::{jars, poll, ports};
+
+use super::settings::{CONFIGURED, large_schemas};
+use super::{LOGINS, QUOTAS, SECURED, exported, fixture, kubernetes, printed};
+
+/// A pod template that violates the namespace's security standard is only a warning.
+const APPLY: &str = "kubectl apply --validate=strict --warnings-as-errors -f export.yaml";
+
+struct ApiServer {
+    processes: Vec<Process>,
+    tools: PathBuf,
+    directory: TempDir,
+}
+
+#[test]
+fn an_api_server_and_compose_accept_every_export() {
+    let tools =
+        std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
+    let server = ApiServer::start(tools.into());
+    server.install_crds();
+    let secured =
+        manifest(&format!("{}{QUOTAS}", SECURED.replace("instances: 2", "outbox: sqlite, ports: { api: 3000 }")));
+    let mut systems = Vec::from(LOGINS.map(|environment| (fixture(), environment)));
+    let examples = [("shop", "kafka"), ("bank", "local"), ("parcels", "local"), ("fraud", "prod")];
+    systems.extend(examples.map(|(name, environment)| (repository().join("examples").join(name), environment)));
+    systems.extend(["elsewhere", "prod"].map(|environment| (secured.path().to_owned(), environment)));
+    let (configured, large) = (manifest(CONFIGURED), large_schemas());
+    systems.extend([(configured.path().to_owned(), "prod"), (large.path().to_owned(), "local")]);
+    for (index, (project, environment)) in systems.iter().enumerate() {
+        server.deploy(project, environment, &format!("system-{index}"));
+        server.load_compose(&exported(project, &["compose", "--console", "--env", environment]));
+    }
+    // The validation is strict for Kubernetes, Strimzi and KEDA alike.
+    let valid = exported(secured.path(), &["kubernetes", "--namespace", "default"]);
+    for field in ["imagePullPolicy", "patternType", "maxReplicaCount", "containerName"] {
+        server.write("export.yaml", &valid.replace(field, "misspelt"));
+        let (_, errors) = printed(&mut server.shell(&format!("! {APPLY} --dry-run=server")));
+        assert!(errors.contains("unknown field") && errors.contains("misspelt"), "{field}: {errors}");
+    }
+}
+
+impl ApiServer {
+    fn start(tools: PathBuf) -> Self {
+        let directory = tempfile::tempdir().expect("a temporary directory can be created");
+        let (mut server, [port, client, peer]) = (Self { processes: Vec::new(), tools, directory }, ports::free());
+        let token = format!("{:032x}", fastrand::u128(..));
+        server.write("tokens.csv", &format!("{token},test,test,system:masters\n"));
+        server.write("accounts.key", &rcgen::KeyPair::generate().expect("it can be generated").serialize_pem());
+        let cluster =
+            json!({ "server": format!("https://127.0.0.1:{port}"), "certificate-authority": "apiserver.crt" });
+        let config = json!({
+            "apiVersion": "v1",
+            "kind": "Config",
+            "clusters": [{ "name": "test", "cluster": cluster }],
+            "users": [{ "name": "test", "user": { "token": token } }],
+            "contexts": [{ "name": "test", "context": { "cluster": "test", "user": "test" } }],
+            "current-context": "test",
+        });
+        server.write("kubeconfig", &config.to_string());
+        let [client, peer] = [client, peer].map(|port| format!("http://127.0.0.1:{port}"));
+        let etcd = format!(
+            "exec etcd --listen-client-urls {client} --advertise-client-urls {client} --listen-peer-urls {peer} \
+             --initial-advertise-peer-urls {peer} --initial-cluster default={peer}"
+        );
+        let api = format!(
+            "openssl pkey -in accounts.key -pubout -out accounts.pub && \
+             exec kube-apiserver --etcd-servers {client} --bind-address 127.0.0.1 --advertise-address 127.0.0.1 \
+             --secure-port {port} --cert-dir . --endpoint-reconciler-type none --token-auth-file tokens.csv \
+             --service-account-issuer test --service-account-key-file accounts.pub \
+             --service-account-signing-key-file accounts.key"
+        );
+        server.processes = [api, etcd].map(|script| Process::spawn(&mut server.shell(&script), port)).into();
+        poll::until("the API server is ready", 180, || {
+            let is_ready =
+                || server.shell("kubectl get --raw /readyz").output().is_ok_and(|output| output.status.success());
+            let log = server.processes[0].log();
+            if log.contains("Serving securely") && is_ready() { Ok(()) } else { Err(log) }
+        });
+        server
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.directory.path().join(name), text).expect("it is writable");
+    }
+
+    /// A shell in which `kubectl` knows only this server, and Compose knows no Docker daemon.
+    fn shell(&self, script: &str) -> Command {
+        let (mut command, home) = (Command::new("/bin/sh"), self.directory.path());
+        command.args(["-ec", script]).current_dir(home).env_clear().env("HOME", home);
+        command
+            .env("KUBECONFIG", home.join("kubeconfig"))
+            .env("DOCKER_HOST", format!("unix://{}/none", home.display()));
+        command.env("PATH", format!("{}/bin:/usr/bin:/bin", self.tools.display()));
+        command
+    }
+
+    fn install_crds(&self) {
+        let mut python =
+            Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it"));
+        python.arg(repository().join("tests/peers/python/keda_crds.py")).env("PYTHONPATH", self.tools.join("keda"));
+        self.write("keda.crd", &printed(&mut python).0);
+        let classes = ["kafka.Kafka", "nodepool.KafkaNodePool", "topic.KafkaTopic", "user.KafkaUser"];
+        let script = format!(
+            "java -XX:TieredStopAtLevel=1 io.strimzi.crdgenerator.CrdGenerator --target-kube 1.16+ --crd-api-version v1 \
+             --api-versions v1 --storage-version v1 --yaml {}
+             for file in *.crd; do kubectl create -f $file; done
+             kubectl wait --for condition=established --timeout 120s crd --all",
+            classes.map(|class| format!("io.strimzi.api.kafka.model.{class}=./{class}.crd")).join(" ")
+        );
+        let libraries = jars::fetch("tests/peers/java/strimzi-crds/pom.xml", "strimzi-crd-libraries");
+        printed(self.shell(&script).env("CLASSPATH", libraries.join("*")));
+    }
+
+    /// Follows the instructions in an export, and applies it twice.
+    fn deploy(&self, project: &Path, environment: &str, namespace: &str) {
+        let words = ["--console", "--env", environment, "--namespace", namespace, "--allow-from", "monitoring"];
+        let export = exported(project, &[&["kubernetes"][..], &words].concat());
+        self.write("export.yaml", &export);
+        for file in ["...", "ca.crt", "registry-ca.crt"] {
+            self.write(file, "content");
+        }
+        let commands = |verb: &str| {
+            let lines = export.lines().filter_map(|line| line.strip_prefix("#   ")).filter(|line| line.contains(verb));
+            lines.collect::<Vec<_>>().join("\n").replace("/etc/kafka.pem", "ca.crt")
+        };
+        printed(&mut self.shell(&format!(
+            "kubectl create namespace {namespace}
+             kubectl label namespace {namespace} pod-security.kubernetes.io/warn=restricted
+             {}\n{APPLY}\n{}\n{APPLY}",
+            commands(" create "),
+            commands(" annotate ")
+        )));
+        let (stored, _) = printed(&mut self.shell(&format!("kubectl -n {namespace} get secrets,configmaps -o json")));
+        let stored: Value = serde_json::from_str(&stored).expect("it is JSON");
+        references_resolve(&kubernetes(project, &words), items(&stored["items"]));
+    }
+
+    fn load_compose(&self, file: &str) {
+        self.write("compose.yaml", file);
+        let required = file.split("${").filter_map(|rest| rest.split_once(":?")).map(|(name, _)| (name, "/value"));
+        let (_, warnings) = printed(self.shell("docker-compose config --quiet").envs(required));
+        assert_eq!(warnings, "");
+    }
+}
+
+/// Every key that a pod or KEDA reads was created by the instructions, or will be by Strimzi.
+fn references_resolve(all: &[Value], stored: &[Value]) {
+    let exists = |name: &str, key: &str| {
+        let mut named = all.iter().chain(stored).filter(|resource| resource["metadata"]["name"] == name);
+        let has_key = |resource: &Value| match text(&resource["spec"]["authentication"]["type"]) {
+            "tls" => ["user.crt", "user.key"].contains(&key),
+            "scram-sha-512" => key == "password",
+            _ => resource["data"][key].is_string(),
+        };
+        assert!(name.ends_with("-cluster-ca-cert") || named.any(has_key), "nothing creates `{key}` of `{name}`");
+        String::new()
+    };
+    for resource in all {
+        Specification::of_workload(resource, all, &exists);
+        for reference in
+            ["secretTargetRef", "configMapTargetRef"].iter().flat_map(|list| items(&resource["spec"][list]))
+        {
+            exists(text(&reference["name"]), text(&reference["key"]));
+        }
+    }
+}
