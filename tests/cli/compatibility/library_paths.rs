@@ -1,12 +1,30 @@
-//! The renamed items of the other libraries still resolve under their released paths.
+//! The public items of the libraries still resolve under their released paths, without a deprecation warning.
 
 #![deny(deprecated)]
-#![allow(unused_imports, reason = "the imports are the test")]
+#![allow(unused_imports, elided_lifetimes_in_paths, reason = "the imports are the test")]
 
-use provision::observed::{BrokerPulse, Pulse as _};
-use provision::plan::MendedClaim;
-use provision::pulse::BrokerFollower;
-use provision::runs::Errand as _;
-use provision::{Errand, Pulse, make_anew};
-use records::misfit::Misfit;
-use topology::ir::MISFIT;
+macro_rules! imports {
+    ($($module:ident)::+: $($name:ident)+) => {
+        const _: () = {
+            use $($module)::+::{$($name as _),+};
+        };
+    };
+}
+
+macro_rules! fields {
+    ($($owner:ident)::+: $($name:ident)+) => {
+        const _: fn(&$($owner)::+) = |value| {
+            $(_ = &value.$name;)+
+        };
+    };
+}
+
+macro_rules! methods {
+    ($owner:ty: $($name:ident)+) => {
+        const _: fn() = || {
+            $(_ = <$owner>::$name;)+
+        };
+    };
+}
+
+include!("../../fixtures/released/81ac2068/libraries.rs");
