@@ -315,6 +315,41 @@ pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
     }
 }
 
+pub(crate) fn a_removed_stage_is_detected_after_the_offsets_have_expired() {
+    const WITHOUT: &str = "counter without counts";
+    const OUTDATED: &str = "changelog `counters-orders-changelog` lacks the records";
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    delete_group(&cluster, GROUP);
+    expect_stop(
+        counter.start(WITHOUT),
+        "no longer has a state store of its last checkpoint",
+        "`topology replay counter`",
+    );
+    counter.counts_on("counter").end_well();
+
+    // The second run recovers its offsets, and does not know which changelog the first has retired.
+    for _ in 0..2 {
+        (0..PARTITIONS).for_each(|partition| admin::write(&cluster, "orders", partition, &["0"]));
+        let service = counter.start(WITHOUT);
+        poll::until("the orders are processed", 60, || {
+            is_committed(&cluster, "orders").then_some(()).ok_or_else(|| service.said())
+        });
+        service.end_well();
+        expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
+        delete_group(&cluster, GROUP);
+        expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
+    }
+    counter.replay();
+    admin::write(&cluster, "orders", 0, &["0"]);
+    let service = counter.start("counter");
+    poll::until("all seven orders of the customer are counted", 60, || {
+        let last = admin::committed_pairs(&cluster, "counts").into_iter().rfind(|(key, _)| key == b"customer-0");
+        last.filter(|(_, count)| *count == 7000_i64.to_be_bytes()).ok_or_else(|| service.said())
+    });
+    service.end_well();
+}
+
 pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
     let cluster = admin::cluster();
     for topic in ["account-commands", "account-events"] {

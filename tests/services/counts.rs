@@ -58,6 +58,21 @@ pub(crate) fn counter(info: ServiceInfo) -> Processor {
         .sink(COUNTS)
 }
 
+/// The same processor, after an edit has removed the count and its repartition topic.
+pub(crate) fn without_counts(info: ServiceInfo) -> Processor {
+    struct Rates(Table<Utf8, i64>);
+    impl State for Rates {
+        fn new() -> Self {
+            Self(Table::new(1))
+        }
+
+        fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+            see("counters-rates-changelog", &mut self.0);
+        }
+    }
+    stateless(info).part(Part::<Rates>::new().input(RATES, |_, _, _, _| Ok(())))
+}
+
 /// The same group and sink, after an edit has removed all state.
 pub(crate) fn stateless(info: ServiceInfo) -> Processor {
     Processor::new(info, "counters").flow(ORDERS, |(), order, output| output.send(&COUNTS, order, &0)).sink(COUNTS)

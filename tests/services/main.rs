@@ -252,6 +252,10 @@ const CLAIMS: &[Claim] = &[
         checkpoints::a_flow_that_loses_its_only_store_stops_until_a_reset,
     ),
     (
+        "checkpoints::a_removed_stage_is_detected_after_the_offsets_have_expired",
+        checkpoints::a_removed_stage_is_detected_after_the_offsets_have_expired,
+    ),
+    (
         "checkpoints::a_stage_that_returns_does_not_continue_with_its_old_state",
         checkpoints::a_stage_that_returns_does_not_continue_with_its_old_state,
     ),

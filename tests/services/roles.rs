@@ -50,6 +50,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "meter" => crate::added_partitions::meter(info("meter")).run(),
         "census" => crate::budget::census(info("census")).run(),
         "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),
+        "counter without counts" => counts::without_counts(info("counter")).holds_back(&[]).run(),
         "stateless counter" => counts::stateless(info("counter")).run(),
         "stateless counter once" => counts::stateless(info("counter")).exactly_once().run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),

@@ -2,7 +2,8 @@
 //!
 //! Once a flow has committed an offset without a store, the changelog of that store lacks records. Every later commit repeats its id,
 //! so that a stage which returns under the same name, for example in a rollback, does not continue with that state. A recreated
-//! changelog has another id, and a replay removes the ids of the changelogs that it has rebuilt.
+//! changelog has another id, and a replay removes the ids of the changelogs that it has rebuilt. If the ids are lost, the service
+//! finds the same from the checkpoints in the changelog.
 
 use std::fmt::Write as _;
 
@@ -60,13 +61,14 @@ impl RetiredChangelogs {
         metadata.strip_prefix(CHANGELOGS_LABEL).is_some_and(|rest| rest.starts_with(RETIRED_LABEL))
     }
 
-    /// Why a flow cannot use the changelog of this name and [id](changelog_id); `None` if it can.
-    pub fn outdated(&self, changelog: &str, id: u64) -> Option<String> {
-        self.0.contains(&id).then(|| {
-            format!(
-                "changelog `{changelog}` lacks the records that were processed while the flow did not have its stage"
-            )
-        })
+    /// Whether the changelog with this [id](changelog_id) is among them.
+    pub fn contains(&self, id: u64) -> bool {
+        self.0.contains(&id)
+    }
+
+    /// Why a flow cannot use a retired changelog.
+    pub fn reason(changelog: &str) -> String {
+        format!("changelog `{changelog}` lacks the records that were processed while the flow did not have its stage")
     }
 }
 
@@ -96,7 +98,7 @@ mod tests {
         assert_eq!(without_a, format!("{one} retired1=e40c292c{:08x}", hash(&TOPIC_ID)));
         let stateless = committed_after(&committed_after(&without_a, &[], ""), &[], "");
         assert!(RetiredChangelogs::is_only_part(&stateless) && !RetiredChangelogs::is_only_part(&without_a));
-        let is_outdated = |name, id| RetiredChangelogs::of(&stateless).outdated(name, changelog_id(name, id)).is_some();
+        let is_outdated = |name, id| RetiredChangelogs::of(&stateless).contains(changelog_id(name, id));
         assert!(is_outdated("a", TOPIC_ID) && is_outdated("b", TOPIC_ID));
         assert!(!is_outdated("a", [8; 16]) && !is_outdated("c", TOPIC_ID));
         assert_eq!(committed_after(&stateless, &["a", "b"], &both), both);

@@ -132,7 +132,7 @@ impl<'d> Replay<'d> {
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
         let stranded = recovered.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata));
-        let stranded = stranded.or(blocking(|| recovery.outdated(&recovered))?);
+        let stranded = stranded.or(blocking(|| recovery.outdated())?);
         let outputs = offline.application.written;
         Ok(Self {
             driver,

@@ -24,6 +24,8 @@ pub(crate) struct PartitionState {
     vacant: Mutex<Range<i64>>,
     /// The offset after the last completed record; -1 before the first.
     next: AtomicI64,
+    /// Whether a batch of this assignment has been committed.
+    has_committed: AtomicBool,
     /// The offset of the last record that the task has taken; -1 before the first.
     last: AtomicI64,
     /// The timestamp of a recently taken record, in milliseconds since the Unix epoch; -1 if unknown.
@@ -53,6 +55,7 @@ impl PartitionState {
             topic: TopicIdentity::default(),
             vacant: Mutex::default(),
             next: AtomicI64::new(-1),
+            has_committed: AtomicBool::new(false),
             last: AtomicI64::new(-1),
             time: AtomicI64::new(-1),
             handler_transitions: AtomicU64::new(0),
@@ -70,6 +73,17 @@ impl PartitionState {
     /// Marks all records before `offset` as complete.
     pub(crate) fn advance_to(&self, offset: i64) {
         self.next.store(offset, Ordering::Release);
+    }
+
+    /// Marks a batch that ends before `offset` as complete.
+    pub(crate) fn complete_batch(&self, offset: i64) {
+        self.has_committed.store(true, Ordering::Relaxed);
+        self.advance_to(offset);
+    }
+
+    /// Whether a transaction of this assignment has committed an offset of the partition.
+    pub(crate) fn has_committed(&self) -> bool {
+        self.has_committed.load(Ordering::Relaxed)
     }
 
     /// The offset that may be committed, if any record is complete.
@@ -98,6 +112,7 @@ impl PartitionState {
     pub(crate) fn rewind(&self) {
         self.set_vacant(0..0);
         self.last.store(-1, Ordering::Relaxed);
+        self.has_committed.store(false, Ordering::Relaxed);
         self.advance_to(0);
     }
 

@@ -9,12 +9,14 @@
 //! * `format`: the records; `changelog_ids`: the offset metadata.
 //! * `task`: what a stateful task writes with each commit, and verifies after each restore.
 //! * `recovery`: reads offsets back for a group, with a `scan` of the changelogs; `probe` queries the cluster.
+//! * `earlier_flow`: refuses offsets that a flow with other stores has committed.
 //! * `guard`: all of that for a running service, which `monitor` stops when a changelog is lost.
 //! * `rewrite`: the checkpoints of state that `replay` or `aggregates rebuild` has written.
 //! * `placement`: the partition count by which the state is distributed.
 //! * `loss`: what the service reports when it stops.
 
 mod changelog_ids;
+mod earlier_flow;
 mod format;
 mod guard;
 mod loss;

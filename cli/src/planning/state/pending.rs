@@ -33,7 +33,7 @@ pub(super) async fn stranded(
             let retired = own.inputs.contains(topic).then(|| RetiredChangelogs::of(metadata))?;
             own.outputs.iter().find_map(|name| {
                 let id = u128::from_str_radix(observed.topics.get(name.as_str())?.id.as_deref()?, 16).ok()?;
-                retired.outdated(name, changelog_id(name, id.to_be_bytes()))
+                retired.contains(changelog_id(name, id.to_be_bytes())).then(|| RetiredChangelogs::reason(name))
             })
         };
         let reason = offsets

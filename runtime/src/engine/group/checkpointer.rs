@@ -17,7 +17,8 @@ pub(crate) trait Checkpointer: Debug + Send + Sync {
     fn verify(&self) -> KafkaResult<Result<Vec<&'static str>, ServiceError>>;
 
     /// Checks that the state reflects the offsets of newly assigned partitions, which another flow may have committed.
-    fn check_assigned(&self, offsets: &[GroupOffset]) -> Result<(), ServiceError>;
+    /// The outer error is retryable. Blocks.
+    fn check_assigned(&self, offsets: &[GroupOffset]) -> KafkaResult<Result<(), ServiceError>>;
 
     /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints. Blocks.
     fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()>;

@@ -67,7 +67,7 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
             help: format!("roll back to the previous flow, or {}", pending.remedy()),
         });
     } else if let Some(checkpointer) = checkpointer {
-        match checkpointer.check_assigned(&offsets) {
+        match checkpointer.check_assigned(&offsets)? {
             Ok(()) => checkpointer.recover(&mut offsets)?,
             Err(error) => ending.fail(error),
         }

@@ -63,6 +63,6 @@ impl PendingBatch {
 
     /// Marks its records as complete.
     pub(super) fn advance(&self, partition_states: &[Arc<PartitionState>]) {
-        self.ends().for_each(|(input, end)| partition_states[input].advance_to(end));
+        self.ends().for_each(|(input, end)| partition_states[input].complete_batch(end));
     }
 }

@@ -41,6 +41,11 @@ impl ChangelogIds {
         text
     }
 
+    /// The changelogs of the flow that has committed an offset; `None` if its metadata does not list them all.
+    pub(super) fn listed_in(metadata: &str) -> Option<Self> {
+        Some(Self::split(metadata).1).filter(|ids| metadata.contains(CHANGELOGS_LABEL) && ids.0.len() < MAX_IN_METADATA)
+    }
+
     pub(super) fn contains(&self, changelog: &str) -> bool {
         self.entry(changelog).is_some()
     }
@@ -55,9 +60,9 @@ impl ChangelogIds {
         self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| before != after)
     }
 
-    /// Why a changelog cannot be used with an offset that has this metadata; `None` if it can.
-    pub(super) fn outdated(&self, changelog: &str, metadata: &str) -> Option<String> {
-        RetiredChangelogs::of(metadata).outdated(changelog, self.entry(changelog)?)
+    /// Whether the metadata of an offset names this incarnation of a changelog as retired.
+    pub(super) fn is_retired(&self, changelog: &str, metadata: &str) -> bool {
+        self.entry(changelog).is_some_and(|id| RetiredChangelogs::of(metadata).contains(id))
     }
 
     fn entry(&self, changelog: &str) -> Option<u64> {

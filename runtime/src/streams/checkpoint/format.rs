@@ -2,12 +2,14 @@
 //!
 //! A stateful task writes one to each of its changelogs, under [`STORE_KEY`]. A stateless task of the same processor has no changelog,
 //! but feeds those that have: it writes to the processor's first changelog, under a key that names its input partition.
+//! Each task also writes its first offset under such a key to partition 0 of all other changelogs.
 
 use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::changelog_ids::ChangelogIds;
 use crate::client::producer::{Broadcast, BroadcastContent};
+use crate::engine::transactions::ProcessedOffset;
 use crate::librdkafka::TopicId;
 use crate::streams::state::store::IncompatibleState;
 
@@ -75,6 +77,13 @@ impl OffsetCheckpoint {
     }
 }
 
+impl InputOffset {
+    pub(super) fn of(end: &ProcessedOffset) -> Self {
+        let state = &end.partition_state;
+        Self { topic: end.topic.to_owned(), id: state.topic.id(), partition: state.partition(), offset: end.end }
+    }
+}
+
 impl FlowSummary {
     pub(super) fn new(changelogs: ChangelogIds, inputs: &[&str]) -> Self {
         Self { changelogs, inputs: inputs.iter().map(|topic| hash(topic.as_bytes()).cast_signed()).collect() }
@@ -95,7 +104,7 @@ impl FlowSummary {
         out
     }
 
-    /// The record of a stateless task, for a first changelog with so many partitions.
+    /// The record of one input partition, for a changelog with so many partitions.
     pub(super) fn input_record(&self, input: InputOffset, (changelog, partitions): (&'static str, i32)) -> Broadcast {
         // Recovery looks in both places, so the changelog can get more partitions.
         let target = if input.partition < partitions { input.partition } else { 0 };

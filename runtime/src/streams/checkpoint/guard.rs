@@ -123,6 +123,19 @@ impl CheckpointGuard {
         Ok(*known.entry(key).or_insert(placement))
     }
 
+    /// Adds the first offset that an assignment commits to every changelog except `written`, which get each offset.
+    ///
+    /// A later flow does not write the changelog of a stage that it lacks. So these records outlast it, and name the input partitions
+    /// that the stage depends on.
+    pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
+        if end.partition_state.has_committed() {
+            return;
+        }
+        for changelog in self.recovery.layout.changelogs.iter().filter(|changelog| !written.contains(changelog)) {
+            acks.broadcast(self.flow.input_record(InputOffset::of(end), (changelog, 1)));
+        }
+    }
+
     fn identify(recovery: Arc<Recovery>) -> KafkaResult<Self> {
         let flow = FlowSummary::new(recovery.changelog_ids()?, &recovery.layout.inputs);
         let first = recovery.layout.changelogs[0];
@@ -137,8 +150,8 @@ impl Checkpointer for CheckpointGuard {
         self.recovery.verify(&self.flow.changelogs)
     }
 
-    fn check_assigned(&self, offsets: &[GroupOffset]) -> Result<(), ServiceError> {
-        self.recovery.check_retired(&self.flow.changelogs, offsets)
+    fn check_assigned(&self, offsets: &[GroupOffset]) -> KafkaResult<Result<(), ServiceError>> {
+        self.recovery.check_flow(&self.flow.changelogs, offsets)
     }
 
     fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
@@ -146,10 +159,9 @@ impl Checkpointer for CheckpointGuard {
     }
 
     fn record(&self, end: &ProcessedOffset, acks: &mut AckTracker) {
-        let (topic, id, partition) =
-            (end.topic.to_owned(), end.partition_state.topic.id(), end.partition_state.partition());
-        let input = InputOffset { topic, id, partition, offset: end.end };
-        acks.broadcast(self.flow.input_record(input, self.first_changelog));
+        let (first, _) = self.first_changelog;
+        acks.broadcast(self.flow.input_record(InputOffset::of(end), self.first_changelog));
+        self.announce(end, &[first], acks);
     }
 }
 

@@ -38,24 +38,26 @@ pub(crate) struct Recovery {
     pub(super) layout: Layout,
     pub(super) probe: Probe,
     pub(super) ending: Shutdown,
-    config: ClientConfig,
+    pub(super) config: ClientConfig,
     scan: Mutex<Scan>,
+    /// A scan of only those changelogs that the flow of some committed offset did not have.
+    pub(super) added: Mutex<Scan>,
 }
 
 /// An offset that a checkpoint has for the topic as it is now.
-struct Recovered {
+pub(super) struct Recovered {
     /// Which of the group's offsets it belongs to.
-    index: usize,
-    offset: i64,
+    pub(super) index: usize,
+    pub(super) offset: i64,
     /// The changelogs at the time of each checkpoint that has this offset.
-    changelogs: Vec<ChangelogIds>,
+    pub(super) changelogs: Vec<ChangelogIds>,
 }
 
 impl Recovery {
     /// `config` is that of a consumer of the processor's group which reads partitions to their ends.
     pub(crate) fn new(layout: Layout, config: &ClientConfig, ending: &Shutdown) -> KafkaResult<Self> {
         let (probe, ending, config) = (Probe::new(config)?, ending.clone(), config.clone());
-        Ok(Self { layout, probe, ending, config, scan: Mutex::default() })
+        Ok(Self { layout, probe, ending, config, scan: Mutex::default(), added: Mutex::default() })
     }
 
     /// The offsets at which the processor continues in all its input partitions.
@@ -90,7 +92,7 @@ impl Recovery {
         if let Some(changelog) = offsets.iter().find_map(|offset| recreated(&ChangelogIds::split(&offset.metadata).1)) {
             return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
         }
-        if let Err(error) = self.check_retired(ids, &offsets) {
+        if let Err(error) = self.check_flow(ids, &offsets)? {
             return Ok(Err(error));
         }
         for found in self.find(&offsets)? {
@@ -112,21 +114,6 @@ impl Recovery {
         });
         let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
         Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
-    }
-
-    /// Checks that no flow without one of these changelogs has committed any of the offsets.
-    pub(super) fn check_retired(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> Result<(), ServiceError> {
-        self.outdated_among(ids, offsets).map_or(Ok(()), |reason| Err(self.layout.repair.outdated_state(&reason)))
-    }
-
-    /// Why the state cannot continue from these offsets, if a changelog is retired.
-    pub(crate) fn outdated(&self, offsets: &[GroupOffset]) -> KafkaResult<Option<String>> {
-        Ok(self.outdated_among(&self.changelog_ids()?, offsets))
-    }
-
-    fn outdated_among(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> Option<String> {
-        let changelogs = &self.layout.changelogs;
-        offsets.iter().find_map(|offset| changelogs.iter().find_map(|name| ids.outdated(name, &offset.metadata)))
     }
 
     /// Whether a checkpoint shows that the offsets of a topic are in the changelogs, for every partition that was read.
@@ -151,7 +138,7 @@ impl Recovery {
     }
 
     /// What the checkpoints have for the offsets that the processor has not committed itself.
-    fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
+    pub(super) fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
         let place = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
         let is_foreign = |index: &usize| !offsets[*index].has_checkpoint();
         let foreign: Vec<usize> = (0..offsets.len()).filter(is_foreign).collect();

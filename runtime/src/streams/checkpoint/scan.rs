@@ -10,7 +10,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
-use super::format::{OffsetCheckpoint, is_reserved};
+use super::format::{InputOffset, OffsetCheckpoint, is_reserved};
 use super::placement::{self, Placement};
 use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
@@ -52,6 +52,14 @@ impl Scan {
     /// The checkpoints that this release can read.
     pub(super) fn checkpoints(&self) -> Vec<OffsetCheckpoint> {
         self.checkpoints.values().filter_map(|value| OffsetCheckpoint::read(value).ok()).collect()
+    }
+
+    /// The input offsets in the checkpoints of one changelog.
+    pub(super) fn inputs_in(&self, changelog: &str) -> Vec<InputOffset> {
+        let own = self.checkpoints.iter().filter(|(((topic, _), _), _)| *topic == changelog);
+        own.filter_map(|(_, value)| OffsetCheckpoint::read(value).ok())
+            .flat_map(|checkpoint| checkpoint.inputs)
+            .collect()
     }
 
     /// The smallest placement in the changelogs of each partition.

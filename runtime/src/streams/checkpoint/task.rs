@@ -74,16 +74,19 @@ impl TaskCheckpoint {
     pub(crate) fn write(&mut self, stores: &mut Checkpointed, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         let Some(partition) = ends.first().map(|end| end.partition_state.partition()) else { return };
         for end in ends {
-            let (id, offset) = (end.partition_state.topic.id(), end.end);
             match self.inputs.iter_mut().find(|input| input.topic == end.topic) {
-                Some(input) => (input.id, input.offset) = (id, offset),
-                None => self.inputs.push(InputOffset { topic: end.topic.to_owned(), id, partition, offset }),
+                Some(input) => (input.id, input.offset) = (end.partition_state.topic.id(), end.end),
+                None => self.inputs.push(InputOffset::of(end)),
             }
         }
         let unknown = FlowSummary::default();
         let flow = self.guard.as_ref().map_or(&unknown, |guard| &guard.flow);
-        let sizes = sizes(&mut stores.state).into_iter();
-        for (((changelog, keys), stored), log) in sizes.zip(&mut stores.offsets).zip(&self.logs) {
+        let sizes = sizes(&mut stores.state);
+        if let Some(guard) = &self.guard {
+            let own: Vec<&str> = sizes.iter().map(|(changelog, _)| *changelog).collect();
+            ends.iter().for_each(|end| guard.announce(end, &own, acks));
+        }
+        for (((changelog, keys), stored), log) in sizes.into_iter().zip(&mut stores.offsets).zip(&self.logs) {
             let value = flow.checkpoint(Some(StoreSummary { log: *log, keys: Some(keys) }), &self.inputs);
             // Snapshots and standby replicas get it from here.
             stored.get_or_insert_default().clone_from(&value);

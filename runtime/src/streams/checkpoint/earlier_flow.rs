@@ -1,0 +1,95 @@
+//! Checks that a flow can continue from offsets that a flow with other stores has committed.
+//!
+//! The metadata of the offsets answers this without a scan. But offsets expire, and tools and earlier releases replace their metadata,
+//! so the checkpoints in the changelogs decide whenever the metadata cannot. All methods block.
+
+use std::sync::PoisonError;
+
+use rdkafka::error::KafkaResult;
+use rdkafka::topic_partition_list::Offset;
+use topology_codec::offset_metadata::RetiredChangelogs;
+
+use super::changelog_ids::ChangelogIds;
+use super::format::InputOffset;
+use super::recovery::{Recovered, Recovery};
+use crate::engine::group::checkpointer::GroupOffset;
+use crate::service::ServiceError;
+
+const REMOVED_STORE: &str = "the flow no longer has a state store of its last checkpoint, and the group's offsets, which have expired \
+                             or were reset, do not record whether that store holds back results";
+
+impl Recovery {
+    /// Checks that the changelogs with these ids reflect all records before the offsets.
+    pub(super) fn check_flow(
+        &self,
+        ids: &ChangelogIds,
+        offsets: &[GroupOffset],
+    ) -> KafkaResult<Result<(), ServiceError>> {
+        Ok(self.refusal(ids, offsets)?.map_or(Ok(()), |reason| Err(self.layout.repair.outdated_state(&reason))))
+    }
+
+    /// Why the state cannot continue from the group's offsets; `None` if it can.
+    pub(crate) fn outdated(&self) -> KafkaResult<Option<String>> {
+        self.refusal(&self.changelog_ids()?, &self.probe.committed(&self.layout.inputs)?)
+    }
+
+    fn refusal(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> KafkaResult<Option<String>> {
+        let changelogs = &self.layout.changelogs;
+        let is_retired = |name: &&&str| offsets.iter().any(|offset| ids.is_retired(name, &offset.metadata));
+        if let Some(changelog) = changelogs.iter().find(is_retired) {
+            return Ok(Some(RetiredChangelogs::reason(changelog)));
+        }
+        // An aggregate has the same single store in every version.
+        if self.layout.repair.is_aggregate {
+            return Ok(None);
+        }
+        let listed = |(index, offset): (usize, &GroupOffset)| {
+            Some(Recovered {
+                index,
+                offset: offset.offset?,
+                changelogs: vec![ChangelogIds::listed_in(&offset.metadata)?],
+            })
+        };
+        let mut commits = self.find(offsets)?;
+        let has_removed_store = |commit: &Recovered| {
+            ChangelogIds::listed_in(&offsets[commit.index].metadata).is_none()
+                && commit.changelogs.iter().all(|flow| !flow.are_among(changelogs))
+        };
+        if commits.iter().any(has_removed_store) {
+            return Ok(Some(REMOVED_STORE.to_owned()));
+        }
+        commits.extend(offsets.iter().enumerate().filter_map(listed));
+        for changelog in changelogs {
+            if self.was_bypassed(changelog, &commits, offsets)? {
+                return Ok(Some(RetiredChangelogs::reason(changelog)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether a flow without this changelog has advanced an input partition for which the changelog has a checkpoint. A new stage has
+    /// none for a partition until a flow with that stage commits it.
+    fn was_bypassed(
+        &self,
+        changelog: &'static str,
+        commits: &[Recovered],
+        offsets: &[GroupOffset],
+    ) -> KafkaResult<bool> {
+        let without = commits.iter().filter(|commit| commit.changelogs.iter().all(|flow| !flow.contains(changelog)));
+        let without: Vec<(&GroupOffset, i64)> = without.map(|commit| (&offsets[commit.index], commit.offset)).collect();
+        if without.is_empty() {
+            return Ok(false);
+        }
+        let mut partitions = self.probe.partitions(&[changelog])?;
+        partitions.retain(|(_, number)| *number == 0 || without.iter().any(|(input, _)| input.partition == *number));
+        let ends = self.probe.offsets(&partitions, Offset::End)?;
+        let mut scan = self.added.lock().unwrap_or_else(PoisonError::into_inner);
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        let checkpoints = scan.inputs_in(changelog);
+        Ok(without.into_iter().any(|(input, offset)| {
+            let is_same = |own: &&InputOffset| own.topic == input.topic && own.partition == input.partition;
+            // A later checkpoint was committed after the offsets were fetched, by another instance of this flow.
+            checkpoints.iter().filter(is_same).map(|own| own.offset).max().is_some_and(|own| own < offset)
+        }))
+    }
+}
