@@ -23,7 +23,7 @@ impl Topology {
             let sinks = sinks.flat_map(|topic| topic_names(topic).map(|name| (name, topic.tombstones)));
             let changelog = internal.iter().filter(|topic| topic.role == FlowRole::Changelog(id));
             for (topic, is_compacted) in sinks.chain(changelog.map(|topic| (&topic.name, true))) {
-                let upstream = processor.leading_to(id).into_iter().filter(|upstream| *upstream != id);
+                let upstream = results_reaching(processor, id).into_iter();
                 let upstream = upstream.filter_map(|upstream| holder(processor.stage(upstream)));
                 let rows = rows.get(&id).filter(|_| is_compacted).into_iter().flatten().cloned();
                 holders.extend(upstream.chain(rows).map(|holder| (topic.to_string(), holder)));
@@ -129,6 +129,13 @@ fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
         all
     };
     written(new).difference(&written(old)).map(|(topic, _)| topic.clone()).collect()
+}
+
+/// The stages whose results reach a stage. A `late` stage gets the input that a window drops, and none of its results.
+fn results_reaching(processor: &Processor, id: StageId) -> BTreeSet<StageId> {
+    let on_the_way = processor.leading_to(id).into_iter().map(|upstream| processor.stage(upstream));
+    let readers = on_the_way.filter(|stage| !matches!(stage.operation, Operation::Late));
+    readers.flat_map(|stage| &stage.inputs).map(|input| input.value).collect()
 }
 
 /// The stored description of a stage that holds back results. An inner join is one too, so that its `kind` can change.

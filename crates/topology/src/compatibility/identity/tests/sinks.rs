@@ -181,3 +181,11 @@ fn an_allow_entry_from_the_earlier_revision_leaves_a_warning() {
     };
     assert_eq!(["old", "new"].map(counts), [[0, 1], [0, 0]]);
 }
+
+#[test]
+fn a_sink_cannot_move_from_a_final_window_to_its_late_records() {
+    let window = "s: { source: events }\n\
+                  sums: { from: s, window: { tumbling: 1m, emit: final }, aggregate: sum(event), into: long }";
+    let late = format!("{window}\ndropped: {{ late: sums }}");
+    expect_refusal(&flow(window, "middle"), &flow(&late, "middle"), "a final window (stage `sums`) has held back");
+}
