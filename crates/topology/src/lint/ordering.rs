@@ -35,7 +35,7 @@ macro_rules! copies {
 const UNORDERED: Rule = Rule {
     code: "flow::unordered-source",
     severity: Severity::Warning,
-    summary: "A window, join or `dedupe` over a topic that a processor writes out of event-time order.",
+    summary: "A window, join, `dedupe` or `process` over a topic that a processor writes out of event-time order.",
     why: "Watermarks do not cross declared topics. If several tasks write one partition, each at its own pace, a backlog \
           is out of order by as much as they are apart, and most of its records are dropped as late, or meet the wrong rows.",
     example: copies!("2"),
@@ -105,7 +105,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let lookups = processor.event_time().lookups;
         let needs_order = |stage: &Stage| {
             drops_late(stage)
-                || matches!(stage.operation, Operation::Dedupe { .. })
+                || matches!(stage.operation, Operation::Dedupe { .. } | Operation::Process { .. })
                 || lookups.iter().any(|lookup| processor.stage(*lookup).name == stage.name)
         };
         for (index, stage) in processor.flow.iter().enumerate().filter(|(_, stage)| needs_order(stage)) {

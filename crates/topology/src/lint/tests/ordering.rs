@@ -172,3 +172,11 @@ fn producer_limits_are_in_their_ranges() {
         assert_eq!(codes(key).len(), 1, "{key}");
     }
 }
+
+#[test]
+fn the_timers_of_a_process_need_ordered_input() {
+    let process = ("", "last: { from: b, process: stage.set_timer(1), state: long, into: long }");
+    assert_eq!(chained(("", "last: { from: a, filter: event > 0 }"), process), [""; 0]);
+    let found = chained(("", "last: { from: a, key_by: event.to_string() }"), process);
+    assert!(matches!(&found[..], [help] if help.contains("move stage `last` into processor `first`")), "{found:?}");
+}
