@@ -23,7 +23,8 @@ pub trait Host: Sync {
     /// An id that no other machine and no other boot of this machine has.
     fn boot_id(&self) -> io::Result<String>;
 
-    /// The name of the scope in which this boot's process ids and start times are comparable, such as a container.
+    /// The name of the PID namespace, such as that of a container. Process ids and start times are comparable only
+    /// within it.
     fn pid_namespace(&self) -> Option<String>;
 
     /// The ids of all visible processes.
@@ -44,7 +45,8 @@ pub trait Host: Sync {
     /// The working directory of a process.
     fn working_directory(&self, pid: u32) -> Option<PathBuf>;
 
-    /// A path to the code that a process runs, even if its file has been replaced. Only Linux has one.
+    /// A path to the executable of a running process, valid even if the file has been replaced. Only Linux has such a
+    /// path.
     fn running_executable(&self, _pid: u32) -> Option<PathBuf> {
         None
     }
@@ -52,7 +54,7 @@ pub trait Host: Sync {
     /// The process that listens on a TCP port.
     fn listener(&self, port: u16) -> Option<u32>;
 
-    /// The processes that still have a deleted file open, which had this canonical path.
+    /// The processes that still hold a deleted file open. `file` is the canonical path that the file had.
     fn holders_of_deleted(&self, file: &Path) -> Vec<u32>;
 
     /// Fills a buffer with random bytes from the kernel.
@@ -65,7 +67,7 @@ pub trait Host: Sync {
     fn alias(&self, directory: &Path) -> io::Result<Alias>;
 }
 
-/// The state of a process at one moment.
+/// A snapshot of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Process {
     /// Whether it has exited and its parent has not yet waited for it.

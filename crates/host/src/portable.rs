@@ -20,7 +20,7 @@ pub(crate) struct Portable;
 
 impl Host for Portable {
     fn boot_id(&self) -> io::Result<String> {
-        // `up --detach` needs it for every poll of its supervisor.
+        // Cached, because `up --detach` needs the boot id each time it polls its supervisor.
         static KNOWN: std::sync::OnceLock<String> = std::sync::OnceLock::new();
         if let Some(id) = KNOWN.get() {
             return Ok(id.clone());
@@ -103,12 +103,13 @@ impl Host for Portable {
 
     fn sync_directory(&self, directory: &Path) -> io::Result<()> {
         fsync_tree(directory)?;
-        // On macOS only this call also flushes the drive's cache, which is too slow to do for each file.
+        // On macOS, only `sync_all` flushes the drive's cache. That is too slow to do for each file, so it is done
+        // once.
         File::open(directory)?.sync_all()
     }
 
     fn alias(&self, directory: &Path) -> io::Result<Alias> {
-        // `TMPDIR` may itself be too long.
+        // Not in `TMPDIR`, whose path may be too long as well.
         let parent = tempfile::tempdir_in("/tmp")?;
         let path = parent.path().join("link");
         std::os::unix::fs::symlink(directory.canonicalize()?, &path)?;

@@ -1,8 +1,8 @@
-//! A process that serves a folder without a supervisor: who it is, how it is started behind the terminal, how it is ended.
+//! Starts, finds and stops a background process that serves a data directory without a supervisor.
 //!
-//! The process writes a record into its folder once it serves, and leaves it there: whether it still runs is asked of the
-//! system, so a record can be old but never wrong. It does not keep two processes off one folder; whoever owns the data
-//! locks it. The caller checks the links in a folder that can come from a checkout.
+//! Once it is serving, the process writes a [`Record`] into the directory, and never deletes it. Readers ask the
+//! operating system whether the process is still alive, so a stale record is harmless. The record is not a lock: the
+//! owner of the data must lock it. If the directory can come from a checkout, the caller must check its symbolic links.
 
 use std::fs::OpenOptions;
 use std::io;
@@ -20,36 +20,36 @@ use crate::proc::group::signal_process;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, boot_id};
 use crate::state::now_millis;
 
-/// How often it is looked whether a process has ended.
-const PAUSE: Duration = Duration::from_millis(20);
+/// How often to check whether a process has exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The process that serves a folder, or the last one that did.
+/// Describes the process that serves a directory, or that last served it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// The process.
+    /// The id and start time of the process.
     pub identity: Identity,
     boot: String,
-    /// When it began to serve, in milliseconds since 1970.
+    /// When the process started serving, in milliseconds since the Unix epoch.
     pub started_at: u64,
-    /// Where clients reach it.
+    /// The addresses that clients connect to.
     pub addresses: Vec<String>,
-    /// The socket over which it is asked and told.
+    /// The path of the control socket.
     pub control: PathBuf,
-    /// Whether its data is in memory only.
+    /// Whether the data is held in memory only.
     pub ephemeral: bool,
-    /// What it has to say about the data that it found, in sentences.
+    /// Messages for the user about the data that the process found at startup.
     #[serde(default)]
     pub notes: Vec<String>,
-    /// Whether a supervisor started it, which would start it again if it was ended from elsewhere.
+    /// Whether a supervisor started the process. The supervisor would restart it if another command stopped it.
     pub supervised: bool,
 }
 
 impl Record {
-    /// The record of this process, which begins to serve now.
+    /// Creates the record of the current process, with the current time as its start.
     ///
     /// # Errors
     ///
-    /// When the process table cannot be read.
+    /// Fails if the process table cannot be read.
     pub fn of_this_process(addresses: Vec<String>, control: PathBuf, ephemeral: bool) -> Result<Self, Error> {
         let missing = || Error::ProcUnavailable(io::Error::other("cannot read the entry of this process"));
         Ok(Self {
@@ -64,7 +64,7 @@ impl Record {
         })
     }
 
-    /// Writes it into the folder that is served.
+    /// Writes the record into the data directory.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         create_folder(folder)?;
         let path = file(folder);
@@ -72,13 +72,14 @@ impl Record {
         Files::TRUSTED.replace(&path, text).map_err(Error::file("write", &path))
     }
 
-    /// The record of the process that serves a folder now.
+    /// Returns the record in a directory, if its process is still running.
     pub fn running(folder: &Path) -> Result<Option<Self>, Error> {
         let boot = boot_id()?;
         Ok(Self::last(folder)?.filter(|record| record.boot == boot && record.identity.is_alive()))
     }
 
-    /// The record of the process that served a folder last, whether it runs or not. One that does not read counts as none.
+    /// Returns the record in a directory, whether or not its process is running. A record that cannot be parsed counts
+    /// as absent.
     pub fn last(folder: &Path) -> Result<Option<Self>, Error> {
         let path = file(folder);
         match Files::TRUSTED.read(&path) {
@@ -88,32 +89,32 @@ impl Record {
         }
     }
 
-    /// Asks the process to end, and kills it after `grace`.
+    /// Sends SIGTERM to the process, and SIGKILL if it is still alive after `grace`.
     pub async fn stop(&self, grace: Duration) {
         signal_process(self.identity.pid, Signal::TERM);
-        if tokio::time::timeout(grace, self.gone()).await.is_err() {
+        if tokio::time::timeout(grace, self.wait_for_exit()).await.is_err() {
             signal_process(self.identity.pid, Signal::KILL);
-            self.gone().await;
+            self.wait_for_exit().await;
         }
     }
 
-    async fn gone(&self) {
+    async fn wait_for_exit(&self) {
         while self.identity.is_alive() {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// The file of the record.
+/// The path of the record in a data directory.
 pub fn file(folder: &Path) -> PathBuf {
     folder.join("served.json")
 }
 
-/// Starts a program behind the terminal, with what it writes in a log file that begins anew.
+/// Starts a program in the background, with its output redirected to `log`. An existing log is truncated.
 ///
 /// # Errors
 ///
-/// When the log cannot be written or the program not be started.
+/// Fails if the log cannot be written or the program cannot be started.
 pub fn start(program: &Path, arguments: &[String], log: &Path) -> Result<Child, Error> {
     if let Some(folder) = log.parent() {
         create_folder(folder)?;
@@ -135,7 +136,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_record_counts_as_long_as_its_process_runs() {
+    async fn a_record_is_valid_only_while_its_process_runs() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(Record::running(folder.path()).unwrap(), None);
         let mut record = Record::of_this_process(vec!["127.0.0.1:1".to_owned()], "c.sock".into(), true).unwrap();

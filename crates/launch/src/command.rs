@@ -1,7 +1,7 @@
-//! Helper processes: they run to their end, and they die with the future that waits for them.
+//! Runs short-lived helper processes, which are killed when the future that waits for them is dropped.
 //!
-//! Maven, Kafka's storage tool and a build run this way, so that Ctrl-C in any phase leaves nothing behind. Long-running
-//! processes are the supervisor's.
+//! Maven, Kafka's storage tool and builds run this way, so that Ctrl-C never leaves a process behind. Long-running
+//! processes belong to the supervisor.
 
 use std::collections::VecDeque;
 use std::ffi::{OsStr, OsString};
@@ -15,12 +15,12 @@ use tokio::sync::mpsc;
 use crate::Error;
 use crate::proc::group::Group;
 use crate::proc::identity::{RUN_VARIABLE, RunId};
-use crate::supervisor::exit_in_words;
+use crate::supervisor::describe_exit;
 
-/// How many of the last lines an [`Outcome`] keeps.
-const KEPT_LINES: usize = 30;
+/// How many trailing output lines an [`Outcome`] retains.
+const RETAINED_LINES: usize = 30;
 
-/// A helper process to be run.
+/// A builder for a helper process.
 pub struct Helper {
     program: OsString,
     arguments: Vec<OsString>,
@@ -37,27 +37,27 @@ impl std::fmt::Debug for Helper {
     }
 }
 
-/// How a helper ended.
+/// The result of running a helper.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// The status.
+    /// The exit status.
     pub status: ExitStatus,
-    /// The last lines that it printed, on either stream.
+    /// The last lines of stdout and stderr.
     pub lines: Vec<String>,
 }
 
 impl Outcome {
-    /// How it ended, in words.
+    /// Describes the exit status, such as `exited with status 1`.
     pub fn in_words(&self) -> String {
-        exit_in_words(self.status)
+        describe_exit(self.status)
     }
 }
 
-/// Which of its streams a helper wrote a line to.
+/// The output stream that a line came from.
 pub use crate::supervisor::Stream;
 
 impl Helper {
-    /// A helper of one run. `program` is looked up in PATH unless it has a slash.
+    /// Creates a helper that belongs to `run`. `program` is looked up in `PATH` unless it contains a slash.
     pub fn new(program: impl AsRef<OsStr>, run: &RunId) -> Self {
         Self {
             program: program.as_ref().to_owned(),
@@ -75,39 +75,39 @@ impl Helper {
         self
     }
 
-    /// Sets a variable of its environment, over the inherited ones.
+    /// Sets an environment variable, overriding an inherited value.
     pub fn env(mut self, name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) -> Self {
         self.environment.push((name.as_ref().to_owned(), value.as_ref().to_owned()));
         self
     }
 
-    /// Sets its working folder.
+    /// Sets the working directory.
     pub fn current_dir(mut self, folder: impl AsRef<Path>) -> Self {
         self.folder = Some(folder.as_ref().to_owned());
         self
     }
 
-    /// Sets what it reads on stdin. Default: nothing.
+    /// Sets the bytes to write to stdin. Default: none.
     pub fn input(self, input: impl Into<Vec<u8>>) -> Self {
-        let (sender, words) = mpsc::unbounded_channel();
-        // Dropped with this, the sender lets stdin end behind the input.
+        let (sender, chunks) = mpsc::unbounded_channel();
+        // The sender is dropped when this function returns, which closes stdin after the input.
         drop(sender.send(input.into()));
-        self.words(words)
+        self.words(chunks)
     }
 
-    /// Sets what it reads on stdin, as that comes. Stdin ends when nothing more can come.
-    pub fn words(mut self, words: mpsc::UnboundedReceiver<Vec<u8>>) -> Self {
-        self.input = Some(words);
+    /// Streams the chunks of a channel to stdin. Stdin is closed when the channel closes.
+    pub fn words(mut self, chunks: mpsc::UnboundedReceiver<Vec<u8>>) -> Self {
+        self.input = Some(chunks);
         self
     }
 
-    /// Runs the helper to its end and hands over each line as it comes.
+    /// Runs the helper to completion, and calls `on_line` for each line of output as it arrives.
     ///
-    /// Dropping the future kills the helper and every process of its group.
+    /// Dropping the future kills the helper's whole process group.
     ///
     /// # Errors
     ///
-    /// [`Error::Spawn`] when it cannot be started. A status other than 0 is not an error here.
+    /// [`Error::Spawn`] if the helper cannot be started. A non-zero exit status is not an error.
     pub async fn run(self, mut on_line: impl FnMut(Stream, &str)) -> Result<Outcome, Error> {
         let mut command = Command::new(&self.program);
         command.args(&self.arguments).envs(self.environment.iter().map(|(name, value)| (name, value)));
@@ -121,11 +121,11 @@ impl Helper {
         let mut child = command.spawn().map_err(spawn_error)?;
         let group = child.id().map(Group::led_by);
 
-        // One that ends without reading it all has its reasons, which its status tells.
-        let writer = child.stdin.take().zip(self.input).map(|(mut pipe, mut words)| {
+        // Write errors are ignored: if the helper exits without reading all input, its exit status gives the reason.
+        let writer = child.stdin.take().zip(self.input).map(|(mut pipe, mut chunks)| {
             tokio::spawn(async move {
-                while let Some(word) = words.recv().await
-                    && pipe.write_all(&word).await.is_ok()
+                while let Some(chunk) = chunks.recv().await
+                    && pipe.write_all(&chunk).await.is_ok()
                 {}
             })
         });
@@ -134,15 +134,16 @@ impl Helper {
             child.stdout.take().map(|pipe| tokio::spawn(read_lines(pipe, Stream::Out, sender.clone()))),
             child.stderr.take().map(|pipe| tokio::spawn(read_lines(pipe, Stream::Error, sender))),
         ];
-        let mut lines = VecDeque::with_capacity(KEPT_LINES);
+        let mut lines = VecDeque::with_capacity(RETAINED_LINES);
         let mut keep = |stream, line: String| {
             on_line(stream, &line);
-            if lines.len() == KEPT_LINES {
+            if lines.len() == RETAINED_LINES {
                 lines.pop_front();
             }
             lines.push_back(line);
         };
-        // The pipes may outlive the helper in a daemon of its own making (Maven, sccache), so its end decides.
+        // Wait for the exit and not for EOF, because a daemon that the helper started (Maven, sccache) may keep the
+        // pipes open.
         let status = loop {
             tokio::select! {
                 biased;
@@ -166,25 +167,24 @@ impl Helper {
     }
 }
 
-/// Hands over each line, and each state of a line that redraws itself: those end with a carriage return. Blank lines say
-/// nothing and are left out.
+/// Sends each non-empty line to `lines`. A carriage return also ends a line, so each update of a progress bar is sent.
 async fn read_lines(pipe: impl AsyncRead + Unpin, stream: Stream, lines: mpsc::Sender<(Stream, String)>) {
     let mut reader = BufReader::new(pipe);
     let mut line = Vec::new();
     while let Ok(bytes) = reader.fill_buf().await {
-        let is_over = bytes.is_empty();
+        let is_eof = bytes.is_empty();
         let end = bytes.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
         let length = end.unwrap_or(bytes.len());
         line.extend_from_slice(&bytes[..length]);
         reader.consume(length + usize::from(end.is_some()));
-        if (end.is_some() || is_over) && !line.is_empty() {
+        if (end.is_some() || is_eof) && !line.is_empty() {
             let text = String::from_utf8_lossy(&line).into_owned();
             line.clear();
             if lines.send((stream, text)).await.is_err() {
                 return;
             }
         }
-        if is_over {
+        if is_eof {
             return;
         }
     }

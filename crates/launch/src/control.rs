@@ -1,7 +1,8 @@
-//! The socket by which another command talks to a running supervisor: one JSON value per line, each way.
+//! The control socket, through which other commands talk to a running supervisor. Both directions use JSON Lines.
 //!
-//! A client sends one request per connection; the server answers with any number of events and one last answer. The socket
-//! is the user's alone (mode 0600). Its path is in `state.json`, and follows from the project when that file is lost.
+//! A client sends one request per connection. The server replies with any number of events and then one final response.
+//! Only the user can access the socket (mode 0600). Its path is recorded in `state.json`, and can be derived from the
+//! project's path if that file is lost.
 
 mod client;
 mod server;
@@ -28,9 +29,10 @@ enum Request {
     Act { action: Action, names: Vec<String>, limit_ms: u64 },
 }
 
+/// A line from the server. `Happened` carries an event; every other variant is the final response, and `Refused` is an error.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "answer")]
-enum Answer {
+enum Response {
     Happened { happened: Event },
     State { state: State },
     Status { status: Status },

@@ -1,7 +1,7 @@
-//! Finds the jars of an Apache Kafka: in `KAFKA_HOME`, in a cache of the user, or by Maven.
+//! Finds the jars of Apache Kafka in `KAFKA_HOME` or the user's cache, or downloads them with Maven.
 //!
-//! What Maven fetches goes to the cache, whose marker file is written last: an interrupted download is never taken for a
-//! whole one. No shell script of Kafka is used; the jars and a Java are all that a node needs.
+//! Downloads go to the cache. The marker file is written last, so an interrupted download is never mistaken for a
+//! complete one. Kafka's shell scripts are not used: a node needs only the jars and a Java runtime.
 
 mod maven;
 mod version;
@@ -15,27 +15,27 @@ use crate::java::{Java, Places};
 use crate::proc::identity::RunId;
 use crate::{Error, Progress};
 
-/// An Apache Kafka that can be run.
+/// An installation of Apache Kafka, with a Java runtime for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Distribution {
-    /// Its version.
+    /// The Kafka version.
     pub version: KafkaVersion,
-    /// Its jars, in the order of the class path.
+    /// The jars, in class path order.
     pub jars: Vec<PathBuf>,
-    /// Where it was found.
+    /// Where the jars were found.
     pub source: Source,
-    /// The Java that runs it.
+    /// A Java runtime that this version supports.
     pub java: Java,
 }
 
 /// Where a distribution comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// The folder that `KAFKA_HOME` names.
+    /// The directory that `KAFKA_HOME` names.
     KafkaHome,
-    /// The cache of an earlier run.
+    /// The cache, filled by an earlier run.
     Cache,
-    /// Maven, just now.
+    /// A Maven download during this run.
     Maven,
 }
 
@@ -44,17 +44,17 @@ pub enum Source {
 pub struct Lookup {
     /// The value of `KAFKA_HOME`.
     pub kafka_home: Option<PathBuf>,
-    /// The folder with one folder per version.
+    /// The cache directory, with one subdirectory per version.
     pub cache: PathBuf,
     /// Where to look for Java and Maven.
     pub places: Places,
 }
 
-/// The file whose presence says that a cached distribution is whole.
+/// The file that marks a cached distribution as complete.
 const MARKER: &str = "complete";
 
 impl Lookup {
-    /// What the environment says: `KAFKA_HOME`, `XDG_CACHE_HOME` or `~/.cache`, `JAVA_HOME` and `PATH`.
+    /// Reads the variables `KAFKA_HOME`, `XDG_CACHE_HOME` (default: `~/.cache`), `JAVA_HOME` and `PATH`.
     pub fn from_environment() -> Self {
         let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
         let cache = variable("XDG_CACHE_HOME").filter(|folder| folder.is_absolute());
@@ -68,16 +68,16 @@ impl Lookup {
 }
 
 impl Distribution {
-    /// Finds or fetches a version in the places that the environment names.
+    /// Finds or downloads a version, using [`Lookup::from_environment`].
     pub async fn find(version: &KafkaVersion, run: &RunId, progress: Progress<'_>) -> Result<Self, Error> {
         Self::find_in(&Lookup::from_environment(), version, run, progress).await
     }
 
-    /// Finds or fetches a version.
+    /// Finds or downloads a version.
     ///
     /// # Errors
     ///
-    /// Errors about a missing Java or Maven list every place that was looked at.
+    /// If Java or Maven is missing, the error lists every location that was searched.
     pub async fn find_in(
         lookup: &Lookup,
         version: &KafkaVersion,
@@ -120,7 +120,7 @@ fn jars_of_home(home: &Path, version: &KafkaVersion) -> Result<Vec<PathBuf>, Err
 
 fn core_jar_version(jar: &Path) -> Option<String> {
     let version = jar.file_name()?.to_str()?.strip_prefix("kafka_2.13-")?.strip_suffix(".jar")?;
-    // Beside it are jars such as `kafka_2.13-4.3.1-javadoc.jar`.
+    // The same directory has jars such as `kafka_2.13-4.3.1-javadoc.jar`.
     version.parse::<KafkaVersion>().is_ok().then(|| version.to_owned())
 }
 
@@ -131,7 +131,7 @@ fn jars_in(folder: &Path) -> Result<Vec<PathBuf>, Error> {
         .map(|entry| folder.join(&entry.name))
         .filter(|path| path.extension().is_some_and(|extension| extension == "jar"))
         .collect();
-    // The order of a folder is the file system's; that of a class path must not be.
+    // The class path must not depend on the order in which the file system lists entries.
     jars.sort();
     Ok(jars)
 }

@@ -1,6 +1,7 @@
-//! Everything that can keep a local environment from running.
+//! The errors of running a local environment.
 //!
-//! Each message says what could not be done; [`Error::help`] says what to do about it. Causes are sources, never text.
+//! Each message names the operation that failed, and [`Error::help`] suggests a fix. An underlying error is the
+//! `source`, and is not part of the message.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,138 +12,138 @@ use crate::ports::TakenPort;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A file or folder could not be read or written.
+    /// A file or directory could not be read or written.
     #[error("cannot {action} `{}`", path.display())]
     File {
-        /// What was tried, as a verb phrase: `write`, `create the folder`.
+        /// The operation, as a verb phrase: `write`, `create the directory`.
         action: &'static str,
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// A file that this tool wrote does not read back.
+    /// A file that this tool wrote cannot be parsed.
     #[error("`{}` does not have the expected content", path.display())]
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// Where reading stopped.
+        /// The parse error.
         #[source]
         source: serde_json::Error,
     },
-    /// The process table cannot be read, so that processes have no identity.
+    /// The process table cannot be read, so processes cannot be identified.
     #[error("cannot read the process table, which is needed to identify processes")]
     ProcUnavailable(#[source] io::Error),
-    /// Another supervisor holds the project.
+    /// Another supervisor holds the project's lock.
     #[error("{}", locked_summary(*holder, *is_stopping))]
     Locked {
-        /// The process that holds the lock, if it wrote its id.
+        /// The id of the process that holds the lock, if the lock file has it.
         holder: Option<u32>,
-        /// Whether it is stopping, and the project soon free.
+        /// Whether that supervisor is stopping, and will soon release the lock.
         is_stopping: bool,
     },
-    /// Ports that clients rely on belong to someone else.
+    /// Other processes use ports that clients rely on.
     #[error("{}", taken_summary(taken))]
     PortsTaken {
-        /// Each port, for what it is needed, and who has it.
+        /// Each port, with its purpose and its owner.
         taken: Vec<TakenPort>,
     },
     /// No free port was found near the preferred one.
     #[error("no free port for {label} between {from} and {to}")]
     NoFreePort {
-        /// What the port is for.
+        /// The purpose of the port.
         label: String,
         /// The first port tried.
         from: u16,
         /// The last port tried.
         to: u16,
     },
-    /// A version that is not a Kafka version.
+    /// The string is not a Kafka version.
     #[error("`{0}` is not an Apache Kafka version such as `4.3.1`")]
     KafkaVersion(String),
-    /// A version and a coordination that do not go together.
-    #[error("Apache Kafka {version} does not run with {coordination}")]
+    /// The Kafka version does not support the coordination mode.
+    #[error("Apache Kafka {version} does not support {coordination}")]
     Coordination {
-        /// The version asked for.
+        /// The requested version.
         version: String,
-        /// The coordination asked for.
+        /// The requested coordination mode.
         coordination: &'static str,
     },
-    /// No Java was found.
-    #[error("no Java was found for Apache Kafka {kafka}; looked at {}", looked.join(", "))]
+    /// No Java runtime was found.
+    #[error("no Java was found for Apache Kafka {kafka}; searched {}", looked.join(", "))]
     JavaMissing {
-        /// The version of Kafka that needs it.
+        /// The Kafka version to run.
         kafka: String,
-        /// Every place that was tried, with what was there.
+        /// Each location that was searched, with the result.
         looked: Vec<String>,
-        /// Which Java suits.
+        /// The supported Java versions.
         needs: &'static str,
     },
-    /// Only Javas of other versions were found.
+    /// Only unsupported Java versions were found.
     #[error("Apache Kafka {kafka} needs {needs}, but found only {}", found.join(", "))]
     JavaUnsuitable {
-        /// The version of Kafka that needs it.
+        /// The Kafka version to run.
         kafka: String,
-        /// Which Java suits.
+        /// The supported Java versions.
         needs: &'static str,
-        /// Each Java found: version and place.
+        /// The version and path of each Java runtime that was found.
         found: Vec<String>,
     },
-    /// `KAFKA_HOME` does not hold what is needed.
+    /// `KAFKA_HOME` does not contain the requested version.
     #[error("`KAFKA_HOME` is `{}`, which contains {found} instead of Apache Kafka {wanted}", home.display())]
     KafkaHome {
-        /// The folder that the variable names.
+        /// The value of `KAFKA_HOME`.
         home: PathBuf,
-        /// The version asked for.
+        /// The requested version.
         wanted: String,
-        /// What is there instead.
+        /// What the directory contains instead.
         found: String,
     },
-    /// Kafka is in no known place and there is no Maven to fetch it.
-    #[error("Apache Kafka {version} was not found, and neither was Maven to fetch it; looked at {}", looked.join(", "))]
+    /// Kafka is not installed, and Maven is not available to download it.
+    #[error("Apache Kafka {version} was not found, and neither was Maven to fetch it; searched {}", looked.join(", "))]
     MavenMissing {
-        /// The version asked for.
+        /// The requested version.
         version: String,
-        /// Every place that was tried, with what was there.
+        /// Each location that was searched, with the result.
         looked: Vec<String>,
     },
-    /// Maven ran and did not fetch Kafka.
+    /// Maven exited with an error.
     #[error("Maven could not fetch Apache Kafka {version} ({status}):\n{}", indented(lines))]
     MavenFailed {
-        /// The version asked for.
+        /// The requested version.
         version: String,
-        /// How Maven ended.
+        /// Maven's exit status, as text.
         status: String,
-        /// The last lines that it printed.
+        /// Maven's error lines, or else the end of its output.
         lines: Vec<String>,
     },
-    /// Maven fetched something else than expected.
+    /// The download lacks a required jar.
     #[error("Maven fetched Apache Kafka {version} without `{missing}`")]
     Incomplete {
-        /// The version asked for.
+        /// The requested version.
         version: String,
         /// The file that is missing.
         missing: String,
     },
-    /// The data folder belongs to a cluster of another shape.
+    /// The data directory belongs to a cluster with a different version, size or coordination mode.
     #[error("`{}` contains data of {found}, but the manifest declares {wanted}", path.display())]
     DataOfAnother {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// The cluster that wrote the data.
         found: String,
-        /// The cluster asked for.
+        /// The requested cluster.
         wanted: String,
     },
-    /// Kafka's storage tool refused a node.
+    /// Kafka's storage tool could not format a node.
     #[error("formatting the storage of Kafka node {node} {status}:\n{}", indented(lines))]
     FormatFailed {
-        /// The node.
+        /// The node id.
         node: u8,
-        /// How the tool ended.
+        /// The tool's exit status, as text.
         status: String,
-        /// The last lines that it printed.
+        /// The last lines of the tool's output.
         lines: Vec<String>,
     },
     /// A program could not be started at all.
@@ -150,7 +151,7 @@ pub enum Error {
     Spawn {
         /// The program.
         program: String,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
@@ -160,52 +161,52 @@ pub enum Error {
         /// Each process that is not ready, and why.
         processes: Vec<NotReady>,
     },
-    /// The specifications do not form an order.
+    /// A process or cluster specification is invalid, for example because dependencies form a cycle.
     #[error("{0}")]
     Specification(String),
-    /// A name that no process has.
+    /// No process has the requested name.
     #[error("no process is named `{name}`; the processes are {}", known.join(", "))]
     UnknownProcess {
-        /// The name asked for.
+        /// The requested name.
         name: String,
-        /// The names there are.
+        /// The names of all processes.
         known: Vec<String>,
     },
-    /// The supervisor is stopping and takes no more work.
+    /// The supervisor is stopping and accepts no more requests.
     #[error("the environment is stopping")]
     Stopping,
-    /// Talking to the running supervisor failed.
+    /// A request to the running supervisor failed.
     #[error("the running supervisor does not respond on `{}`", socket.display())]
     Control {
-        /// Its socket.
+        /// The control socket.
         socket: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// The running supervisor answered with an error.
+    /// The running supervisor responded with an error.
     #[error("{message}")]
     Refused {
-        /// Its message.
+        /// The error message.
         message: String,
-        /// Its advice.
+        /// The suggested fix.
         help: Option<String>,
     },
 }
 
-/// A process that was waited for in vain.
+/// A process that did not become ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotReady {
-    /// The process.
+    /// The process name.
     pub name: String,
-    /// Its state and the last thing known about it, in words.
+    /// The phase of the process and the latest detail, as text.
     pub reason: String,
     /// The last lines of its log.
     pub lines: Vec<String>,
 }
 
 impl Error {
-    /// What a person can do about it, as an imperative sentence.
+    /// A suggested fix, as an imperative sentence.
     pub fn help(&self) -> Option<String> {
         Some(match self {
             Self::File { path, source, .. } => file_help(path, source)?,
@@ -214,7 +215,7 @@ impl Error {
                 "on Linux, mount /proc; in a container or sandbox, allow access to process information".to_owned()
             }
             Self::Locked { is_stopping: true, .. } => {
-                "try again in a moment; `topology status` shows what it waits for".to_owned()
+                "try again in a moment; `topology status` shows which processes are still running".to_owned()
             }
             Self::Locked { .. } => "use `topology status` to see it and `topology down` to stop it".to_owned(),
             Self::PortsTaken { .. } => {
@@ -240,7 +241,7 @@ impl Error {
             }
             Self::NotReady { processes } => {
                 let name = processes.first().map_or("NAME", |process| process.name.as_str());
-                format!("`topology logs {name}` shows more of its log")
+                format!("run `topology logs {name}` to see more of its log")
             }
             Self::Incomplete { .. } => "check the mirror in Maven's settings".to_owned(),
             Self::Refused { help, .. } => help.clone()?,
@@ -285,9 +286,9 @@ fn file_help(path: &Path, source: &io::Error) -> Option<String> {
 fn locked_summary(holder: Option<u32>, is_stopping: bool) -> String {
     let holder = holder.map_or("another process".to_owned(), |pid| format!("process {pid}"));
     if is_stopping {
-        format!("{holder} runs this project and is stopping")
+        format!("{holder} is still stopping this project")
     } else {
-        format!("{holder} already runs this project")
+        format!("{holder} is already running this project")
     }
 }
 

@@ -1,17 +1,17 @@
-//! Where a project keeps its local state: the folder `.topology/` beside its manifest.
+//! The layout of a project's local state: the directory `.topology/` beside its manifest.
 //!
 //! ```text
 //! .topology/
 //!   lock, state.json             one supervisor per project
 //!   <environment>/
-//!     ports.json                 the ports that clients know
+//!     ports.json                 the ports of the last run
 //!     logs/NAME.log              one log per process
 //!     cluster/                   the embedded cluster's data
 //!     kafka/<node>/, zookeeper/<node>/
-//!     state/                     what processors keep
-//!     lag/                       how far consumer groups were, a file for each day
+//!     state/                     the state stores of processors
+//!     lag/                       consumer lag history, one file per day
 //! ```
-//! This module builds paths and folders. It does not know what is in the files.
+//! This module builds paths and creates directories. It does not know the file formats.
 
 use std::fs::File;
 use std::io;
@@ -21,9 +21,9 @@ use worktree::Files;
 
 use crate::Error;
 
-/// The name of the folder.
+/// The name of the state directory.
 const STATE: &str = ".topology";
-/// The file that marks the folder as ours.
+/// The lock file, which also marks the directory as created by this tool.
 const LOCK: &str = "lock";
 
 /// The local state of one project.
@@ -40,12 +40,12 @@ impl Project {
         Self { root: folder.join(STATE) }
     }
 
-    /// The folder `.topology`.
+    /// The directory `.topology`.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// The folder `.topology` by the one name that every command sees, whether it exists or not.
+    /// The canonical path of `.topology`, which is the same for every command. The directory need not exist.
     pub(crate) fn canonical_root(&self) -> PathBuf {
         let parent = self.root.parent().and_then(|parent| parent.canonicalize().ok());
         parent.map_or_else(|| self.root.clone(), |parent| parent.join(STATE))
@@ -56,7 +56,8 @@ impl Project {
         Files::of(self.root.parent().unwrap_or(&self.root))
     }
 
-    /// Fails if a symbolic link in the folder leaves the repository. Brokers and services write there, and follow any link.
+    /// Fails if a symbolic link in `.topology` leads out of the repository. Brokers and services write there, and would
+    /// follow it.
     pub fn check(&self) -> Result<(), Error> {
         let checked = self.files().check_owned(STATE, LOCK).and_then(|()| self.files().check_tree(STATE));
         checked.map_err(Error::file("use", &self.root))
@@ -72,7 +73,7 @@ impl Project {
         self.root.join(LOCK)
     }
 
-    /// What cargo said in the last build of the services.
+    /// Cargo's output from the last build of the services.
     pub fn build_log(&self) -> PathBuf {
         self.root.join("build.log")
     }
@@ -92,7 +93,7 @@ impl Project {
         self.root.join("state.json")
     }
 
-    /// Creates the folder, with a `.gitignore` that keeps it out of version control.
+    /// Creates `.topology`, with a `.gitignore` that keeps it out of version control.
     pub fn create(&self) -> Result<(), Error> {
         self.check()?;
         create_folder(&self.root)?;
@@ -117,7 +118,7 @@ impl EnvironmentFolder {
         &self.name
     }
 
-    /// The folder `.topology/<environment>`.
+    /// The directory `.topology/<environment>`.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -132,7 +133,7 @@ impl EnvironmentFolder {
         self.root.join("ports.json")
     }
 
-    /// The folder with one log file per process.
+    /// The directory with one log file per process.
     pub fn logs(&self) -> PathBuf {
         self.root.join("logs")
     }
@@ -142,37 +143,37 @@ impl EnvironmentFolder {
         self.logs().join(format!("{process}.log"))
     }
 
-    /// The folder of the embedded cluster.
+    /// The data directory of the embedded cluster.
     pub fn cluster(&self) -> PathBuf {
         self.root.join("cluster")
     }
 
-    /// The folder of the Kafka nodes.
+    /// The directory of the Kafka nodes.
     pub fn kafka(&self) -> PathBuf {
         self.root.join("kafka")
     }
 
-    /// The folder of the ZooKeeper nodes.
+    /// The directory of the ZooKeeper nodes.
     pub fn zookeeper(&self) -> PathBuf {
         self.root.join("zookeeper")
     }
 
-    /// The folder where processors write what they keep.
+    /// The directory for the state stores of processors.
     pub fn state(&self) -> PathBuf {
         self.root.join("state")
     }
 
-    /// The folder where the console keeps how far consumer groups were.
+    /// The directory for the console's consumer lag history.
     pub fn lag(&self) -> PathBuf {
         self.root.join("lag")
     }
 
-    /// Creates the folder and the one for logs.
+    /// Creates the environment's directory and its log directory.
     pub fn create(&self) -> Result<(), Error> {
         create_folder(&self.logs())
     }
 
-    /// Deletes everything the environment has on disk. Absent folders are no error.
+    /// Deletes the environment's directory. Succeeds if the directory does not exist.
     pub fn purge(&self) -> Result<(), Error> {
         match self.files().check_owned(STATE, LOCK).and_then(|()| self.files().remove_tree(&self.root)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::file("delete", &self.root)(error)),
@@ -185,7 +186,7 @@ pub(crate) fn create_folder(path: &Path) -> Result<(), Error> {
     Files::NAMED.create_directory(path).map_err(Error::file("create the directory", path))
 }
 
-/// Replaces a file in one step, so that a reader or a crash never sees half of it.
+/// Replaces a file atomically, so that neither a reader nor a crash can observe a partial write.
 pub(crate) fn write_atomically(path: &Path, content: &[u8]) -> Result<(), Error> {
     Files::NAMED.replace(path, content).map_err(Error::file("write", path))
 }

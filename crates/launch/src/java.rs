@@ -1,4 +1,4 @@
-//! Finds a Java that runs a given Kafka.
+//! Finds a Java runtime that supports a given Kafka version.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use crate::proc::identity::RunId;
 /// A Java runtime.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Java {
-    /// The program `java`.
+    /// The path of the `java` executable.
     pub program: PathBuf,
     /// Its feature version: 8, 11, 17 and so on.
     pub version: u32,
@@ -19,7 +19,7 @@ pub struct Java {
     pub full_version: String,
 }
 
-/// Where to look for Java.
+/// The search paths for Java and Maven.
 #[derive(Clone, Debug, Default)]
 pub struct Places {
     /// The value of `JAVA_HOME`.
@@ -29,20 +29,20 @@ pub struct Places {
 }
 
 impl Places {
-    /// What the environment says.
+    /// Reads `JAVA_HOME` and `PATH`.
     pub fn from_environment() -> Self {
         let java_home = std::env::var_os("JAVA_HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
         Self { java_home, path: std::env::var_os("PATH").unwrap_or_default() }
     }
 
-    /// The first program of that name in PATH.
+    /// The first executable with this name in `PATH`.
     pub(crate) fn program(&self, name: &str) -> Option<PathBuf> {
         std::env::split_paths(&self.path).map(|folder| folder.join(name)).find(|path| is_program(path))
     }
 }
 
 impl Java {
-    /// The first Java that suits a version of Kafka: that of `JAVA_HOME`, else that of `PATH`.
+    /// Finds a Java runtime that supports a Kafka version. Tries `JAVA_HOME` first, and then `PATH`.
     pub async fn find(kafka: &KafkaVersion, places: &Places, run: &RunId) -> Result<Self, Error> {
         let mut looked = Vec::new();
         let mut found = Vec::new();
@@ -51,7 +51,7 @@ impl Java {
                 looked.push(format!("{place} (no program `java`)"));
                 continue;
             };
-            match ask_version(&program, run).await {
+            match query_version(&program, run).await {
                 Some((version, _)) if !kafka.runs_on_java(version) => {
                     found.push(format!("Java {version} at `{}`", program.display()));
                 }
@@ -59,7 +59,7 @@ impl Java {
                 None => looked.push(format!("{place} (`{}` does not report its version)", program.display())),
             }
         }
-        let (needs, kafka) = (kafka.java_in_words(), kafka.to_string());
+        let (needs, kafka) = (kafka.supported_java(), kafka.to_string());
         Err(if found.is_empty() {
             Error::JavaMissing { kafka, looked, needs }
         } else {
@@ -85,7 +85,7 @@ fn is_program(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
 }
 
-async fn ask_version(program: &Path, run: &RunId) -> Option<(u32, String)> {
+async fn query_version(program: &Path, run: &RunId) -> Option<(u32, String)> {
     let outcome = Helper::new(program, run).args(["-version"]).run(|_, _| {}).await.ok()?;
     outcome.lines.iter().find_map(|line| parse_version(line))
 }

@@ -1,14 +1,14 @@
-//! A local cluster of Apache Kafka: as files on disk and as processes to be supervised.
+//! Prepares a local Apache Kafka cluster: its files on disk, and the specifications of its processes.
 //!
-//! [`prepare`] writes the configuration of every node and formats what is not formatted; [`Cluster::processes`] describes
-//! the nodes. Nothing here starts a node. The settings suit a laptop: small heaps, few threads, few internal partitions,
-//! but replication as in production.
+//! [`prepare`] writes each node's configuration and formats unformatted storage. [`Cluster::processes`] describes the
+//! nodes for the supervisor; this module starts none of them. The settings suit a laptop: small heaps, few threads and
+//! few internal partitions, but the same replication as in production.
 
 mod format;
 mod jvm;
 mod layout;
 mod properties;
-mod stamp;
+mod cluster_marker;
 #[cfg(test)]
 mod tests;
 
@@ -27,19 +27,19 @@ use crate::supervisor::{Kind, Port, Probe, ProcessSpec};
 use crate::{Error, Progress};
 use layout::Layout;
 
-/// What keeps the metadata of a cluster.
+/// Where a cluster stores its metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Coordination {
-    /// The brokers themselves, as combined nodes.
+    /// A `KRaft` quorum of combined broker and controller nodes.
     Kraft,
-    /// A ZooKeeper ensemble of three. Kafka 3.9 is the last with it.
+    /// A ZooKeeper ensemble of three nodes. Kafka 3.9 is the last version that supports it.
     #[serde(rename = "zookeeper")]
     ZooKeeper,
 }
 
 impl Coordination {
-    /// The word of the manifest.
+    /// The name that the manifest uses.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Kraft => "kraft",
@@ -53,11 +53,11 @@ impl Coordination {
 pub struct ClusterSpec {
     /// The version of Kafka.
     pub version: KafkaVersion,
-    /// How many brokers: 1 to 9.
+    /// The number of brokers: 1 to 9.
     pub brokers: u8,
-    /// What keeps its metadata.
+    /// Where the cluster stores its metadata.
     pub coordination: Coordination,
-    /// Broker settings over those that a local cluster has.
+    /// Broker settings that override the defaults of a local cluster.
     pub config: BTreeMap<String, String>,
 }
 
@@ -69,7 +69,7 @@ impl ClusterSpec {
 
     fn check(&self) -> Result<(), Error> {
         if self.coordination == Coordination::ZooKeeper && !self.version.has_zookeeper() {
-            let (version, coordination) = (self.version.to_string(), "coordination by ZooKeeper");
+            let (version, coordination) = (self.version.to_string(), "ZooKeeper");
             return Err(Error::Coordination { version, coordination });
         }
         if !(1..=9).contains(&self.brokers) {
@@ -80,32 +80,32 @@ impl ClusterSpec {
     }
 }
 
-/// Everything that preparing a cluster takes.
+/// The inputs of [`prepare`].
 #[derive(Clone, Copy)]
 #[expect(missing_debug_implementations, reason = "it borrows a function")]
 pub struct Setup<'a> {
-    /// Where the environment lives.
+    /// The environment's directory.
     pub folder: &'a EnvironmentFolder,
-    /// The run that the helpers belong to.
+    /// The run that helper processes belong to.
     pub run: &'a RunId,
     /// The cluster.
     pub spec: &'a ClusterSpec,
-    /// The jars and the Java.
+    /// The jars and the Java runtime.
     pub distribution: &'a Distribution,
     /// A plan that covers [`ClusterSpec::port_requests`].
     pub ports: &'a PortPlan,
-    /// Told what takes long.
+    /// Receives progress messages about slow steps.
     pub progress: Progress<'a>,
 }
 
 /// A broker of a prepared cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broker {
-    /// Its id: 1 to N.
+    /// The broker id, from 1.
     pub id: u8,
-    /// The name of its process: `broker-1`.
+    /// The process name, such as `broker-1`.
     pub name: String,
-    /// Where clients reach it: host and port.
+    /// The host and port of the client listener.
     pub address: String,
 }
 
@@ -122,7 +122,7 @@ impl Cluster {
         &self.brokers
     }
 
-    /// The addresses of all brokers, as clients take them.
+    /// The addresses of all brokers, in the format of `bootstrap.servers`.
     pub fn bootstrap_servers(&self) -> String {
         self.brokers.iter().map(|broker| broker.address.as_str()).collect::<Vec<_>>().join(",")
     }
@@ -139,17 +139,18 @@ impl Cluster {
     }
 }
 
-/// Writes the files of a cluster and formats its storage where that has not been done.
+/// Writes the configuration files of a cluster, and formats any unformatted storage.
 ///
-/// Running it again is quick and changes nothing, also while the cluster runs.
+/// This is idempotent and fast when repeated, and is safe while the cluster runs.
 ///
 /// # Errors
 ///
-/// [`Error::DataOfAnother`] when the environment's data belongs to a cluster of another version, coordination or size.
+/// [`Error::DataOfAnother`] if the environment's data belongs to a cluster with a different version, coordination mode
+/// or size.
 pub async fn prepare(setup: &Setup<'_>) -> Result<Cluster, Error> {
     setup.spec.check()?;
     let layout = Layout::plan(setup)?;
-    let cluster_id = stamp::check_or_write(setup.folder, setup.spec)?;
+    let cluster_id = cluster_marker::check_or_write(setup.folder, setup.spec)?;
     let mut processes = Vec::new();
     for node in &layout.zookeepers {
         processes.push(write_zookeeper(setup, &layout, node)?);
@@ -176,7 +177,7 @@ fn write_zookeeper(setup: &Setup<'_>, layout: &Layout, node: &layout::ZooKeeperN
     spec.args = jvm::zookeeper(setup.distribution, &config);
     spec.probe = Probe::ZooKeeper { address: node.address() };
     spec.ports = vec![port("zookeeper", node.client), port("peer", node.peer), port("election", node.election)];
-    Ok(finished(spec, &node.folder, &text))
+    Ok(with_fingerprint(spec, &node.folder, &text))
 }
 
 fn write_broker(setup: &Setup<'_>, layout: &Layout, node: &layout::BrokerNode) -> Result<ProcessSpec, Error> {
@@ -188,14 +189,15 @@ fn write_broker(setup: &Setup<'_>, layout: &Layout, node: &layout::BrokerNode) -
     let mut spec = ProcessSpec::new(node.name(), Kind::Broker, &setup.distribution.java.program);
     spec.args = jvm::broker(setup.distribution, &node.config());
     spec.depends_on = layout.zookeepers.iter().map(layout::ZooKeeperNode::name).collect();
-    // A combined node that stops last waits for a successor to its office of controller, which cannot come.
+    // The last combined node to stop waits in vain for another controller to take over, so it is killed once its logs
+    // are closed.
     spec.saved_file = Some(node.data().join(".kafka_cleanshutdown"));
     spec.ports = vec![port("kafka", node.client)];
     spec.ports.extend(node.controller.map(|number| port("controller", number)));
-    Ok(finished(spec, &node.folder, &text))
+    Ok(with_fingerprint(spec, &node.folder, &text))
 }
 
-fn finished(mut spec: ProcessSpec, folder: &Path, config: &str) -> ProcessSpec {
+fn with_fingerprint(mut spec: ProcessSpec, folder: &Path, config: &str) -> ProcessSpec {
     spec.cwd = Some(folder.to_owned());
     let mut hash = Sha256::new();
     for part in spec.args.iter().map(String::as_str).chain([config, &spec.program.to_string_lossy()]) {
@@ -212,7 +214,7 @@ fn write_logging(setup: &Setup<'_>, folder: &Path) -> Result<(), Error> {
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Error> {
-    // Untouched when equal, so that preparing again while nodes run is harmless.
+    // Skip unchanged files, so that preparing a running cluster is harmless.
     if Files::NAMED.read(path).is_ok_and(|present| present == text.as_bytes()) {
         return Ok(());
     }

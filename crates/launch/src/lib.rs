@@ -1,24 +1,25 @@
 //! Starts and supervises processes: Apache Kafka, the registry, generated services.
 //!
-//! The crate is told what to run and runs it. It knows neither the manifest nor a Kafka client nor generated code: its
-//! caller translates a topology into [`ClusterSpec`](kafka::ClusterSpec)s and [`ProcessSpec`]s and says how readiness is probed.
+//! This crate does not depend on the manifest, a Kafka client or generated code. The caller translates a topology into
+//! [`ClusterSpec`](kafka::ClusterSpec)s and [`ProcessSpec`]s, and supplies the readiness probes.
 //!
 //! In reading order:
 //!
-//! * [`folder`]: where a project keeps its local state (`.topology/`).
+//! * [`folder`]: the layout of a project's local state (`.topology/`).
 //! * [`proc`]: the identity and resource usage of processes, and the owners of ports.
-//! * [`lock`], [`state`], [`run`]: one supervisor per project, what it has started, and how a crashed one is cleaned up.
-//! * [`command`]: helper processes (Maven, a storage tool, a build) that die with the future that runs them.
-//! * [`java`], [`distribution`]: finding a Java and an Apache Kafka.
-//! * [`ports`]: every port is decided before anything starts.
-//! * [`kafka`]: a cluster of Kafka nodes as files on disk and process specifications.
+//! * [`lock`], [`state`], [`run`]: the project lock, the list of started processes, and recovery after a supervisor
+//!   crash.
+//! * [`command`]: helper processes (Maven, the storage tool, a build) that are killed when their future is dropped.
+//! * [`java`], [`distribution`]: finding Java and Apache Kafka.
+//! * [`ports`]: assigning all ports before any process starts.
+//! * [`kafka`]: the configuration files and process specifications of a Kafka cluster.
 //! * [`supervisor`]: starting, probing, restarting and stopping processes in dependency order.
-//! * [`logs`]: log files with rotation, and reading them.
-//! * [`control`]: the socket by which another command talks to a running supervisor.
-//! * [`background`]: a process that serves a folder without a supervisor.
-//! * [`status`]: what a person sees of the running processes.
+//! * [`logs`]: writing, rotating and reading log files.
+//! * [`control`]: the socket through which other commands talk to a running supervisor.
+//! * [`background`]: a process that serves a data directory without a supervisor.
+//! * [`status`]: the status report of the running processes.
 //!
-//! A whole `up`, in outline:
+//! An outline of `topology up`:
 //!
 //! ```no_run
 //! use launch::{control, distribution::Distribution, folder::Project, kafka, ports, run::Run, supervisor::*};
@@ -35,7 +36,7 @@
 //! let _server = control::serve(supervisor.clone(), std::sync::Arc::new(|_label: &str| None))?;
 //! let changes = supervisor.reconcile(cluster.processes(|_broker| Probe::None), Others::Keep).await?;
 //! supervisor.wait_ready(&changes.started, std::time::Duration::from_secs(90)).await?;
-//! // Apply, build, then hand over the services as well: `supervisor.reconcile(all, Others::Stop)`.
+//! // Apply and build, then add the services: `supervisor.reconcile(all, Others::Stop)`.
 //! supervisor.stopped().await;
 //! # drop(orphans);
 //! # Ok(())
@@ -65,5 +66,5 @@ pub use error::Error;
 pub use supervisor::{Kind, ProcessSpec};
 pub use worktree::Refusal;
 
-/// Receives progress lines, one sentence each, while something long runs.
+/// A callback that receives progress messages during a slow operation, one sentence at a time.
 pub type Progress<'a> = &'a (dyn Fn(&str) + Send + Sync);

@@ -1,7 +1,7 @@
-//! One supervisor per project: an advisory lock on `.topology/lock`.
+//! Allows one supervisor per project, with an advisory lock on `.topology/lock`.
 //!
-//! The system releases the lock when the holder ends, however it ends, so a stale lock cannot exist. The file holds the
-//! holder's process id, for messages only.
+//! The operating system releases the lock when the holder exits or crashes, so the lock cannot become stale. The file
+//! contains the holder's process id, which is used only in messages.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek, Write};
@@ -13,7 +13,7 @@ use crate::Error;
 use crate::folder::Project;
 use crate::state::State;
 
-/// The right to run a project. Held until dropped.
+/// The exclusive lock on a project. It is released when dropped.
 #[derive(Debug)]
 pub struct Lock {
     file: File,
@@ -33,7 +33,7 @@ impl Lock {
             }
             let mut text = String::new();
             let holder = file.read_to_string(&mut text).ok().and_then(|_| text.trim().parse().ok());
-            // A state that does not read says nothing about it.
+            // If the state file is unreadable, assume that the holder is not stopping.
             let is_stopping = State::load(project).is_ok_and(|state| state.is_some_and(|state| state.is_stopping));
             return Err(Error::Locked { holder, is_stopping });
         }
@@ -48,7 +48,8 @@ impl Lock {
 }
 
 impl Drop for Lock {
-    /// Releases the lock itself, not only this handle of it: a process that is being started at this very moment has a copy.
+    /// Unlocks explicitly. Closing the file is not enough, because a child between `fork` and `exec` has a copy of the
+    /// descriptor.
     fn drop(&mut self) {
         let _ = flock(&self.file, FlockOperation::Unlock);
     }

@@ -1,6 +1,6 @@
-//! Log files: one per process, rotated by size, readable while they are written.
+//! Log files: one per process, rotated by size, and readable while they are written.
 //!
-//! A line goes to the file as the process wrote it. The newest file is `NAME.log`; older ones are `NAME.log.1` and so on.
+//! Lines are stored as the process wrote them. The current file is `NAME.log`; older files are `NAME.log.1` and so on.
 
 mod follow;
 mod pump;
@@ -13,5 +13,5 @@ pub use read::tail;
 pub use sink::Rotation;
 pub(crate) use sink::Sink;
 
-/// How many of the last lines explain an end.
+/// How many trailing log lines are shown when a process fails.
 pub const EXCERPT: usize = 20;

@@ -1,7 +1,8 @@
-//! Every port is decided before anything starts.
+//! Assigns all ports before any process starts.
 //!
-//! Ports of the last run are kept, because clients know them; new ones are the preferred ones or the next free ones above.
-//! A kept or demanded port that someone else has is an error that names the owner, never a silent change.
+//! The ports of the last run are saved and reused, because clients are configured with them. A new label gets its
+//! preferred port, or the next free port above it. If another process uses a saved or explicitly configured port, the
+//! error names that process; the port is never changed silently.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,7 +14,7 @@ use crate::folder::{EnvironmentFolder, write_atomically};
 use crate::proc::identity::random;
 use crate::proc::owner::{Owner, owner_of};
 
-/// The environment variable that, set to `1`, lets [`Mode::from_environment`] take any free ports.
+/// Setting this environment variable to `1` makes [`Mode::from_environment`] return [`Mode::Any`].
 pub const ANY_PORT_VARIABLE: &str = "TOPOLOGY_ANY_PORT";
 
 /// The first preferred port of services.
@@ -22,19 +23,20 @@ pub const FIRST_SERVICE_PORT: u16 = 18100;
 /// The preferred port of the schema registry.
 pub const REGISTRY_PORT: u16 = 18081;
 
-/// How far above a preferred port a free one is looked for.
-const SEARCH: u16 = 500;
+/// How many ports above the preferred port are searched.
+const SEARCH_RANGE: u16 = 500;
 
-/// Ports below those that the system gives to outgoing connections, so that no client takes one between plan and start.
+/// The ports of [`Mode::Any`]. They are below the ephemeral range, so no outgoing connection can take one before it is
+/// bound.
 const ANY_PORT: std::ops::Range<u16> = 20_000..32_000;
 
 /// How ports are chosen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
-    /// Kept ones, then preferred ones, then the next free ones.
+    /// Uses the saved port, otherwise the preferred port, otherwise the next free port.
     #[default]
     Preferred,
-    /// Kept ones if they are free, else any: for tests, where many environments run side by side.
+    /// Uses the saved port if it is free, otherwise any port. Meant for tests, which run many environments at once.
     Any,
 }
 
@@ -45,53 +47,53 @@ impl Mode {
     }
 }
 
-/// A port that is needed.
+/// A request for one port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PortRequest {
-    /// What for: `broker-1`, `broker-1 controller`, `registry`, `billing`. Unique within a plan.
+    /// The purpose, such as `broker-1`, `broker-1 controller` or `billing`. It must be unique within a plan.
     pub label: String,
-    /// The port it should be.
+    /// The preferred port.
     pub preferred: u16,
-    /// Whether another port will do.
+    /// Whether a different port is acceptable.
     pub firmness: Firmness,
 }
 
-/// Whether a preferred port may be exchanged for another.
+/// Whether a different port may replace the preferred port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Firmness {
-    /// A person asked for this very port.
+    /// The user configured this exact port.
     Demanded,
-    /// A default that gives way.
+    /// The port is a default. If it is in use and was not saved, another port is chosen.
     Default,
-    /// A default that gives way even if it was kept, and that nothing fails for.
+    /// Another port is chosen even if the port was saved, and it is not an error if no port is free.
     Optional,
 }
 
 impl PortRequest {
-    /// A port that may become another one.
+    /// Requests a default port: see [`Firmness::Default`].
     pub fn preferred(label: impl Into<String>, port: u16) -> Self {
         Self { label: label.into(), preferred: port, firmness: Firmness::Default }
     }
 
-    /// A port for what can do without it.
+    /// Requests a port for a process that is not essential: see [`Firmness::Optional`].
     pub fn optional(label: impl Into<String>, port: u16) -> Self {
         Self { label: label.into(), preferred: port, firmness: Firmness::Optional }
     }
 
-    /// A port that a person asked for.
+    /// Requests a port that the user configured: see [`Firmness::Demanded`].
     pub fn demanded(label: impl Into<String>, port: u16) -> Self {
         Self { label: label.into(), preferred: port, firmness: Firmness::Demanded }
     }
 }
 
-/// A port that is needed and belongs to someone else.
+/// A requested port that another process uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TakenPort {
-    /// What it is needed for.
+    /// The purpose of the port.
     pub label: String,
     /// The port.
     pub port: u16,
-    /// Who has it, if this user may know.
+    /// The process that listens on the port, if it is visible to this user.
     pub owner: Option<Owner>,
 }
 
@@ -105,7 +107,7 @@ impl fmt::Display for TakenPort {
     }
 }
 
-/// Which port is for what.
+/// The port assigned to each label.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PortPlan {
     ports: BTreeMap<String, u16>,
@@ -123,37 +125,38 @@ impl PortPlan {
         &self.ports
     }
 
-    /// The preferred ports that were taken, so that others were chosen. Worth telling the person.
+    /// The preferred ports that were in use and were replaced by others. The caller should report them to the user.
     pub fn moved(&self) -> &[TakenPort] {
         &self.moved
     }
 }
 
-/// Chooses a port for every request and keeps the choice in the environment's `ports.json`.
+/// Assigns a port to every request, and saves the result in the environment's `ports.json`.
 ///
-/// `ours` are ports that processes of the running environment hold: they count as free for the labels that they were
-/// planned for.
+/// `ours` lists the ports that processes of the running environment use. They count as free, so their labels can keep
+/// them.
 ///
 /// # Errors
 ///
-/// [`Error::PortsTaken`] with the owner of each port that was kept or demanded and is taken.
+/// [`Error::PortsTaken`] if a saved or explicitly configured port is in use. The error names the owner of each such
+/// port.
 pub fn plan(folder: &EnvironmentFolder, requests: &[PortRequest], mode: Mode, ours: &[u16]) -> Result<PortPlan, Error> {
-    let kept = load(folder)?;
+    let saved = load(folder)?;
     let mut planner =
         Planner { mode, ours: ours.iter().copied().collect(), reserved: Vec::new(), plan: PortPlan::default() };
     let mut taken = Vec::new();
-    // Kept and demanded ports first: no default may move onto one of them.
-    let (firm, mut loose): (Vec<_>, Vec<_>) = requests
+    // Assign saved and configured ports first, so that no default moves onto one of them.
+    let (fixed, mut movable): (Vec<_>, Vec<_>) = requests
         .iter()
-        .partition(|request| request.firmness == Firmness::Demanded || kept.contains_key(&request.label));
-    for request in firm {
+        .partition(|request| request.firmness == Firmness::Demanded || saved.contains_key(&request.label));
+    for request in fixed {
         let port = match request.firmness {
             Firmness::Demanded => request.preferred,
-            Firmness::Default | Firmness::Optional => kept.get(&request.label).copied().unwrap_or(request.preferred),
+            Firmness::Default | Firmness::Optional => saved.get(&request.label).copied().unwrap_or(request.preferred),
         };
         if !planner.take(&request.label, port) {
             match (mode, request.firmness) {
-                (_, Firmness::Optional) => loose.push(request),
+                (_, Firmness::Optional) => movable.push(request),
                 (Mode::Any, Firmness::Default) => planner.take_any(&request.label)?,
                 _ => taken.push(TakenPort { label: request.label.clone(), port, owner: owner_of(port) }),
             }
@@ -162,17 +165,17 @@ pub fn plan(folder: &EnvironmentFolder, requests: &[PortRequest], mode: Mode, ou
     if !taken.is_empty() {
         return Err(Error::PortsTaken { taken });
     }
-    for request in loose {
+    for request in movable {
         let taken = planner.take_near(request);
         if request.firmness != Firmness::Optional {
             taken?;
         }
     }
-    save(folder, kept, &planner.plan)?;
+    save(folder, saved, &planner.plan)?;
     Ok(planner.plan)
 }
 
-/// Which of these ports other processes have. A port that is free now may be taken a moment later.
+/// Returns those of `ports` that are in use. A port that is free now may be taken a moment later.
 pub fn taken(ports: &[(String, u16)]) -> Vec<TakenPort> {
     let is_taken = |port: u16| {
         let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, port));
@@ -210,12 +213,12 @@ impl Planner {
             return self.take_any(&request.label);
         }
         let from = request.preferred;
-        let to = from.saturating_add(SEARCH);
+        let to = from.saturating_add(SEARCH_RANGE);
         let planned: Vec<u16> = self.plan.ports.values().copied().collect();
         let Some(port) = (from..=to).find(|port| self.take(&request.label, *port)) else {
             return Err(Error::NoFreePort { label: request.label.clone(), from, to });
         };
-        // Moving past another label of the same plan is how defaults are laid out, not news.
+        // Several labels can share a preferred port by design, so a conflict within the plan is not reported.
         if port != from && !planned.contains(&from) {
             self.plan.moved.push(TakenPort { label: request.label.clone(), port: from, owner: owner_of(from) });
         }
@@ -245,10 +248,10 @@ fn load(folder: &EnvironmentFolder) -> Result<BTreeMap<String, u16>, Error> {
     }
 }
 
-fn save(folder: &EnvironmentFolder, kept: BTreeMap<String, u16>, plan: &PortPlan) -> Result<(), Error> {
-    // Ports of labels that are not part of this plan are forgotten only when another label has taken them.
+fn save(folder: &EnvironmentFolder, saved: BTreeMap<String, u16>, plan: &PortPlan) -> Result<(), Error> {
+    // A label outside this plan keeps its saved port, unless the plan has assigned that port to another label.
     let used: BTreeSet<u16> = plan.ports.values().copied().collect();
-    let mut all: BTreeMap<String, u16> = kept.into_iter().filter(|(_, port)| !used.contains(port)).collect();
+    let mut all: BTreeMap<String, u16> = saved.into_iter().filter(|(_, port)| !used.contains(port)).collect();
     all.extend(plan.ports.clone());
     folder.create()?;
     let path = folder.ports_file();

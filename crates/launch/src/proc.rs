@@ -17,24 +17,24 @@ pub(crate) fn all_pids() -> Result<Vec<u32>, Error> {
     host::current().pids().map_err(Error::ProcUnavailable)
 }
 
-/// The command line of a process in one line, for people.
+/// The command line of a process, shortened for display.
 pub(crate) fn command_line(pid: u32) -> Option<String> {
     host::current().command_line(pid).map(|line| shortened(&line))
 }
 
-/// The beginning and the end of a long line: a Java's heap settings come first, what it runs comes last.
+/// Elides the middle of a long command line. For Java, that keeps the heap settings and the main class.
 fn shortened(line: &str) -> String {
     let characters: Vec<char> = line.chars().collect();
     let Some(end) = characters.len().checked_sub(80).filter(|end| *end > 40) else { return line.to_owned() };
     characters[..40].iter().chain(&['…']).chain(&characters[end..]).collect()
 }
 
-/// One variable of a process's environment, if it may be read.
+/// Reads an environment variable of a process, if this user has permission.
 pub fn environment_variable(pid: u32, name: &str) -> Option<String> {
     host::current().environment_variable(pid, name)
 }
 
-/// Whether a process belongs to the user of this one.
+/// Whether a process belongs to the current user.
 pub(crate) fn is_of_this_user(pid: u32) -> bool {
     host::current().user(pid) == Some(rustix::process::geteuid().as_raw())
 }

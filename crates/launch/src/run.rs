@@ -1,9 +1,9 @@
-//! One run of a supervisor, from taking the project's lock to removing its state.
+//! One run of a supervisor, from taking the project's lock to removing its state file.
 //!
-//! A run that begins first ends what a killed one left: processes are found by id *and* start time in the old state, and
-//! by the run's name in their environment (which also finds a child that was started just before the supervisor died).
-//! When that state is lost, they are found by the project's folder in their environment.
-//! Nothing is ever ended because of its name.
+//! A new run first stops the orphans of a killed supervisor. It finds them by the process id *and* start time in the
+//! old state file, and by the run id in their environment, which also covers a child that started just before the
+//! supervisor died. If the state file is lost, it finds them by the project directory in their environment. Processes
+//! are never matched by name.
 
 mod recovery;
 
@@ -18,7 +18,7 @@ use crate::proc::identity::{Identity, RunId, boot_id};
 use crate::state::{State, StateStore, now_millis};
 use crate::{Error, Progress};
 
-/// The exclusive right to run one environment of a project, and the record of it.
+/// One run of an environment. It holds the project's lock and owns the state file.
 #[derive(Debug)]
 pub struct Run {
     id: RunId,
@@ -29,7 +29,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// Takes the project, ends the orphans of an earlier run, and records this one.
+    /// Locks the project, stops the orphans of an earlier run, and writes a new state file.
     pub async fn begin(
         project: &Project,
         environment: &str,
@@ -37,7 +37,7 @@ impl Run {
     ) -> Result<(Self, Vec<Orphan>), Error> {
         crate::proc::check()?;
         let lock = Lock::acquire(project)?;
-        let orphans = recovery::end_orphans(project, progress).await?;
+        let orphans = recovery::stop_orphans(project, progress).await?;
         let folder = project.environment(environment);
         folder.create()?;
         let id = RunId::new()?;
@@ -58,29 +58,29 @@ impl Run {
         Ok((Self { id, project: project.clone(), folder, state, _lock: lock }, orphans))
     }
 
-    /// The run's name, which marks every process that belongs to it.
+    /// The run id, which every process of the run has in its environment.
     pub fn id(&self) -> &RunId {
         &self.id
     }
 
-    /// The project that runs.
+    /// The project.
     pub fn project(&self) -> &Project {
         &self.project
     }
 
-    /// The folder of the environment that runs.
+    /// The directory of the running environment.
     pub fn folder(&self) -> &EnvironmentFolder {
         &self.folder
     }
 
-    /// Records where the environment is reached, for `status`.
+    /// Records the environment's addresses, for `topology status`.
     pub fn set_endpoints(&self, endpoints: BTreeMap<String, String>) -> Result<(), Error> {
         self.state.change(|state| state.endpoints = endpoints)
     }
 }
 
 impl Drop for Run {
-    /// A run that ends in order leaves no state, so that the next one has nothing to clean up.
+    /// Removes the state file if no process is left, so that the next run has nothing to recover.
     fn drop(&mut self) {
         let leftovers =
             self.state.snapshot().processes.values().any(|record| record.identity.is_some_and(Identity::is_alive));
@@ -90,16 +90,16 @@ impl Drop for Run {
     }
 }
 
-/// Ends what a killed supervisor left behind, when none runs now.
+/// Stops the orphans of a killed supervisor, without starting a new run.
 ///
 /// # Errors
 ///
-/// [`Error::Locked`] when a supervisor does run: ask it to stop instead (see [`control`](crate::control)).
+/// [`Error::Locked`] if a supervisor is running. Stop it through [`control`](crate::control) instead.
 pub async fn recover(project: &Project, progress: Progress<'_>) -> Result<Vec<Orphan>, Error> {
     crate::proc::check()?;
     if !project.root().exists() && !recovery::has_strays(project)? {
         return Ok(Vec::new());
     }
     let _lock = Lock::acquire(project)?;
-    recovery::end_orphans(project, progress).await
+    recovery::stop_orphans(project, progress).await
 }

@@ -1,7 +1,7 @@
-//! What a supervisor has started, in memory for itself and in `.topology/state.json` for everyone after it.
+//! The list of a supervisor's processes, held in memory and mirrored to `.topology/state.json`.
 //!
-//! The file is replaced on every change, so that a supervisor that dies at any moment leaves a list of what it started.
-//! This module does not act on the list; see [`run`](crate::run) for cleaning up after a crash.
+//! The file is replaced on every change, so the list survives a crash of the supervisor at any point. This module only
+//! stores the list; see [`run`](crate::run) for crash recovery.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,30 +18,30 @@ use crate::folder::{Project, write_atomically};
 use crate::proc::identity::{Identity, RunId};
 use crate::supervisor::{Kind, Port, ProcessSpec};
 
-/// The life of a supervised process.
+/// The lifecycle phase of a supervised process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Phase {
-    /// Waits for what it depends on, or for its next restart.
+    /// Waiting for its dependencies or for its next restart.
     Waiting,
-    /// Runs, but its probe has not succeeded yet.
+    /// Running, but its probe has not succeeded yet.
     Starting,
-    /// Runs, and its probe succeeds.
+    /// Running, and its probe succeeds.
     Ready,
-    /// Runs, but its probe has stopped succeeding.
+    /// Running, but its probe has started to fail.
     Unready,
-    /// Was asked to end and has not ended yet.
+    /// Signalled to stop, but still running.
     Stopping,
-    /// Ended by itself and is not restarted.
+    /// Exited on its own, and will not be restarted.
     Exited,
-    /// Ended because somebody asked it to, and stays down until it is started.
+    /// Stopped on request. It stays down until it is started explicitly.
     Stopped,
-    /// Ended too often in too short a time and is not restarted.
+    /// Exited too often within a short time, and will not be restarted.
     CrashLooping,
 }
 
 impl Phase {
-    /// The word for people and for JSON.
+    /// The name used in messages and in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
@@ -55,7 +55,7 @@ impl Phase {
         }
     }
 
-    /// Whether the process has ended for good, unless someone starts it again.
+    /// Whether the phase is terminal: the process is not running and will not be restarted automatically.
     pub fn is_over(self) -> bool {
         matches!(self, Self::Exited | Self::Stopped | Self::CrashLooping)
     }
@@ -67,30 +67,30 @@ impl std::fmt::Display for Phase {
     }
 }
 
-/// What is known about one process.
+/// The recorded state of one process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessRecord {
-    /// Its name.
+    /// The process name.
     #[serde(deserialize_with = "file_name")]
     pub name: String,
-    /// What it is.
+    /// The role of the process.
     pub kind: Kind,
-    /// The service that it is an instance of, if it is one.
+    /// The service that the process is an instance of, if any.
     #[serde(default)]
     pub service: Option<String>,
-    /// Where it is in its life.
+    /// The lifecycle phase.
     pub phase: Phase,
-    /// Why it is there, in words, if there is more to say.
+    /// An explanation of the phase, if there is one.
     pub detail: Option<String>,
-    /// The running process, if one runs.
+    /// The id and start time, while the process is running.
     pub identity: Option<Identity>,
-    /// When it was started last, in milliseconds since 1970.
+    /// When the process was last started, in milliseconds since the Unix epoch.
     pub started_at: Option<u64>,
-    /// How often it was started again after it had ended by itself.
+    /// How often the process was restarted after exiting on its own.
     pub restarts: u32,
-    /// How it ended last, in words.
+    /// A description of the last exit.
     pub last_exit: Option<String>,
-    /// The status with which it ended last by itself; none while it runs, and when a signal ended it.
+    /// The exit code of the last exit. `None` while the process runs, and if it was stopped or terminated by a signal.
     pub exit_status: Option<i32>,
     /// The ports it listens on.
     pub ports: Vec<Port>,
@@ -99,18 +99,20 @@ pub struct ProcessRecord {
 }
 
 impl ProcessRecord {
-    /// Whether the process ended by itself with status 0: its work is done, and nobody has to start it again.
+    /// Whether the process exited on its own with status 0, which means that its work is complete.
     pub fn has_finished(&self) -> bool {
         self.phase == Phase::Exited && self.exit_status == Some(0)
     }
 
-    /// Whether nobody has to wait for the process any more: it is ready, has finished, or is one that nobody waits for.
+    /// Whether there is no need to wait for the process: it is ready, has finished, or is the console, which is
+    /// optional.
     pub(crate) fn is_settled(&self) -> bool {
         self.phase == Phase::Ready || self.has_finished() || self.kind == Kind::Console
     }
 
-    /// Whether the process has ended for good, though nobody asked it to and its work is not done.
-    pub(crate) fn has_given_up(&self) -> bool {
+    /// Whether the process is in a terminal phase without having finished or been stopped. The console never counts as
+    /// failed.
+    pub(crate) fn has_failed(&self) -> bool {
         self.phase.is_over() && self.phase != Phase::Stopped && !self.is_settled()
     }
 
@@ -136,35 +138,35 @@ impl ProcessRecord {
 /// The content of `.topology/state.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
-    /// The run that wrote it.
+    /// The run that wrote the file.
     pub run: RunId,
-    /// The boot in which its identities are meaningful.
+    /// The boot id. The process identities are valid only within this boot.
     pub boot: String,
     /// The supervisor.
     pub supervisor: Identity,
-    /// The environment that it runs.
+    /// The name of the running environment.
     #[serde(deserialize_with = "file_name")]
     pub environment: String,
-    /// When it started, in milliseconds since 1970.
+    /// When the supervisor started, in milliseconds since the Unix epoch.
     pub started_at: u64,
-    /// Whether it stops everything and will then exit.
+    /// Whether the supervisor is shutting down.
     #[serde(default)]
     pub is_stopping: bool,
-    /// The control socket, once it listens.
+    /// The path of the control socket, once the supervisor listens on it.
     pub socket: Option<PathBuf>,
-    /// Where the environment is reached: `bootstrap_servers`, `schema_registry` and so on.
+    /// The environment's addresses by name: `bootstrap_servers`, `schema_registry` and so on.
     pub endpoints: BTreeMap<String, String>,
     /// Every process by name.
     pub processes: BTreeMap<String, ProcessRecord>,
 }
 
 impl State {
-    /// Every port that a process of the environment has, for [`ports::plan`](crate::ports::plan).
+    /// The ports of all processes, for [`ports::plan`](crate::ports::plan).
     pub fn ports(&self) -> Vec<u16> {
         self.processes.values().flat_map(|record| &record.ports).map(|port| port.number).collect()
     }
 
-    /// The state that the last supervisor of the project wrote, if there was one.
+    /// Reads the project's state file, if it exists.
     pub fn load(project: &Project) -> Result<Option<Self>, Error> {
         let path = project.state_file();
         match project.files().read(&path) {
@@ -175,7 +177,8 @@ impl State {
     }
 }
 
-/// Reads a name that becomes part of a path. The state file can come from a checkout, and `down --purge` deletes that path.
+/// Deserializes a name that becomes a path component, and rejects anything else. The state file can come from a
+/// checkout, and `down --purge` deletes the resulting path.
 fn file_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     let name = String::deserialize(deserializer)?;
     if matches!(name.as_str(), "" | "." | "..") || name.contains('/') {
@@ -184,7 +187,7 @@ fn file_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Er
     Ok(name)
 }
 
-/// Keeps the state of the running supervisor, in memory and on disk alike.
+/// Holds the running supervisor's state, and writes each change to disk.
 #[derive(Debug)]
 pub(crate) struct StateStore {
     path: PathBuf,
@@ -207,20 +210,20 @@ impl StateStore {
         self.current.subscribe()
     }
 
-    /// Changes the state in memory, then on disk. The change holds in memory even when the disk refuses it.
+    /// Applies a change in memory and then saves the state. The change stays in memory even if the write fails.
     pub(crate) fn change(&self, change: impl FnOnce(&mut State)) -> Result<(), Error> {
         self.current.send_modify(change);
         self.save()
     }
 
-    /// Deletes the file: nothing runs any more.
+    /// Deletes the state file. Call this only when no process is running.
     pub(crate) fn remove(&self) -> Result<(), Error> {
         remove(&self.path)
     }
 
     fn save(&self) -> Result<(), Error> {
-        // Writers take turns, and each writes what is newest by then: the last write is never an old state.
-        let _turn = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        // The snapshot is taken under the lock, so that an older state never overwrites a newer one.
+        let _guard = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let state = self.snapshot();
         let text =
             serde_json::to_vec_pretty(&state).map_err(|source| Error::Corrupt { path: self.path.clone(), source })?;
@@ -235,7 +238,7 @@ pub(crate) fn remove(path: &std::path::Path) -> Result<(), Error> {
     }
 }
 
-/// Now, in milliseconds since 1970.
+/// The current time, in milliseconds since the Unix epoch.
 pub(crate) fn now_millis() -> u64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)

@@ -1,4 +1,4 @@
-//! What a person sees of the running processes.
+//! The status report of a running environment.
 
 use std::collections::BTreeMap;
 
@@ -8,37 +8,37 @@ use crate::proc::usage::{SAMPLE_INTERVAL, Sample, Usage};
 use crate::state::{ProcessRecord, State, now_millis};
 use crate::supervisor::{Kind, Port};
 
-/// An environment at one moment.
+/// A snapshot of an environment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Status {
     /// The environment's name.
     pub environment: String,
     /// The process id of the supervisor.
     pub supervisor: u32,
-    /// The name of the run.
+    /// The run id.
     pub run: crate::proc::identity::RunId,
     /// How long the supervisor has run, in milliseconds.
     pub uptime_ms: u64,
-    /// Where the environment is reached.
+    /// The environment's addresses by name.
     pub endpoints: BTreeMap<String, String>,
     /// Every process, by name.
     pub processes: Vec<ProcessStatus>,
 }
 
-/// A process at one moment.
+/// A snapshot of one process.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ProcessStatus {
-    /// What the supervisor knows.
+    /// The supervisor's record of the process.
     #[serde(flatten)]
     pub record: ProcessRecord,
     /// How long the process has run since it was last started, in milliseconds.
     pub uptime_ms: Option<u64>,
-    /// What its group uses; none if it does not run.
+    /// The resource usage of its process group, or `None` if the process is not running.
     pub usage: Option<Usage>,
 }
 
 impl Status {
-    /// Looks at the processes of a state twice, one sample interval apart.
+    /// Builds the status from a state. Takes one [`SAMPLE_INTERVAL`], to measure CPU usage.
     pub async fn observe(state: State) -> Self {
         let earlier = Sample::take();
         tokio::time::sleep(SAMPLE_INTERVAL).await;

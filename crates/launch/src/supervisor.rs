@@ -1,8 +1,8 @@
 //! Starts processes in dependency order, probes them, restarts them, and stops them in reverse order.
 //!
-//! Each process has a runner, a task that owns it from start to end. The supervisor decides *which* runners exist and in
-//! which order they begin and end; a runner decides everything about its one process. What runs is visible in the state
-//! (see [`state`](crate::state)) and as [`Event`]s.
+//! Each process has a runner: a task that manages its whole lifecycle. The supervisor decides only *which* runners
+//! exist, and in which order they start and stop. Callers observe the processes through the [`state`](crate::state) and
+//! through [`Event`]s.
 
 mod action;
 mod backoff;
@@ -25,7 +25,7 @@ pub use action::Action;
 pub use backoff::Settings;
 pub use event::{Event, Events, Stream};
 pub use probe::{Check, CustomProbe, Probe};
-pub(crate) use runner::exit_in_words;
+pub(crate) use runner::describe_exit;
 pub use spec::{Kind, Port, ProcessSpec, Restart};
 
 use crate::error::NotReady;
@@ -37,44 +37,44 @@ use crate::status::Status;
 use crate::{Error, logs};
 use runner::{Order, RunnerHandle};
 
-/// What happens to processes that a reconciliation does not list.
+/// What a reconciliation does with running processes that are not in its list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Others {
-    /// They stay as they are: the list is a part of the environment.
+    /// Leaves them running. The list describes only part of the environment.
     Keep,
-    /// They are stopped: the list is the whole environment.
+    /// Stops them. The list describes the whole environment.
     Stop,
-    /// Other instances of the listed services are stopped, and the rest stays as it is: the list has all of these services.
+    /// Stops only the other instances of the listed services. The list has every instance of those services.
     StopSiblings,
 }
 
-/// How to stop.
+/// How to shut down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Urgency {
-    /// In reverse dependency order, each process with its grace.
+    /// Sends SIGTERM in reverse dependency order, and gives each process its grace period.
     Graceful,
-    /// Everything at once.
+    /// Kills all processes immediately.
     Kill,
 }
 
-/// What a reconciliation did.
+/// The result of a reconciliation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Changes {
-    /// Processes that were not running and are started now.
+    /// Processes that were not running and have been started.
     pub started: Vec<String>,
     /// Processes whose fingerprint changed.
     pub restarted: Vec<String>,
-    /// Processes that left the specification.
+    /// Processes that have been stopped.
     pub stopped: Vec<String>,
     /// Processes that were left alone.
     pub unchanged: Vec<String>,
 }
 
-/// Supervises the processes of one run. Clones are the same supervisor.
+/// Supervises the processes of one run. Clones are handles to the same supervisor.
 ///
-/// When the last clone is dropped without a stop, every process is killed with its group.
+/// If the last clone is dropped without a [`stop`](Self::stop), every process group is killed.
 #[derive(Clone, Debug)]
 pub struct Supervisor {
     inner: Arc<Inner>,
@@ -82,7 +82,7 @@ pub struct Supervisor {
 
 #[derive(Debug)]
 struct Inner {
-    // Declared first, so that runners end before the run gives up the project.
+    // Declared first, so that the runners are dropped before the run releases the project's lock.
     runners: Mutex<BTreeMap<String, RunnerHandle>>,
     shared: Arc<Shared>,
     reconciling: tokio::sync::Mutex<()>,
@@ -92,11 +92,11 @@ struct Inner {
     folder: EnvironmentFolder,
 }
 
-/// What runners and the supervisor both use.
+/// The state that the supervisor shares with its runners.
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) run: RunId,
-    /// The project's folder, as [`PROJECT_VARIABLE`](crate::proc::identity::PROJECT_VARIABLE) names it.
+    /// The value of [`PROJECT_VARIABLE`](crate::proc::identity::PROJECT_VARIABLE).
     pub(crate) project: PathBuf,
     pub(crate) state: Arc<StateStore>,
     pub(crate) events: broadcast::Sender<Event>,
@@ -110,11 +110,11 @@ enum StopState {
     Stopped,
 }
 
-/// How many events a slow listener may be behind before it misses some.
+/// How many events a subscriber can lag behind before it misses some.
 const EVENT_BUFFER: usize = 8192;
 
 impl Supervisor {
-    /// A supervisor without processes, which owns the run from now on.
+    /// Creates a supervisor that owns `run` and has no processes yet.
     pub fn new(run: Run, settings: Settings) -> Self {
         let shared = Shared {
             run: run.id().clone(),
@@ -135,71 +135,75 @@ impl Supervisor {
         Self { inner: Arc::new(inner) }
     }
 
-    /// Everything that happens from now on.
+    /// Subscribes to all future events.
     pub fn events(&self) -> Events {
         Events::new(self.inner.shared.events.subscribe())
     }
 
-    /// The folder of the environment that runs.
+    /// The directory of the running environment.
     pub fn folder(&self) -> &EnvironmentFolder {
         &self.inner.folder
     }
 
-    /// The project that runs.
+    /// The project.
     pub fn project(&self) -> &Project {
         &self.inner.project
     }
 
-    /// The name of the run.
+    /// The run id.
     pub fn run_id(&self) -> &RunId {
         &self.inner.shared.run
     }
 
-    /// Records where the environment is reached, for `status`.
+    /// Records the environment's addresses, for `topology status`.
     pub fn set_endpoints(&self, endpoints: BTreeMap<String, String>) -> Result<(), Error> {
         self.inner.shared.state.change(|state| state.endpoints = endpoints)
     }
 
-    /// What runs now, with CPU and memory. Takes one [`SAMPLE_INTERVAL`](crate::proc::usage::SAMPLE_INTERVAL).
+    /// The current status, with CPU and memory usage. Takes one
+    /// [`SAMPLE_INTERVAL`](crate::proc::usage::SAMPLE_INTERVAL).
     pub async fn status(&self) -> Status {
         Status::observe(self.inner.shared.state.snapshot()).await
     }
 
-    /// What every process was started with, in the order of their names.
+    /// The specifications of all processes, sorted by name.
     pub fn specs(&self) -> Vec<ProcessSpec> {
         self.current_specs().values().map(|spec| spec.as_ref().clone()).collect()
     }
 
     /// Makes the running processes match the specifications.
     ///
-    /// Starts what is missing, was stopped or has given up, restarts what has another fingerprint, stops what left the list
-    /// (with [`Others::Stop`]), and leaves the rest untouched: also what has finished its work, which would else do it twice.
-    /// Returns once the stops are done and the starts have begun; see [`wait_ready`](Self::wait_ready).
+    /// Starts processes that are new, stopped or failed, restarts those whose fingerprint has changed, and stops
+    /// unlisted processes according to `others`. A process that has finished is not started again unless it has
+    /// changed, because it would repeat its work. Returns once the stops are complete and the starts have begun; see
+    /// [`wait_ready`](Self::wait_ready).
     pub async fn reconcile(&self, specs: Vec<ProcessSpec>, others: Others) -> Result<Changes, Error> {
-        let _turn = self.inner.reconciling.lock().await;
+        let _guard = self.inner.reconciling.lock().await;
         self.check_running()?;
         let current = self.current_specs();
         order::check(&specs, &current, others)?;
         let diff = self.diff(&specs, &current, others);
         let ending: BTreeSet<&String> = diff.stopped.iter().chain(&diff.restarted).collect();
-        self.stop_some(&ending.into_iter().cloned().collect()).await?;
+        self.stop_and_remove(&ending.into_iter().cloned().collect()).await?;
         let begins = |spec: &ProcessSpec| diff.started.contains(&spec.name) || diff.restarted.contains(&spec.name);
-        self.start_some(specs.into_iter().filter(begins).collect())?;
+        self.start_all(specs.into_iter().filter(begins).collect())?;
         Ok(diff)
     }
 
-    /// Waits until the named processes are ready. One that ended by itself with status 0 has finished and is not waited for.
+    /// Waits until the named processes are ready. A process that exited on its own with status 0 has finished, and
+    /// counts as ready.
     ///
     /// # Errors
     ///
-    /// [`Error::NotReady`] as soon as one of them (or something that they depend on) has ended for good, or after `limit`.
+    /// [`Error::NotReady`] as soon as a named process or one of its dependencies fails permanently, or a named process
+    /// is stopped, or after `limit`.
     pub async fn wait_ready(&self, names: &[String], limit: Duration) -> Result<(), Error> {
         let specs = self.current_specs();
         let mut needed: BTreeSet<String> = BTreeSet::new();
         let mut pending: Vec<String> = names.to_vec();
         while let Some(name) = pending.pop() {
             if let Some(spec) = specs.get(&name) {
-                // One that goes on running may depend on a process that has left since.
+                // A running process may depend on a process that has since been removed.
                 let is_open = |name: &&String| specs.contains_key(*name) && !needed.contains(*name);
                 pending.extend(spec.depends_on.iter().filter(is_open).cloned());
             }
@@ -207,7 +211,7 @@ impl Supervisor {
         }
         let mut states = self.inner.shared.state.subscribe();
         let settled = states
-            .wait_for(|state| all_settled(state, names) || any_given_up(state, &needed) || any_stopped(state, names));
+            .wait_for(|state| all_settled(state, names) || any_failed(state, &needed) || any_stopped(state, names));
         let ended = tokio::time::timeout(limit, settled).await.is_ok();
         let state = self.inner.shared.state.snapshot();
         if all_settled(&state, names) {
@@ -215,20 +219,20 @@ impl Supervisor {
         }
         let unsettled = |name: &&String| state.processes.get(*name).is_none_or(|record| !record.is_settled());
         let is_down = |name: &&String| {
-            let has_given_up = state.processes.get(*name).is_some_and(ProcessRecord::has_given_up);
-            has_given_up || names.contains(name) && is_stopped(&state, name)
+            let has_failed = state.processes.get(*name).is_some_and(ProcessRecord::has_failed);
+            has_failed || names.contains(name) && is_stopped(&state, name)
         };
-        let culprits: Vec<&String> =
+        let blocking: Vec<&String> =
             if ended { needed.iter().filter(is_down).collect() } else { needed.iter().filter(unsettled).collect() };
         let processes =
-            culprits.into_iter().map(|name| self.why_not_ready(name, state.processes.get(name), limit)).collect();
+            blocking.into_iter().map(|name| self.why_not_ready(name, state.processes.get(name), limit)).collect();
         Err(Error::NotReady { processes })
     }
 
-    /// Asks everything to stop and returns at once; [`stopped`](Self::stopped) waits for the end.
+    /// Starts the shutdown and returns immediately. Use [`stopped`](Self::stopped) to wait for it.
     ///
-    /// Asking again with [`Urgency::Kill`] ends what is left at once; asking again gracefully changes nothing. Must be called
-    /// within a Tokio runtime.
+    /// A second call with [`Urgency::Kill`] kills the remaining processes; a second graceful call has no effect. Must
+    /// be called within a Tokio runtime.
     pub fn stop(&self, urgency: Urgency) {
         let mut began = false;
         self.inner.stop.send_if_modified(|state| match (*state, urgency) {
@@ -248,18 +252,18 @@ impl Supervisor {
         }
     }
 
-    /// Waits until the environment has stopped, whoever asked for it. No process is left, and the project is free again.
+    /// Waits until a shutdown is complete: no process is left, and the project's lock is released.
     pub async fn stopped(&self) {
         let mut stop = self.inner.stop.subscribe();
         drop(stop.wait_for(|state| *state == StopState::Stopped).await);
     }
 
-    /// Whether a stop has been asked for.
+    /// Whether a shutdown has been requested.
     pub fn is_stopping(&self) -> bool {
         *self.inner.stop.borrow() != StopState::Running
     }
 
-    /// Waits until someone asks for a stop.
+    /// Waits until a shutdown is requested.
     pub async fn stop_requested(&self) {
         let mut stop = self.inner.stop.subscribe();
         drop(stop.wait_for(|state| *state != StopState::Running).await);
@@ -307,8 +311,8 @@ impl Supervisor {
         changes
     }
 
-    /// Starts processes. All are in the state before the first one looks there for what it depends on.
-    fn start_some(&self, specs: Vec<ProcessSpec>) -> Result<(), Error> {
+    /// Starts processes. All of them are added to the state first, because each runner looks up its dependencies there.
+    fn start_all(&self, specs: Vec<ProcessSpec>) -> Result<(), Error> {
         let record = |spec: &ProcessSpec| ProcessRecord::planned(spec, self.inner.folder.log(&spec.name));
         let records: Vec<ProcessRecord> = specs.iter().map(record).collect();
         self.inner.shared.state.change(|state| {
@@ -321,24 +325,24 @@ impl Supervisor {
         let name = spec.name.clone();
         let log = self.inner.folder.log(&name);
         let sink = logs::Sink::open(&name, &log, self.inner.shared.settings.log_rotation)?;
-        // Under the lock: a stop that clears the runners either finds this one or is seen here.
+        // Check under the lock, so that a concurrent shutdown either finds this runner or is detected here.
         let mut runners = self.inner.runners.lock().unwrap_or_else(PoisonError::into_inner);
         self.check_running()?;
         runners.insert(name, RunnerHandle::spawn(Arc::new(spec), self.inner.shared.clone(), sink));
         Ok(())
     }
 
-    /// Ends the named processes in reverse dependency order.
-    async fn end_some(&self, names: &BTreeSet<String>) {
+    /// Stops the named processes in reverse dependency order, but keeps their runners and records.
+    async fn stop_in_order(&self, names: &BTreeSet<String>) {
         for level in order::stop_levels(&self.current_specs()) {
             let level: Vec<String> = level.into_iter().filter(|name| names.contains(name)).collect();
-            shutdown::end_level(self, &level, Order::Terminate).await;
+            shutdown::stop_level(self, &level, Order::Terminate).await;
         }
     }
 
-    /// Ends the named processes and forgets them.
-    async fn stop_some(&self, names: &BTreeSet<String>) -> Result<(), Error> {
-        self.end_some(names).await;
+    /// Stops the named processes, and removes their runners and records.
+    async fn stop_and_remove(&self, names: &BTreeSet<String>) -> Result<(), Error> {
+        self.stop_in_order(names).await;
         let mut runners = self.inner.runners.lock().unwrap_or_else(PoisonError::into_inner);
         runners.retain(|name, _| !names.contains(name));
         drop(runners);
@@ -356,7 +360,7 @@ impl Supervisor {
                 format!("still {} after {} s{detail}", record.phase, limit.as_secs())
             }
         };
-        // Not from the file, where the lines of earlier runs are too.
+        // Use the runner's lines, because the log file also has lines from earlier runs.
         let runners = self.inner.runners.lock().unwrap_or_else(PoisonError::into_inner);
         let lines = runners.get(name).map_or_else(Vec::new, RunnerHandle::last_lines);
         NotReady { name: name.to_owned(), reason, lines }
@@ -367,8 +371,8 @@ fn all_settled(state: &State, names: &[String]) -> bool {
     names.iter().all(|name| state.processes.get(name).is_some_and(ProcessRecord::is_settled))
 }
 
-fn any_given_up(state: &State, names: &BTreeSet<String>) -> bool {
-    names.iter().any(|name| state.processes.get(name).is_none_or(ProcessRecord::has_given_up))
+fn any_failed(state: &State, names: &BTreeSet<String>) -> bool {
+    names.iter().any(|name| state.processes.get(name).is_none_or(ProcessRecord::has_failed))
 }
 
 fn any_stopped(state: &State, names: &[String]) -> bool {

@@ -1,17 +1,18 @@
-//! File access that symbolic links cannot lead out of a repository.
+//! File access that symbolic links cannot redirect out of a repository.
 //!
-//! Git checks out symbolic links, so the author of a branch decides where its paths lead. Every operation of [`Files`] therefore
-//! resolves its path first, by one rule: **a link inside a repository must lead to something that exists in the same repository,
-//! and not in `.git`**. Without Git, the project directory counts as the repository. Other links, such as `/tmp` on macOS, are followed.
+//! Git checks out symbolic links, so the author of a branch decides where its paths lead. Every operation of [`Files`]
+//! therefore resolves its path first, by one rule: **a link inside a repository must lead to something that exists in
+//! the same repository, and not in `.git`**. Without Git, the project directory counts as the repository. Other links,
+//! such as `/tmp` on macOS, are followed.
 //!
-//! A link to a directory that Git does not track is the user's own, and may lead anywhere. The paths of a project still end in its
-//! repository, unless they are in such a `target` or `.topology`.
+//! There is one exception: an untracked link to a directory was created by the user, and may lead anywhere. A project's
+//! paths must still resolve inside its repository, unless they are under such a link named `target` or `.topology`.
 //!
 //! * `resolve`: the rule; `untracked`: its exception; `refusal`: its errors.
 //! * `operations`: reading, writing and deleting.
 //!
-//! The rule guards against the content of a checkout. It does not guard against a process that replaces a link during an operation,
-//! which could access the target itself.
+//! The rule protects against the content of a checkout. It does not protect against a process that replaces a link
+//! during an operation, because such a process could access the target itself.
 
 mod resolve;
 mod untracked;
@@ -26,7 +27,7 @@ pub use operations::Entry;
 pub use refusal::Refusal;
 pub use untracked::git_program;
 
-/// Access to files, according to who chose their paths.
+/// File access, with a symbolic link policy that depends on who chose the path.
 #[derive(Clone, Copy, Debug)]
 pub struct Files<'p>(Scope<'p>);
 
@@ -38,18 +39,20 @@ enum Scope<'p> {
 }
 
 impl<'p> Files<'p> {
-    /// For paths that the user names. They may be anywhere, but the links on the way follow the rule.
+    /// For paths that the user supplies. They may point anywhere, but each link along the path must follow the rule.
     pub const NAMED: Self = Self(Scope::Named);
 
     /// For credential files, the user's caches and the tool's own data outside projects. Every link is followed.
     pub const TRUSTED: Self = Self(Scope::Trusted);
 
-    /// For the files of the project in a directory. Paths are relative to it, and must end in its repository, outside `.git`.
+    /// For the files of the project in a directory. Paths are relative to that directory, and must resolve inside its
+    /// repository, outside `.git`.
     pub fn of(project: &'p Path) -> Self {
         Self(Scope::Project(project))
     }
 
-    /// For the files that the file at this absolute path refers to: those of its repository, or any if it is in none.
+    /// For paths that are written in `file`, which must be absolute. They must stay in that file's repository, if it is
+    /// in one.
     pub fn around(file: &'p Path) -> Self {
         file.parent().and_then(|directory| resolve::boundary(directory, None)).map_or(Self::NAMED, Self::of)
     }

@@ -11,7 +11,7 @@ use crate::Files;
 use crate::refusal::{Reason, Refusal};
 use crate::resolve::boundary;
 
-/// More is not read. Callers refuse a file of this length as too large.
+/// The read limit. Callers reject a file of this length as too large.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024 + 1;
 
 /// An entry of a directory.
@@ -34,7 +34,7 @@ impl Files<'_> {
     /// Opens a regular file for reading. A pipe would block, and a device would never end.
     pub fn open_regular(self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = self.resolve(path)?;
-        // Before it is opened: opening a pipe waits for its writer.
+        // Check before opening, because opening a pipe blocks until it has a writer.
         if !fs::metadata(&path)?.is_file() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
         }
@@ -76,7 +76,7 @@ impl Files<'_> {
         if is_link_of_user || fs::metadata(&target).is_ok_and(|it| !it.is_file()) {
             return fs::write(target, content);
         }
-        put(&entry, content.as_ref(), None)
+        write_atomically(&entry, content.as_ref(), None)
     }
 
     /// Changes an existing file atomically. It keeps its permissions, and a link stays a link.
@@ -86,7 +86,7 @@ impl Files<'_> {
         if permissions.readonly() {
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, "the file is read-only"));
         }
-        put(&path, content.as_ref(), Some(permissions))
+        write_atomically(&path, content.as_ref(), Some(permissions))
     }
 
     /// Sets the permissions of a file.
@@ -123,7 +123,8 @@ impl Files<'_> {
     pub fn check_tree(self, directory: impl AsRef<Path>) -> io::Result<()> {
         let (mut open, mut seen) = (vec![self.resolve(directory)?], BTreeSet::<PathBuf>::new());
         while let Some(directory) = open.pop() {
-            // A running program may delete it meanwhile. What cannot be listed is left for that program to report.
+            // A running program may delete the directory during the walk. If it cannot be listed, that program reports
+            // the error.
             for Entry { name, kind } in Files::TRUSTED.list(&directory).unwrap_or_default() {
                 if kind.is_dir() || kind.is_symlink() {
                     let target = self.resolve(directory.join(name))?;
@@ -134,8 +135,8 @@ impl Files<'_> {
         Ok(())
     }
 
-    /// Checks a directory in which the tool deletes files. A link at that path must lead to a directory that is empty or has the
-    /// tool's file `marker`, and that does not contain the link.
+    /// Checks that the tool may delete files in a directory. If the path is a link, its target must not contain the
+    /// link, and must be empty or contain the tool's file `marker`.
     pub fn check_owned(self, directory: impl AsRef<Path>, marker: &str) -> io::Result<()> {
         let directory = directory.as_ref();
         let (target, entry) = (self.resolve(directory)?, self.resolve_entry(directory)?);
@@ -150,21 +151,22 @@ impl Files<'_> {
     }
 }
 
-/// Writes beside the file and renames over it, so that no reader and no crash sees half of it.
-fn put(path: &Path, content: &[u8], permissions: Option<Permissions>) -> io::Result<()> {
+/// Writes a temporary file in the same directory and renames it to `path`, so that neither a reader nor a crash can
+/// observe a partial write.
+fn write_atomically(path: &Path, content: &[u8], permissions: Option<Permissions>) -> io::Result<()> {
     static WRITES: AtomicU64 = AtomicU64::new(0);
-    let (beside, mut file) = loop {
-        let mut beside = path.as_os_str().to_owned();
-        beside.push(format!(".{}-{}.tmp", std::process::id(), WRITES.fetch_add(1, Ordering::Relaxed)));
-        // The name is predictable, so a link may have it. `create_new` does not follow one.
-        match File::create_new(&beside) {
+    let (temporary, mut file) = loop {
+        let mut temporary = path.as_os_str().to_owned();
+        temporary.push(format!(".{}-{}.tmp", std::process::id(), WRITES.fetch_add(1, Ordering::Relaxed)));
+        // The name is predictable, so a checkout may have a link with it. `create_new` does not follow links.
+        match File::create_new(&temporary) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            created => break (beside, created?),
+            created => break (temporary, created?),
         }
     };
     let written = permissions
         .map_or(Ok(()), |permissions| file.set_permissions(permissions))
         .and_then(|()| file.write_all(content))
-        .and_then(|()| fs::rename(&beside, path));
-    written.inspect_err(|_| drop(fs::remove_file(&beside)))
+        .and_then(|()| fs::rename(&temporary, path));
+    written.inspect_err(|_| drop(fs::remove_file(&temporary)))
 }

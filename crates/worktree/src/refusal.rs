@@ -5,11 +5,11 @@ use std::{fmt, io};
 
 use crate::resolve::DATA_DIRECTORIES;
 
-/// Why a path is not used. It is the payload of an [`io::Error`], and its message includes the remedy.
+/// The reason why a path was refused. It is the payload of an [`io::Error`], and its message includes the fix.
 #[derive(Debug)]
 pub struct Refusal {
     path: PathBuf,
-    /// The content of the link, if the path is one.
+    /// The link's target, if the path is a link.
     target: Option<PathBuf>,
     reason: Reason,
 }
@@ -74,7 +74,8 @@ impl From<Refusal> for io::Error {
     }
 }
 
-/// A path from a checkout must not control the terminal, or begin a line in the log of a CI job.
+/// Replaces control characters, so that a path from a checkout cannot control the terminal or inject a line into a CI
+/// log.
 fn printable(path: &Path) -> String {
     path.to_string_lossy().replace(char::is_control, "\u{fffd}")
 }

@@ -7,7 +7,7 @@ use crate::refusal::{Reason, Refusal};
 use crate::untracked::is_untracked_link;
 use crate::{Files, Scope};
 
-/// The most symbolic links in one path, as on Linux.
+/// The maximum number of symbolic links in one path, as on Linux.
 const MAX_LINKS: usize = 40;
 pub(crate) const GIT: &str = ".git";
 const MANIFEST: &str = "topology.yaml";
@@ -15,24 +15,25 @@ const MANIFEST: &str = "topology.yaml";
 pub(crate) const DATA_DIRECTORIES: [&str; 2] = ["target", ".topology"];
 
 impl Files<'_> {
-    /// Where a path leads. It need not exist. Use this to check a path before another program gets it.
+    /// Resolves the symbolic links in a path, which need not exist. Use this to check a path before passing it to
+    /// another program.
     ///
     /// # Errors
     ///
-    /// With a [`Refusal`] inside, if the path breaks the rule.
+    /// An error that wraps a [`Refusal`], if the path breaks the rule.
     pub fn resolve(self, path: impl AsRef<Path>) -> io::Result<PathBuf> {
         let path = path.as_ref();
         let project = match self.0 {
             Scope::Trusted => return Ok(path.to_owned()),
             Scope::Named => {
-                return Walk::default().along(PathBuf::new(), &std::path::absolute(Path::new(".").join(path))?);
+                return Walk::default().resolve_from(PathBuf::new(), &std::path::absolute(Path::new(".").join(path))?);
             }
             Scope::Project(project) => Files::NAMED.resolve(project)?,
         };
-        let resolved = Walk { project: Some(&project), links: 0 }.along(project.clone(), path)?;
+        let resolved = Walk { project: Some(&project), links: 0 }.resolve_from(project.clone(), path)?;
         // Most paths stay below the project directory, and need no search for the repository.
-        let top = if resolved.starts_with(&project) { None } else { boundary(&project, Some(&project)) };
-        match violation(&resolved, top.unwrap_or(&project)) {
+        let root = if resolved.starts_with(&project) { None } else { boundary(&project, Some(&project)) };
+        match violation(&resolved, root.unwrap_or(&project)) {
             Some(reason) if !is_in_linked_data(&resolved, &project) => Err(Refusal::of_path(path, reason).into()),
             _ => Ok(resolved),
         }
@@ -56,7 +57,7 @@ struct Walk<'p> {
 
 impl Walk<'_> {
     /// Follows `path` from the resolved directory `here`.
-    fn along(&mut self, mut here: PathBuf, path: &Path) -> io::Result<PathBuf> {
+    fn resolve_from(&mut self, mut here: PathBuf, path: &Path) -> io::Result<PathBuf> {
         for component in path.components() {
             match component {
                 Component::CurDir => {}
@@ -64,9 +65,9 @@ impl Walk<'_> {
                 Component::RootDir | Component::Prefix(_) => here.push(component),
                 Component::Normal(name) => {
                     here.push(name);
-                    // Any other error recurs in the operation, which reports it.
+                    // `is_symlink` ignores I/O errors. The operation that follows hits the same error and reports it.
                     if here.is_symlink() {
-                        here = self.through(here)?;
+                        here = self.follow_link(here)?;
                     }
                 }
             }
@@ -74,19 +75,19 @@ impl Walk<'_> {
         Ok(here)
     }
 
-    fn through(&mut self, link: PathBuf) -> io::Result<PathBuf> {
+    fn follow_link(&mut self, link: PathBuf) -> io::Result<PathBuf> {
         let written = fs::read_link(&link)?;
         let directory = link.parent().unwrap_or(&link);
-        let top = boundary(directory, self.project);
-        let shown = top.and_then(|top| link.strip_prefix(top).ok()).unwrap_or(&link);
+        let root = boundary(directory, self.project);
+        let shown = root.and_then(|root| link.strip_prefix(root).ok()).unwrap_or(&link);
         let refuse = |reason| io::Error::from(Refusal::of_link(shown, &written, reason));
         self.links += 1;
         if self.links > MAX_LINKS {
             return Err(refuse(Reason::Loop));
         }
-        let target = self.along(directory.to_owned(), &written)?;
+        let target = self.resolve_from(directory.to_owned(), &written)?;
         let is_missing = matches!(target.try_exists(), Ok(false));
-        match top.map(|top| violation(&target, top)) {
+        match root.map(|root| violation(&target, root)) {
             Some(Some(_)) if !self.is_source(&link) && is_untracked_link(&link) => Ok(target),
             // This precedes the next arm, so that the error does not reveal which files exist outside.
             Some(Some(reason)) => Err(refuse(reason)),
@@ -118,9 +119,9 @@ pub(crate) fn boundary<'d>(directory: &'d Path, project: Option<&Path>) -> Optio
         .or_else(|| containing(MANIFEST))
 }
 
-fn violation(target: &Path, top: &Path) -> Option<Reason> {
-    let Ok(inside) = target.strip_prefix(top) else {
-        return Some(if top.join(GIT).exists() { Reason::OutsideRepository } else { Reason::OutsideProject });
+fn violation(target: &Path, root: &Path) -> Option<Reason> {
+    let Ok(inside) = target.strip_prefix(root) else {
+        return Some(if root.join(GIT).exists() { Reason::OutsideRepository } else { Reason::OutsideProject });
     };
     // The file system may ignore case.
     inside.iter().any(|name| name.eq_ignore_ascii_case(GIT)).then_some(Reason::Git)

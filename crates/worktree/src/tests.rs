@@ -1,4 +1,4 @@
-//! Tests of the rule for symbolic links, on a repository with a neighbour.
+//! Tests of the rule for symbolic links, on a repository with a sibling directory.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -21,8 +21,8 @@ fn checkout() -> (TempDir, PathBuf) {
     (home, project)
 }
 
-fn git(directory: &Path, words: &[&str]) {
-    let output = Command::new("git").current_dir(directory).args(words).output().unwrap();
+fn git(directory: &Path, arguments: &[&str]) {
+    let output = Command::new("git").current_dir(directory).args(arguments).output().unwrap();
     assert!(output.status.success(), "{output:?}");
 }
 
@@ -143,7 +143,7 @@ fn a_link_with_the_name_of_a_temporary_file_is_not_followed() {
 }
 
 #[test]
-fn a_linked_directory_of_the_tool_must_be_its_own() {
+fn a_linked_state_directory_must_be_empty_or_have_the_marker() {
     let (_home, project) = checkout();
     let files = Files::of(&project);
     fs::create_dir(project.join("empty")).unwrap();
@@ -159,7 +159,7 @@ fn a_linked_directory_of_the_tool_must_be_its_own() {
 }
 
 #[test]
-fn an_untracked_link_may_lead_a_data_directory_or_a_named_path_outside() {
+fn an_untracked_link_may_redirect_a_data_directory_or_a_named_path() {
     let (home, project) = tracked_checkout();
     git(&project, &["add", "own"]);
     fs::write(home.path().join("beside"), "").unwrap();

@@ -1,4 +1,4 @@
-//! Asks Git whether the user has created a symbolic link: every link of a checkout is in the index.
+//! Asks Git whether the user created a symbolic link. Every link that came from a checkout is in the index.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -13,9 +13,10 @@ use crate::resolve::GIT;
 /// The device, inode and change time of a link. Paths cannot be compared, because the file system may ignore case.
 type LinkId = (u64, u64, i64, i64);
 
-/// Whether a path is a link to a directory that Git does not track, beside files that it does. If Git cannot tell, it is not.
+/// Whether a path is an untracked link to a directory, in a directory that has tracked files. Returns false if Git
+/// cannot tell.
 pub(crate) fn is_untracked_link(path: &Path) -> bool {
-    // `up` resolves paths all the time. A checkout that replaces the link changes its id.
+    // Cached, because `up` resolves paths constantly. If a checkout replaces the link, its id changes.
     static UNTRACKED: Mutex<BTreeSet<LinkId>> = Mutex::new(BTreeSet::new());
     let Some(id) = link_id(path).filter(|_| path.is_dir()) else { return false };
     let mut known = UNTRACKED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -44,11 +45,11 @@ fn link_id(path: &Path) -> Option<LinkId> {
 
 fn is_missing_from_index(link: &Path, id: LinkId) -> Option<bool> {
     let directory = link.parent()?;
-    // Git runs at the top, because a subdirectory can pose as a bare repository with an index of its own.
-    let top = directory.ancestors().find(|above| above.join(GIT).symlink_metadata().is_ok())?;
+    // Run Git at the root of the working tree, because a subdirectory can pose as a bare repository with its own index.
+    let root = directory.ancestors().find(|above| above.join(GIT).symlink_metadata().is_ok())?;
     let mut git = git_program();
-    git.current_dir(top).args(["-c", "core.fsmonitor=", "ls-files", "--stage", "-z"]);
-    // In a hook, these may locate another repository.
+    git.current_dir(root).args(["-c", "core.fsmonitor=", "ls-files", "--stage", "-z"]);
+    // In a Git hook, these variables may point to another repository.
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
         git.env_remove(name);
     }
@@ -58,7 +59,7 @@ fn is_missing_from_index(link: &Path, id: LinkId) -> Option<bool> {
     for entry in index.split(|byte| *byte == 0) {
         // The mode, the object and the stage, then a tab and the path.
         let Some(tab) = entry.iter().position(|byte| *byte == b'\t') else { continue };
-        let path = top.join(OsStr::from_bytes(&entry[tab + 1..]));
+        let path = root.join(OsStr::from_bytes(&entry[tab + 1..]));
         if entry.starts_with(b"120000") && link_id(&path) == Some(id) {
             return Some(false);
         }

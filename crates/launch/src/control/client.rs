@@ -1,4 +1,4 @@
-//! The other commands' side of the socket.
+//! The client side of the control socket.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 
-use super::{Answer, Request, socket};
+use super::{Request, Response, socket};
 use crate::Error;
 use crate::folder::Project;
 use crate::proc::identity::boot_id;
@@ -15,102 +15,107 @@ use crate::state::State;
 use crate::status::Status;
 use crate::supervisor::{Action, Changes, Event, Others, ProcessSpec, Urgency};
 
-/// How long a supervisor may take to tell its state.
-const STATE_LIMIT: Duration = Duration::from_secs(5);
+/// The timeout of a request for the supervisor's state.
+const STATE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a supervisor may take to exit when nothing of it runs any more.
-const MARGIN: Duration = Duration::from_secs(10);
+/// How long a supervisor may take to exit after its last process has exited.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A running supervisor, as another command sees it.
+/// A handle to a supervisor that runs in another process.
 #[derive(Clone, Debug)]
 pub struct Client {
     socket: PathBuf,
     state: State,
 }
 
-/// Finds the running supervisor of a project. None if none runs, whatever its files say.
+/// Finds the running supervisor of a project. Returns `None` if there is none, even if a state file exists.
 ///
-/// A supervisor that holds the project but does not answer (it has just begun, or it is ending) counts as none here;
-/// [`Run::begin`](crate::run::Run::begin) then says that the project is locked.
+/// Also returns `None` if a supervisor holds the project's lock but does not respond, because it is starting or
+/// stopping. [`Run::begin`](crate::run::Run::begin) then reports that the project is locked.
 pub async fn connect(project: &Project) -> Result<Option<Client>, Error> {
     let state = match State::load(project) {
-        // A file from a checkout can name any socket and a process that is alive, but it cannot know this boot.
+        // A state file from a checkout can name any socket and any live process, but cannot contain the current boot
+        // id.
         Ok(Some(state)) if state.supervisor.is_alive() && state.boot == boot_id()? => state,
-        // The file is lost, or it is not that of the supervisor that may run.
+        // The state file is missing, corrupt or stale, but a supervisor may still be running.
         Ok(_) | Err(Error::Corrupt { .. }) => return connect_without_state(project).await,
         Err(error) => return Err(error),
     };
     let Some(socket) = state.socket.clone() else { return Ok(None) };
-    let listens = open(&socket).await?.is_some();
-    Ok(listens.then_some(Client { socket, state }))
+    let is_listening = open(&socket).await?.is_some();
+    Ok(is_listening.then_some(Client { socket, state }))
 }
 
-/// Asks at the usual place for the state. A supervisor of this user that answers has it, whatever is on disk.
+/// Requests the state over the socket's default path. The response of this user's supervisor takes precedence over the
+/// file.
 async fn connect_without_state(project: &Project) -> Result<Option<Client>, Error> {
     let socket = socket::path(project);
-    // A supervisor creates no link. One from a checkout can lead to the supervisor of another project.
+    // A supervisor never creates a symbolic link. A link from a checkout could lead to another project's supervisor.
     if socket.is_symlink() {
         return Ok(None);
     }
     let Some(stream) = open(&socket).await? else { return Ok(None) };
-    // In a folder that everyone may write to, anyone may listen.
+    // The socket may be in a world-writable directory, where any user could have created it.
     if !stream.peer_cred().is_ok_and(|peer| peer.uid() == rustix::process::geteuid().as_raw()) {
         return Ok(None);
     }
-    match tokio::time::timeout(STATE_LIMIT, ask(stream, &socket, &Request::State, &mut |_| {})).await {
-        Ok(Ok(Answer::State { state })) => Ok(Some(Client { socket, state })),
+    match tokio::time::timeout(STATE_TIMEOUT, send_request(stream, &socket, &Request::State, &mut |_| {})).await {
+        Ok(Ok(Response::State { state })) => Ok(Some(Client { socket, state })),
         Ok(Ok(other)) => Err(unexpected(&socket, &other)),
         Ok(Err(Error::Control { .. })) | Err(_) => Ok(None),
         Ok(Err(error)) => Err(error),
     }
 }
 
-/// Connects to a socket. None if nobody listens on it.
+/// Connects to a socket. Returns `None` if no process listens on it.
 async fn open(socket: &Path) -> Result<Option<UnixStream>, Error> {
     match UnixStream::connect(socket).await {
         Ok(stream) => Ok(Some(stream)),
-        Err(error) if is_nobody(&error) => Ok(None),
+        Err(error) if is_not_listening(&error) => Ok(None),
         Err(source) => Err(Error::Control { socket: socket.to_owned(), source }),
     }
 }
 
 impl Client {
-    /// The state that the supervisor had saved when it was found: its run, environment, endpoints and ports.
+    /// The supervisor's state at the time of [`connect`]: its run, environment, endpoints and ports.
     pub fn state(&self) -> &State {
         &self.state
     }
 
-    /// What runs now.
+    /// Requests the current status of all processes.
     pub async fn status(&self) -> Result<Status, Error> {
-        match self.ask(&Request::Status, &mut |_| {}).await? {
-            Answer::Status { status } => Ok(status),
+        match self.send_request(&Request::Status, &mut |_| {}).await? {
+            Response::Status { status } => Ok(status),
             other => Err(self.unexpected(&other)),
         }
     }
 
-    /// The specifications of all processes, for whoever changes some of them.
+    /// Requests the specifications of all processes, so that the caller can change some of them.
     pub async fn specs(&self) -> Result<Vec<ProcessSpec>, Error> {
-        match self.ask(&Request::Specs, &mut |_| {}).await? {
-            Answer::Specs { specs } => Ok(specs),
+        match self.send_request(&Request::Specs, &mut |_| {}).await? {
+            Response::Specs { specs } => Ok(specs),
             other => Err(self.unexpected(&other)),
         }
     }
 
-    /// Stops everything and waits for the end, telling what happens on the way. The supervisor exits afterwards.
+    /// Stops all processes and waits until they have exited, passing events to `on_event`. The supervisor exits
+    /// afterwards.
     pub async fn stop(&self, urgency: Urgency, mut on_event: impl FnMut(Event)) -> Result<(), Error> {
-        match self.ask(&Request::Stop { urgency }, &mut on_event).await {
-            Ok(Answer::Done) => Ok(()),
+        match self.send_request(&Request::Stop { urgency }, &mut on_event).await {
+            Ok(Response::Done) => Ok(()),
             Ok(other) => Err(self.unexpected(&other)),
-            // The supervisor may exit between its last process and its answer. Then it has stopped as well.
-            Err(Error::Control { source, .. }) if self.supervisor_ends(&source).await => Ok(()),
+            // The supervisor may exit after stopping its last process but before responding. That also counts as
+            // success.
+            Err(Error::Control { source, .. }) if self.supervisor_exits(&source).await => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Makes the processes match the specifications and waits until all of them are ready, at most `limit`.
+    /// Makes the processes match the specifications, and waits up to `limit` until all of them are ready.
     ///
-    /// The specifications must be of the environment that runs ([`State::environment`]): the supervisor cannot tell.
-    /// Custom probes travel by their labels; the supervisor builds the checks. See [`Supervisor::reconcile`].
+    /// The specifications must belong to the running environment ([`State::environment`]); the supervisor cannot check
+    /// this. Only the label of a custom probe is sent, and the supervisor rebuilds the check from it. See
+    /// [`Supervisor::reconcile`].
     ///
     /// [`Supervisor::reconcile`]: crate::supervisor::Supervisor::reconcile
     pub async fn reconcile(
@@ -124,7 +129,7 @@ impl Client {
         self.change(&Request::Reconcile { specs, others, limit_ms }, &mut on_event).await
     }
 
-    /// Starts, stops or restarts processes by their names, and waits until what was started is ready, at most `limit`. See
+    /// Starts, stops or restarts processes by name, and waits up to `limit` until the started processes are ready. See
     /// [`Supervisor::act`](crate::supervisor::Supervisor::act).
     pub async fn act(
         &self,
@@ -137,25 +142,27 @@ impl Client {
     }
 
     async fn change(&self, request: &Request, on_event: &mut impl FnMut(Event)) -> Result<Changes, Error> {
-        match self.ask(request, on_event).await? {
-            Answer::Changes { changes } => Ok(changes),
+        match self.send_request(request, on_event).await? {
+            Response::Changes { changes } => Ok(changes),
             other => Err(self.unexpected(&other)),
         }
     }
 
-    /// Tells everything that happens until the supervisor ends.
+    /// Passes every event to `on_event` until the supervisor exits.
     pub async fn watch(&self, mut on_event: impl FnMut(Event)) -> Result<(), Error> {
-        match self.ask(&Request::Events, &mut on_event).await {
+        match self.send_request(&Request::Events, &mut on_event).await {
             Ok(_) => Ok(()),
-            Err(Error::Control { source, .. }) if self.supervisor_ends(&source).await => Ok(()),
+            Err(Error::Control { source, .. }) if self.supervisor_exits(&source).await => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Whether the supervisor is gone in time. One that has hung up is stopping, and gets the time that this may take; one
-    /// that no longer listens at all must be about to exit.
-    async fn supervisor_ends(&self, hung_up: &io::Error) -> bool {
-        let limit = if is_nobody(hung_up) { MARGIN } else { longest_stop(&self.state) };
+    /// Waits for the supervisor to exit after a connection error, and returns whether it did so in time.
+    ///
+    /// A supervisor that closed the connection is shutting down, and gets the full shutdown timeout. A supervisor that
+    /// no longer listens must be about to exit.
+    async fn supervisor_exits(&self, error: &io::Error) -> bool {
+        let limit = if is_not_listening(error) { EXIT_TIMEOUT } else { shutdown_timeout(&self.state) };
         let ended = async {
             while self.state.supervisor.is_alive() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
@@ -164,14 +171,14 @@ impl Client {
         tokio::time::timeout(limit, ended).await.is_ok()
     }
 
-    async fn ask(&self, request: &Request, on_event: &mut impl FnMut(Event)) -> Result<Answer, Error> {
+    async fn send_request(&self, request: &Request, on_event: &mut impl FnMut(Event)) -> Result<Response, Error> {
         let connected = UnixStream::connect(&self.socket).await;
         let stream = connected.map_err(|source| Error::Control { socket: self.socket.clone(), source })?;
-        ask(stream, &self.socket, request, on_event).await
+        send_request(stream, &self.socket, request, on_event).await
     }
 
-    fn unexpected(&self, answer: &Answer) -> Error {
-        unexpected(&self.socket, answer)
+    fn unexpected(&self, response: &Response) -> Error {
+        unexpected(&self.socket, response)
     }
 }
 
@@ -179,23 +186,23 @@ fn in_millis(limit: Duration) -> u64 {
     u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Whether nobody listens on the socket.
-fn is_nobody(error: &io::Error) -> bool {
+/// Whether the error means that no process listens on the socket.
+fn is_not_listening(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused)
 }
 
-/// How long a stop may take: at worst every process uses up its grace, one after the other.
-fn longest_stop(state: &State) -> Duration {
-    state.processes.values().map(|record| record.kind.grace()).sum::<Duration>() + MARGIN
+/// The worst-case duration of a shutdown, in which each process in turn uses its whole grace period.
+fn shutdown_timeout(state: &State) -> Duration {
+    state.processes.values().map(|record| record.kind.grace()).sum::<Duration>() + EXIT_TIMEOUT
 }
 
-/// Sends a request, hands over the events and returns the last answer.
-async fn ask(
+/// Sends a request, passes events to `on_event`, and returns the final response.
+async fn send_request(
     stream: UnixStream,
     socket: &Path,
     request: &Request,
     on_event: &mut impl FnMut(Event),
-) -> Result<Answer, Error> {
+) -> Result<Response, Error> {
     let failed = |source| Error::Control { socket: socket.to_owned(), source };
     let (read, mut write) = stream.into_split();
     let mut line = serde_json::to_vec(request).map_err(|error| failed(error.into()))?;
@@ -204,16 +211,16 @@ async fn ask(
     let mut lines = BufReader::new(read).lines();
     while let Some(line) = lines.next_line().await.map_err(failed)? {
         match serde_json::from_str(&line).map_err(|error| failed(error.into()))? {
-            Answer::Happened { happened } => on_event(happened),
-            Answer::Refused { message, help } => return Err(Error::Refused { message, help }),
+            Response::Happened { happened } => on_event(happened),
+            Response::Refused { message, help } => return Err(Error::Refused { message, help }),
             last => return Ok(last),
         }
     }
     Err(failed(io::ErrorKind::UnexpectedEof.into()))
 }
 
-fn unexpected(socket: &Path, answer: &Answer) -> Error {
-    let source = io::Error::other(format!("unexpected response: {answer:?}"));
+fn unexpected(socket: &Path, response: &Response) -> Error {
+    let source = io::Error::other(format!("unexpected response: {response:?}"));
     Error::Control { socket: socket.to_owned(), source }
 }
 
@@ -227,7 +234,7 @@ mod tests {
     use crate::supervisor::Kind;
 
     #[test]
-    fn a_stop_may_use_up_every_grace() {
+    fn the_shutdown_timeout_covers_every_grace_period() {
         let record = |name: &str, kind| {
             let spec = ProcessSpec::new(name, kind, "sh");
             (name.to_owned(), ProcessRecord::planned(&spec, PathBuf::new()))
@@ -243,11 +250,11 @@ mod tests {
             endpoints: BTreeMap::new(),
             processes: [record("broker", Kind::Broker), record("service", Kind::Service)].into(),
         };
-        assert_eq!(longest_stop(&state), Kind::Broker.grace() + Kind::Service.grace() + MARGIN);
+        assert_eq!(shutdown_timeout(&state), Kind::Broker.grace() + Kind::Service.grace() + EXIT_TIMEOUT);
     }
 
     #[tokio::test]
-    async fn files_from_a_checkout_lead_to_no_other_socket() {
+    async fn files_from_a_checkout_cannot_redirect_to_another_socket() {
         let home = tempfile::tempdir().unwrap();
         let (project, other) = (Project::new(home.path().join("shop")), home.path().join("other.sock"));
         let listener = std::os::unix::net::UnixListener::bind(&other).unwrap();

@@ -1,4 +1,4 @@
-//! The supervisor's side of the socket.
+//! The server side of the control socket.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -12,15 +12,15 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::task::{JoinHandle, JoinSet};
 use worktree::Files;
 
-use super::{Answer, Request, socket};
+use super::{Request, Response, socket};
 use crate::Error;
 use crate::state::{self, State};
 use crate::supervisor::{Check, Events, Probe, ProcessSpec, Supervisor};
 
-/// Builds the check of a custom probe from its label, in the process that supervises. None for a label it does not know.
+/// Builds the check of a custom probe from its label, in the supervisor's process. Returns `None` for an unknown label.
 pub type ProbeFactory = Arc<dyn Fn(&str) -> Option<Check> + Send + Sync>;
 
-/// A socket that listens until this value is dropped.
+/// The control server. Dropping it closes and deletes the socket.
 #[derive(Debug)]
 pub struct Server {
     path: PathBuf,
@@ -34,10 +34,10 @@ impl Drop for Server {
     }
 }
 
-/// Listens for other commands of the same project, and records the socket's path in the state.
+/// Starts the control server, and records the socket's path in the state.
 pub fn serve(supervisor: Supervisor, probes: ProbeFactory) -> Result<Server, Error> {
     let path = socket::path(supervisor.project());
-    // Whoever made it is gone: this supervisor holds the project's lock.
+    // An existing socket is stale, because this supervisor holds the project's lock.
     state::remove(&path)?;
     let listener = UnixListener::bind(&path).map_err(Error::file("listen on", &path))?;
     Files::NAMED.set_permissions(&path, fs::Permissions::from_mode(0o600)).map_err(Error::file("protect", &path))?;
@@ -51,8 +51,8 @@ async fn accept(listener: UnixListener, supervisor: Supervisor, probes: ProbeFac
     loop {
         tokio::select! {
             accepted = listener.accept() => match accepted {
-                Ok((stream, _)) => { connections.spawn(answer(stream, supervisor.clone(), probes.clone())); }
-                // Too many open files, most likely: others may close some.
+                Ok((stream, _)) => { connections.spawn(handle(stream, supervisor.clone(), probes.clone())); }
+                // Most likely too many files are open. Retry once other tasks may have closed some.
                 Err(_) => tokio::time::sleep(Duration::from_millis(100)).await,
             },
             Some(_) = connections.join_next() => {}
@@ -60,17 +60,17 @@ async fn accept(listener: UnixListener, supervisor: Supervisor, probes: ProbeFac
     }
 }
 
-/// Answers one request. A client that hangs up takes back nothing that it asked for.
-async fn answer(stream: UnixStream, supervisor: Supervisor, probes: ProbeFactory) {
+/// Handles one request. The request is not cancelled if the client disconnects.
+async fn handle(stream: UnixStream, supervisor: Supervisor, probes: ProbeFactory) {
     let (read, mut write) = stream.into_split();
     let events = supervisor.events();
     let last = match read_request(read).await {
         Err(message) => {
-            Answer::Refused { message, help: Some("use the same version of topology that started `up`".to_owned()) }
+            Response::Refused { message, help: Some("use the same version of topology that started `up`".to_owned()) }
         }
-        Ok(Request::State) => Answer::State { state: saved_state(&supervisor) },
-        Ok(Request::Status) => Answer::Status { status: supervisor.status().await },
-        Ok(Request::Specs) => Answer::Specs { specs: supervisor.specs() },
+        Ok(Request::State) => Response::State { state: saved_state(&supervisor) },
+        Ok(Request::Status) => Response::Status { status: supervisor.status().await },
+        Ok(Request::Specs) => Response::Specs { specs: supervisor.specs() },
         Ok(Request::Events) => with_events(&mut write, events, std::future::pending()).await,
         Ok(Request::Stop { urgency }) => {
             supervisor.stop(urgency);
@@ -78,63 +78,63 @@ async fn answer(stream: UnixStream, supervisor: Supervisor, probes: ProbeFactory
         }
         Ok(Request::Reconcile { mut specs, others, limit_ms }) => {
             for spec in &mut specs {
-                bind(spec, &probes);
+                bind_probe(spec, &probes);
             }
-            // Also for what was left alone: it may run without doing its work.
+            // Wait for unchanged processes too: they may be running without being ready.
             let names: Vec<String> = specs.iter().map(|spec| spec.name.clone()).collect();
             let work = async {
                 let changes = supervisor.reconcile(specs, others).await?;
                 supervisor.wait_stable(&names, &changes, Duration::from_millis(limit_ms)).await?;
-                Ok(Answer::Changes { changes })
+                Ok(Response::Changes { changes })
             };
-            with_events(&mut write, events, refused(work)).await
+            with_events(&mut write, events, error_as_response(work)).await
         }
         Ok(Request::Act { action, names, limit_ms }) => {
             let work = async {
                 let changes = supervisor.act(action, &names).await?;
-                let begun: Vec<String> = changes.started.iter().chain(&changes.restarted).cloned().collect();
-                supervisor.wait_stable(&begun, &changes, Duration::from_millis(limit_ms)).await?;
-                Ok(Answer::Changes { changes })
+                let started: Vec<String> = changes.started.iter().chain(&changes.restarted).cloned().collect();
+                supervisor.wait_stable(&started, &changes, Duration::from_millis(limit_ms)).await?;
+                Ok(Response::Changes { changes })
             };
-            with_events(&mut write, events, refused(work)).await
+            with_events(&mut write, events, error_as_response(work)).await
         }
     };
     drop(send(&mut write, &last).await);
 }
 
-/// The state, which is also written anew: who asks for it did not find it on disk.
+/// Returns the state and rewrites the state file, because a client requests the state only if that file was unusable.
 fn saved_state(supervisor: &Supervisor) -> State {
     let store = &supervisor.shared().state;
     if !supervisor.is_stopping() {
-        // Without the folder there is no place for it, and the answer is as good.
+        // The write fails if the directory was deleted, which does not affect the response.
         drop(store.change(|_| {}));
     }
     store.snapshot()
 }
 
-async fn stop(supervisor: &Supervisor) -> Answer {
+async fn stop(supervisor: &Supervisor) -> Response {
     supervisor.stopped().await;
-    Answer::Done
+    Response::Done
 }
 
-async fn refused(work: impl Future<Output = Result<Answer, Error>>) -> Answer {
-    work.await.unwrap_or_else(|error| Answer::Refused { message: error.to_string(), help: error.help() })
+async fn error_as_response(work: impl Future<Output = Result<Response, Error>>) -> Response {
+    work.await.unwrap_or_else(|error| Response::Refused { message: error.to_string(), help: error.help() })
 }
 
-/// Sends what happens while the work goes on. A client that hangs up does not end the work.
-async fn with_events(write: &mut OwnedWriteHalf, mut events: Events, work: impl Future<Output = Answer>) -> Answer {
+/// Streams events to the client while `work` runs. The work continues if the client disconnects.
+async fn with_events(write: &mut OwnedWriteHalf, mut events: Events, work: impl Future<Output = Response>) -> Response {
     tokio::pin!(work);
-    let mut listens = true;
+    let mut is_connected = true;
     let last = loop {
         tokio::select! {
-            answer = &mut work => break answer,
-            Some(happened) = events.next(), if listens => {
-                listens = send(write, &Answer::Happened { happened }).await.is_ok();
+            response = &mut work => break response,
+            Some(happened) = events.next(), if is_connected => {
+                is_connected = send(write, &Response::Happened { happened }).await.is_ok();
             }
         }
     };
     while let Some(happened) = events.try_next() {
-        if !listens || send(write, &Answer::Happened { happened }).await.is_err() {
+        if !is_connected || send(write, &Response::Happened { happened }).await.is_err() {
             break;
         }
     }
@@ -148,13 +148,13 @@ async fn read_request(read: OwnedReadHalf) -> Result<Request, String> {
         .map_err(|error| format!("the running supervisor does not support this request: {error}"))
 }
 
-async fn send(write: &mut OwnedWriteHalf, answer: &Answer) -> std::io::Result<()> {
-    let mut line = serde_json::to_vec(answer)?;
+async fn send(write: &mut OwnedWriteHalf, response: &Response) -> std::io::Result<()> {
+    let mut line = serde_json::to_vec(response)?;
     line.push(b'\n');
     write.write_all(&line).await
 }
 
-fn bind(spec: &mut ProcessSpec, probes: &ProbeFactory) {
+fn bind_probe(spec: &mut ProcessSpec, probes: &ProbeFactory) {
     if let Probe::Custom(custom) = &mut spec.probe
         && let Some(check) = probes(&custom.label)
     {

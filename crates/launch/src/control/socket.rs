@@ -1,4 +1,5 @@
-//! Where the socket is. A path in a socket address has room for about a hundred bytes, so a deep project needs another place.
+//! Chooses the path of the control socket. Socket paths are limited to about 100 bytes, which a deeply nested project
+//! exceeds.
 
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -8,13 +9,14 @@ use sha2::{Digest, Sha256};
 use crate::folder::Project;
 use crate::proc::identity::hexadecimal;
 
-/// The path of the socket: inside the project if it fits, else in the runtime folder of the user or the temporary one.
+/// The path of the socket: inside the project if it fits, otherwise in the user's runtime directory or a temporary
+/// directory.
 ///
-/// It follows from the project alone, so that a supervisor is found without its state.
+/// The path is derived from the project, so that a supervisor can be found without its state file.
 pub(crate) fn path(project: &Project) -> PathBuf {
-    let near = project.root().join("control.sock");
-    if fits(&near) {
-        return near;
+    let in_project = project.root().join("control.sock");
+    if fits(&in_project) {
+        return in_project;
     }
     let digest = Sha256::digest(project.canonical_root().as_os_str().as_bytes());
     let name = format!("topology-{}.sock", hexadecimal(&digest[..16]));
@@ -34,10 +36,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_deep_project_has_its_socket_elsewhere() {
+    fn a_deeply_nested_project_uses_a_shorter_socket_path() {
         let deep = Project::new("/".to_owned() + &"folder/".repeat(40));
         assert!(fits(&path(&deep)));
-        assert_eq!(path(&deep), path(&deep), "it is the same for every command");
+        assert_eq!(path(&deep), path(&deep), "the path is deterministic");
         assert_ne!(path(&deep), path(&Project::new("/".to_owned() + &"other/".repeat(40))));
         let shallow = Project::new("/home/me/shop");
         assert_eq!(path(&shallow), Path::new("/home/me/shop/.topology/control.sock"));

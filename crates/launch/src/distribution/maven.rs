@@ -10,10 +10,10 @@ use crate::command::Helper;
 use crate::proc::identity::RunId;
 use crate::{Error, Progress};
 
-/// The ZooKeeper that Kafka 3.9 comes with.
+/// The ZooKeeper version that ships with Kafka 3.9.
 pub(super) const ZOOKEEPER_VERSION: &str = "3.8.4";
 
-/// Fetches into `folder`, which becomes whole in one step at the end.
+/// Downloads into a temporary directory, and then atomically renames it to `folder`.
 pub(super) async fn fetch(
     lookup: &Lookup,
     version: &KafkaVersion,
@@ -23,9 +23,9 @@ pub(super) async fn fetch(
 ) -> Result<(), Error> {
     let Some(maven) = lookup.places.program("mvn") else { return Err(missing(lookup, version, folder)) };
     Files::TRUSTED.create_directory(&lookup.cache).map_err(Error::file("create the directory", &lookup.cache))?;
-    // A folder of this run alone: two projects may fetch at the same time.
+    // The name includes the run id, because two projects may download at the same time.
     let temporary = lookup.cache.join(format!(".{version}-{}", run.as_str()));
-    let guard = Temporary(&temporary);
+    let guard = PartialDownload(&temporary);
     let library = temporary.join("lib");
     Files::TRUSTED.create_directory(&library).map_err(Error::file("create the directory", &library))?;
     let pom = temporary.join("pom.xml");
@@ -43,7 +43,7 @@ pub(super) async fn fetch(
     });
     let outcome = outcome.await?;
     if !outcome.status.success() {
-        let lines = telling_lines(&outcome.lines);
+        let lines = error_lines(&outcome.lines);
         return Err(Error::MavenFailed { version: version.to_string(), status: outcome.in_words(), lines });
     }
     if let Some(missing) = version.missing_jar(&jars_in(&library)?) {
@@ -62,7 +62,7 @@ fn install(temporary: &Path, folder: &Path) -> Result<(), Error> {
         Files::TRUSTED.remove_tree(folder).map_err(Error::file("delete", folder))?;
     }
     match Files::TRUSTED.rename(temporary, folder) {
-        // Someone else was quicker, and theirs is as good.
+        // Another process installed the same version first.
         Err(_) if folder.join(MARKER).is_file() => Ok(()),
         renamed => renamed.map_err(Error::file("write", folder)),
     }
@@ -77,15 +77,15 @@ fn missing(lookup: &Lookup, version: &KafkaVersion, folder: &Path) -> Error {
     Error::MavenMissing { version: version.to_string(), looked }
 }
 
-/// What went wrong is in Maven's first lines of errors; paragraphs about Maven itself follow.
-fn telling_lines(lines: &[String]) -> Vec<String> {
+/// Extracts the cause from Maven's output: the first error lines, without the generic advice that follows them.
+fn error_lines(lines: &[String]) -> Vec<String> {
     let errors = lines.iter().filter_map(|line| line.strip_prefix("[ERROR] "));
-    let telling: Vec<String> = errors
+    let cause: Vec<String> = errors
         .take_while(|line| !line.starts_with("To see the full stack trace"))
         .map(|line| line.trim_end_matches(" -> [Help 1]").to_owned())
         .filter(|line| !line.is_empty())
         .collect();
-    if telling.is_empty() { lines[lines.len().saturating_sub(10)..].to_vec() } else { telling }
+    if cause.is_empty() { lines[lines.len().saturating_sub(10)..].to_vec() } else { cause }
 }
 
 /// The file of a line such as `[INFO] Copying scala-library-2.13.18.jar to …`.
@@ -129,10 +129,10 @@ fn project(version: &KafkaVersion) -> String {
     )
 }
 
-/// Deletes a half-fetched distribution, also when the fetch is cancelled.
-struct Temporary<'a>(&'a Path);
+/// Deletes a partial download when dropped, so also when the download is cancelled.
+struct PartialDownload<'a>(&'a Path);
 
-impl Drop for Temporary<'_> {
+impl Drop for PartialDownload<'_> {
     fn drop(&mut self) {
         drop(Files::TRUSTED.remove_tree(self.0));
     }

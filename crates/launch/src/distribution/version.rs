@@ -1,4 +1,4 @@
-//! Versions of Apache Kafka, and what depends on them.
+//! Versions of Apache Kafka, and the behaviour that depends on them.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -22,31 +22,31 @@ impl KafkaVersion {
         &self.text
     }
 
-    /// The first number.
+    /// The major version.
     pub fn major(&self) -> u16 {
         self.numbers[0]
     }
 
-    /// Whether this version can use ZooKeeper: the last to do so is 3.9.
+    /// Whether this version supports ZooKeeper. The last version that does is 3.9.
     pub fn has_zookeeper(&self) -> bool {
         self.major() < 4
     }
 
-    /// Whether brokers of this version want their controller among the advertised listeners: since 3.9.
+    /// Whether `advertised.listeners` must include the controller listener, as it must since 3.9.
     pub(crate) fn advertises_controllers(&self) -> bool {
         self.numbers >= [3, 9, 0]
     }
 
-    /// Whether brokers of this version run on a feature version of Java.
+    /// Whether this version supports the given Java feature version.
     pub(crate) fn runs_on_java(&self, java: u32) -> bool {
         if self.major() >= 4 { java >= 17 } else { matches!(java, 8 | 11 | 17 | 21 | 23) }
     }
 
-    pub(crate) fn java_in_words(&self) -> &'static str {
+    pub(crate) fn supported_java(&self) -> &'static str {
         if self.major() >= 4 { "Java 17 or newer" } else { "Java 8, 11, 17, 21 or 23" }
     }
 
-    /// The first jar that a whole distribution has and this list has not.
+    /// The first required jar that `jars` lacks.
     pub(crate) fn missing_jar(&self, jars: &[PathBuf]) -> Option<String> {
         let zookeeper = self.has_zookeeper().then(|| format!("zookeeper-{}.jar", super::maven::ZOOKEEPER_VERSION));
         let logging = if self.has_zookeeper() { "slf4j-reload4j-" } else { "log4j-slf4j-impl-" };
@@ -68,7 +68,7 @@ impl FromStr for KafkaVersion {
         let unknown = || Error::KafkaVersion(text.to_owned());
         let numbers: Vec<u16> = text.split('.').map(str::parse).collect::<Result<_, _>>().map_err(|_| unknown())?;
         let numbers: [u16; 3] = numbers.try_into().map_err(|_| unknown())?;
-        // Written any other way (`04.3.1`, `+4.3.1`) it names no artifact.
+        // Other spellings, such as `04.3.1` or `+4.3.1`, do not name a Maven artifact.
         let canonical = format!("{}.{}.{}", numbers[0], numbers[1], numbers[2]);
         if canonical == text { Ok(Self { numbers, text: canonical.into() }) } else { Err(unknown()) }
     }
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn the_java_depends_on_the_version() {
+    fn supported_java_depends_on_the_kafka_version() {
         let new: KafkaVersion = "4.3.1".parse().unwrap();
         let old: KafkaVersion = "3.9.1".parse().unwrap();
         assert!(new.runs_on_java(17) && new.runs_on_java(25) && !new.runs_on_java(11));

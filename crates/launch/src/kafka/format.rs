@@ -10,7 +10,7 @@ use crate::command::Helper;
 /// The file that Kafka's tool writes last.
 const FORMATTED: &str = "meta.properties";
 
-/// Formats all nodes that are not formatted yet, side by side. Cancelling it ends the tools.
+/// Formats all unformatted nodes concurrently. Dropping the future kills the storage tools.
 pub(super) async fn format_all(setup: &Setup<'_>, layout: &Layout, cluster_id: &str) -> Result<(), Error> {
     let unformatted = |node: &&BrokerNode| !node.data().join(FORMATTED).is_file();
     let nodes: Vec<&BrokerNode> = layout.brokers.iter().filter(unformatted).collect();

@@ -5,17 +5,19 @@ use std::path::Path;
 use super::properties;
 use crate::distribution::Distribution;
 
-/// Heap and collector of a broker. 256 MiB suffice because the cleaner's buffer is small.
+/// The memory limits of a broker. A heap of 256 MiB is enough, because the log cleaner's buffer is configured to be
+/// small.
 const BROKER: &[&str] = &["-Xms128m", "-Xmx256m", "-XX:MaxDirectMemorySize=128m"];
 
-/// Heap of a ZooKeeper node.
+/// The heap of a ZooKeeper node.
 const ZOOKEEPER: &[&str] = &["-Xms32m", "-Xmx64m"];
 
-/// Heap of a tool that runs for seconds.
+/// The heap of a short-lived tool.
 const TOOL: &[&str] = &["-Xmx128m"];
 
-/// Start quickly rather than run fast after hours. The JVM ends itself when memory runs out, so that it is restarted.
-const QUICK: &[&str] = &[
+/// Favours startup time over peak throughput. The JVM exits when it runs out of memory, so that the supervisor restarts
+/// it.
+const FAST_STARTUP: &[&str] = &[
     "-XX:+UseSerialGC",
     "-XX:TieredStopAtLevel=1",
     "-Xshare:auto",
@@ -40,13 +42,14 @@ pub(super) fn format(distribution: &Distribution, config: &Path, cluster_id: &st
 
 fn command(distribution: &Distribution, memory: &[&str], main: &[&str]) -> Vec<String> {
     let (logging, _) = properties::logging(&distribution.version);
-    // Relative to the working folder, because the older option is a URL, in which some paths would need escapes.
+    // The path is relative to the working directory, because Log4j 1 takes a URL, in which some absolute paths need
+    // escaping.
     let logging = if distribution.version.has_zookeeper() {
         format!("-Dlog4j.configuration=file:{logging}")
     } else {
         format!("-Dlog4j2.configurationFile={logging}")
     };
-    let mut arguments: Vec<String> = memory.iter().chain(QUICK).map(ToString::to_string).collect();
+    let mut arguments: Vec<String> = memory.iter().chain(FAST_STARTUP).map(ToString::to_string).collect();
     arguments.extend([logging, "-cp".to_owned(), distribution.class_path()]);
     arguments.extend(main.iter().map(ToString::to_string));
     arguments

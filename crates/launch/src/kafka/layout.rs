@@ -1,4 +1,4 @@
-//! Which nodes a cluster has, where their files are, and on which ports they listen.
+//! The nodes of a cluster, with their directories and ports.
 
 use std::path::PathBuf;
 
@@ -6,10 +6,10 @@ use super::{ClusterSpec, Coordination, Setup};
 use crate::Error;
 use crate::ports::{PortPlan, PortRequest};
 
-/// How many nodes a ZooKeeper ensemble has: the fewest of which one may fail.
-const ENSEMBLE: u8 = 3;
+/// The size of the ZooKeeper ensemble: the smallest that tolerates the failure of one node.
+const ENSEMBLE_SIZE: u8 = 3;
 
-/// The folder of a node's data, in the node's folder.
+/// The name of the data directory inside a node's directory.
 pub(super) const DATA: &str = "data";
 
 /// The nodes of a cluster.
@@ -29,7 +29,7 @@ pub(super) struct ZooKeeperNode {
     pub(super) election: u16,
 }
 
-/// A broker, which is a controller too when the cluster coordinates itself.
+/// A broker. With `KRaft`, it is also a controller.
 #[derive(Debug)]
 pub(super) struct BrokerNode {
     pub(super) id: u8,
@@ -80,7 +80,7 @@ pub(super) fn port_requests(spec: &ClusterSpec) -> Vec<PortRequest> {
         }
     }
     if spec.coordination == Coordination::ZooKeeper {
-        for id in 1..=ENSEMBLE {
+        for id in 1..=ENSEMBLE_SIZE {
             let step = u16::from(id - 1);
             requests.push(PortRequest::preferred(format!("zookeeper-{id}"), 12181 + step));
             requests.push(PortRequest::preferred(format!("zookeeper-{id} peer"), 12888 + step));
@@ -93,7 +93,7 @@ pub(super) fn port_requests(spec: &ClusterSpec) -> Vec<PortRequest> {
 impl Layout {
     pub(super) fn plan(setup: &Setup<'_>) -> Result<Self, Error> {
         let is_zookeeper = setup.spec.coordination == Coordination::ZooKeeper;
-        let ensemble = if is_zookeeper { ENSEMBLE } else { 0 };
+        let ensemble = if is_zookeeper { ENSEMBLE_SIZE } else { 0 };
         let zookeepers = (1..=ensemble).map(|id| {
             Ok(ZooKeeperNode {
                 id,

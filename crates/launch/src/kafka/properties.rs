@@ -1,4 +1,4 @@
-//! The configuration files of nodes, as text.
+//! Renders the configuration files of nodes.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -7,11 +7,11 @@ use super::layout::{BrokerNode, DATA, Layout, ZooKeeperNode};
 use super::{ClusterSpec, Coordination};
 use crate::distribution::KafkaVersion;
 
-/// `server.properties` of a broker. Settings of the person win over all but the ones that say where the node is.
+/// Renders `server.properties`. The user's settings override everything except [`node_settings`].
 pub(super) fn broker(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> String {
     let mut settings = BTreeMap::new();
     let mut set = |key: &str, value: String| settings.insert(key.to_owned(), value);
-    for (key, value) in SMALL {
+    for (key, value) in SMALL_BROKER {
         set(key, (*value).to_owned());
     }
     let replicas = spec.brokers.min(3);
@@ -27,19 +27,19 @@ pub(super) fn broker(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> 
     }
     set("broker.rack", format!("az-{}", (node.id - 1) % 3 + 1));
     settings.extend(spec.config.clone());
-    settings.extend(place(spec, layout, node));
+    settings.extend(node_settings(spec, layout, node));
     render(&settings)
 }
 
-/// What makes a broker small and quick. Kafka's own tests use the same values for the internal topics and the cleaner,
-/// whose default buffer alone (128 MiB) would fill the heap.
-const SMALL: &[(&str, &str)] = &[
+/// Settings for a small broker that starts quickly. Kafka's own tests use the same values for the internal topics and
+/// for the log cleaner, whose default buffer (128 MiB) alone would fill the heap.
+const SMALL_BROKER: &[(&str, &str)] = &[
     ("auto.create.topics.enable", "false"),
     ("background.threads", "2"),
-    // A broker that is started again waits until the session of its former life is over: 9 s by default.
+    // A restarted broker must wait until its previous session has expired, which takes 9 s by default.
     ("broker.heartbeat.interval.ms", "1000"),
     ("broker.session.timeout.ms", "4000"),
-    // The last node of a cluster that stops cannot ask anyone for permission, and would wait for it.
+    // The last node to stop has no controller to approve a controlled shutdown, and would wait for one.
     ("controlled.shutdown.enable", "false"),
     ("group.initial.rebalance.delay.ms", "0"),
     ("log.cleaner.dedupe.buffer.size", "2097152"),
@@ -51,11 +51,13 @@ const SMALL: &[(&str, &str)] = &[
     ("transaction.state.log.num.partitions", "5"),
 ];
 
-/// Who the node is, where its data is, and where it listens.
-fn place(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> BTreeMap<String, String> {
+/// The settings that the user cannot override: the node's id and roles, its data directory, its listeners and the
+/// quorum.
+fn node_settings(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> BTreeMap<String, String> {
     let client = format!("PLAINTEXT://{}", node.address());
     let mut settings = BTreeMap::from([
-        // Relative to the working folder: a list of folders could not hold a path with a comma.
+        // Relative to the working directory, because this comma-separated list cannot hold a path that contains a
+        // comma.
         ("log.dirs".to_owned(), DATA.to_owned()),
         ("inter.broker.listener.name".to_owned(), "PLAINTEXT".to_owned()),
     ]);
@@ -65,7 +67,8 @@ fn place(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> BTreeMap<Str
         set("broker.id", node.id.to_string());
         set("zookeeper.connect", format!("{}/topology", ensemble.join(",")));
         set("zookeeper.connection.timeout.ms", "18000".to_owned());
-        // As above; with ZooKeeper the broker does not wait but ends, and is started until it is let in.
+        // A restarted broker exits while its previous ZooKeeper session is alive, and is restarted until that session
+        // expires.
         set("zookeeper.session.timeout.ms", "6000".to_owned());
         set("listeners", client.clone());
         set("advertised.listeners", client);
@@ -84,7 +87,7 @@ fn place(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> BTreeMap<Str
     settings
 }
 
-/// `zookeeper.properties` of a node of an ensemble.
+/// Renders `zookeeper.properties` for one node of the ensemble.
 pub(super) fn zookeeper(layout: &Layout, node: &ZooKeeperNode) -> String {
     let mut settings: BTreeMap<String, String> = BTreeMap::from(
         [
@@ -106,12 +109,13 @@ pub(super) fn zookeeper(layout: &Layout, node: &ZooKeeperNode) -> String {
     render(&settings)
 }
 
-/// The name and content of the logging configuration: warnings to standard output, and what a person may want to know.
+/// The file name and content of the logging configuration, which writes warnings and the server's lifecycle messages to
+/// stdout.
 pub(super) fn logging(version: &KafkaVersion) -> (&'static str, &'static str) {
     if version.has_zookeeper() { ("log4j.properties", LOG4J_1) } else { ("log4j2.properties", LOG4J_2) }
 }
 
-/// Nodes that wait for each other are not worth a line each time: what does not start in the end is told by its probe.
+/// Silences the warnings of nodes that are waiting for each other. If a node never starts, its probe reports that.
 const LOG4J_1: &str = "\
 log4j.rootLogger=WARN, stdout
 log4j.appender.stdout=org.apache.log4j.ConsoleAppender
@@ -135,7 +139,7 @@ logger.server.name=kafka.server.KafkaRaftServer
 logger.server.level=info
 logger.network.name=org.apache.kafka.clients.NetworkClient
 logger.network.level=error
-# The last node to stop finds no other to hand its office to.
+# The last node to stop logs errors, because no other controller can take over.
 logger.raft.name=org.apache.kafka.raft
 logger.raft.level=fatal
 ";
@@ -149,7 +153,8 @@ fn render(settings: &BTreeMap<String, String>) -> String {
     text
 }
 
-/// In Java's properties a backslash starts an escape, and only ASCII is safe in every version.
+/// Escapes text for a Java properties file, in which a backslash starts an escape and only ASCII is safe in every
+/// version.
 fn escaped(text: &str) -> String {
     let mut result = String::with_capacity(text.len());
     for character in text.chars() {

@@ -12,10 +12,10 @@ use super::sink::numbered;
 use crate::Error;
 use crate::folder::EnvironmentFolder;
 
-/// How often the files are looked at.
-const POLL: Duration = Duration::from_millis(200);
+/// How often the files are polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The lines that processes log from now on.
+/// A stream of the new lines in several logs, like `tail -F`.
 #[derive(Debug)]
 pub struct Follow {
     files: Vec<Followed>,
@@ -31,19 +31,19 @@ struct Followed {
 }
 
 impl Follow {
-    /// Follows the logs of the named processes from their ends. A log that does not exist yet is followed once it does.
+    /// Follows the logs of the named processes from their current ends. A missing log is followed once it is created.
     pub fn new<S: AsRef<str>>(folder: &EnvironmentFolder, names: &[S]) -> Result<Self, Error> {
         let follow = |name: &S| Followed::at_end(name.as_ref(), folder.log(name.as_ref()));
         let files = names.iter().map(follow).collect::<Result<_, _>>()?;
         Ok(Self { files, pending: std::collections::VecDeque::new() })
     }
 
-    /// Follows one more log from its beginning: that of a process that has just begun.
+    /// Also follows the log of a newly started process, from its beginning.
     pub fn add(&mut self, folder: &EnvironmentFolder, name: &str) {
         self.files.push(Followed { name: name.to_owned(), path: folder.log(name), file: None, partial: Vec::new() });
     }
 
-    /// The next line: the process's name and the text. Waits as long as it takes; may be cancelled at any time.
+    /// Waits for the next line, and returns the process name and the text. This method is cancel safe.
     pub async fn next(&mut self) -> Result<(String, String), Error> {
         loop {
             if let Some(line) = self.pending.pop_front() {
@@ -54,7 +54,7 @@ impl Follow {
                 self.pending.extend(lines.into_iter().map(|line| (followed.name.clone(), line)));
             }
             if self.pending.is_empty() {
-                tokio::time::sleep(POLL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
     }
@@ -70,7 +70,7 @@ impl Followed {
         Ok(followed)
     }
 
-    /// What is new: the rest of the file that was read so far, then those that have followed it.
+    /// Reads the new lines: the rest of the open file, and then any files that rotation has created since.
     fn poll(&mut self) -> io::Result<Vec<String>> {
         let newer = self.newer_files()?;
         let mut bytes = Vec::new();
@@ -85,7 +85,7 @@ impl Followed {
         Ok(self.complete_lines())
     }
 
-    /// The files younger than the one that is read, youngest first.
+    /// The files that are newer than the open file, newest first.
     fn newer_files(&self) -> io::Result<Vec<File>> {
         let mut newer: Vec<File> = Vec::new();
         for number in 0.. {
@@ -94,7 +94,7 @@ impl Followed {
             if is_same(self.file.as_ref(), &file)? {
                 break;
             }
-            // A rotation between two looks shows the same file under two names.
+            // If the log rotates during this loop, the same file appears under two names.
             if !is_same(newer.last(), &file)? {
                 newer.push(file);
             }

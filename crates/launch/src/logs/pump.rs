@@ -1,4 +1,4 @@
-//! Moves what a process prints into its log and to the listeners.
+//! Copies a process's output to its log file and to the event subscribers.
 
 use std::time::Duration;
 
@@ -10,13 +10,14 @@ use tokio::task::JoinHandle;
 use super::Sink;
 use crate::supervisor::{Event, Stream};
 
-/// A line that is longer is split, so that a process without line ends cannot fill the memory.
+/// Longer lines are split, so that output without newlines cannot exhaust memory.
 const MAX_LINE: usize = 64 << 10;
 
-/// How long to wait for the last output of a process whose pipes someone else still holds.
-const DRAIN: Duration = Duration::from_millis(500);
+/// How long to wait for the remaining output of an exited process, whose pipes another process may still hold open.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The tasks that read one life of a process. They end with its pipes, or when dropped.
+/// The tasks that read the stdout and stderr of one child process. They finish at EOF, and are aborted when this is
+/// dropped.
 #[derive(Debug)]
 pub(crate) struct Pumps {
     tasks: Vec<JoinHandle<()>>,
@@ -37,7 +38,7 @@ impl Pumps {
                 drop(task.await);
             }
         };
-        drop(tokio::time::timeout(DRAIN, rest).await);
+        drop(tokio::time::timeout(DRAIN_TIMEOUT, rest).await);
     }
 }
 
@@ -61,8 +62,8 @@ async fn pump(mut pipe: impl AsyncRead + Unpin, stream: Stream, sink: Sink, even
             if let Err(error) = &written
                 && disk_works
             {
-                // The pipe is read on: a process must not stand still because of its log.
-                let text = format!("the log of `{}` cannot be written: {error}", sink.name());
+                // Keep reading the pipe, so that a log error does not block the process.
+                let text = format!("cannot write the log of `{}`: {error}", sink.name());
                 drop(events.send(Event::Notice { text }));
             }
             disk_works = written.is_ok();
@@ -76,7 +77,7 @@ async fn pump(mut pipe: impl AsyncRead + Unpin, stream: Stream, sink: Sink, even
     }
 }
 
-/// Cuts bytes into lines. Bytes that are not UTF-8 are shown as replacement characters.
+/// Splits bytes into lines. Invalid UTF-8 becomes replacement characters.
 #[derive(Debug, Default)]
 struct Lines {
     partial: Vec<u8>,
@@ -109,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_whole_however_they_arrive() {
+    fn lines_are_reassembled_across_reads() {
         let mut lines = Lines::default();
         assert_eq!(lines.feed(b"one\r\ntw"), ["one"]);
         assert_eq!(lines.feed(b"o\n\nthree"), ["two", ""]);
@@ -118,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_line_is_split() {
+    fn an_overlong_line_is_split() {
         let mut lines = Lines::default();
         let complete: usize = (0..10).map(|_| lines.feed(&[b'x'; 16 << 10]).len()).sum();
         assert_eq!(complete, 2);

@@ -10,12 +10,13 @@ use super::sink::numbered;
 use crate::Error;
 use crate::folder::EnvironmentFolder;
 
-/// How much is read at a time, from the end.
+/// The size of the blocks in which a file is read backwards.
 const BLOCK: u64 = 64 << 10;
 
-/// The last lines of a process's log, oldest first. Reaches into the youngest rotated file when the newest is short.
+/// Returns the last `count` lines of a process's log, oldest first. Also reads the newest rotated file if the current
+/// file is too short.
 ///
-/// A process without a log has no lines.
+/// Returns no lines if the log does not exist.
 pub fn tail(folder: &EnvironmentFolder, name: &str, count: usize) -> Result<Vec<String>, Error> {
     let path = folder.log(name);
     let mut lines = tail_of_file(folder.files(), &path, count)?;
@@ -39,7 +40,7 @@ fn read_backwards(mut file: File, count: usize) -> io::Result<Vec<String>> {
     let mut start = file.seek(SeekFrom::End(0))?;
     let mut content = Vec::new();
     let mut line_ends = 0;
-    // One line end more than lines: the first of them ends the line before.
+    // Read one more newline than `count`, to be sure that the first line is complete.
     while start > 0 && line_ends <= count {
         let length = BLOCK.min(start);
         start -= length;

@@ -13,12 +13,12 @@ use super::EXCERPT;
 use crate::Error;
 use crate::folder::create_folder;
 
-/// When a log file gives way to a new one.
+/// The rotation policy of log files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rotation {
-    /// The size in bytes that a file reaches at most. Default: 10 MiB. One line longer than that is kept whole.
+    /// The maximum size of a file, in bytes. Default: 10 MiB. A single longer line is not split.
     pub max_bytes: u64,
-    /// How many older files are kept beside the newest. Default: 4.
+    /// How many rotated files are retained. Default: 4.
     pub older_files: u32,
 }
 
@@ -42,7 +42,7 @@ struct Inner {
     size: u64,
     rotation: Rotation,
     last: VecDeque<String>,
-    /// Whether `last` is the output of a process that has exited since.
+    /// Whether `last` holds output from before the latest restart.
     is_last_outdated: bool,
 }
 
@@ -57,12 +57,12 @@ impl Sink {
         Ok(Self { name: name.into(), inner: Arc::new(Mutex::new(inner)) })
     }
 
-    /// The process whose log this is.
+    /// The process name.
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Appends lines. They reach the file before this returns, so that a crash loses none that were read from the process.
+    /// Appends lines without buffering, so that a supervisor crash loses no line that was already read.
     pub(crate) fn write(&self, lines: &[String]) -> io::Result<()> {
         let mut inner = self.lock();
         if std::mem::take(&mut inner.is_last_outdated) {
@@ -87,7 +87,8 @@ impl Sink {
         })
     }
 
-    /// Notes a restart. The next lines replace the last lines, so that these show the error of a crash loop only once.
+    /// Records a restart. The next write clears the retained lines, so that they show the error of a crash loop only
+    /// once.
     pub(crate) fn restart(&self) {
         self.lock().is_last_outdated = true;
     }
@@ -103,7 +104,7 @@ impl Sink {
 }
 
 impl Inner {
-    /// Whether that many bytes fit into the file.
+    /// Whether `length` more bytes fit into the current file.
     fn has_room(&self, length: usize) -> bool {
         self.size + length as u64 <= self.rotation.max_bytes
     }
@@ -116,10 +117,10 @@ impl Inner {
 
     fn rotate(&mut self) -> io::Result<()> {
         for older in (1..self.rotation.older_files).rev() {
-            rename_if_there(&numbered(&self.path, older), &numbered(&self.path, older + 1))?;
+            rename_if_exists(&numbered(&self.path, older), &numbered(&self.path, older + 1))?;
         }
         if self.rotation.older_files > 0 {
-            rename_if_there(&self.path, &numbered(&self.path, 1))?;
+            rename_if_exists(&self.path, &numbered(&self.path, 1))?;
         } else {
             Files::NAMED.remove_file(&self.path)?;
         }
@@ -134,14 +135,14 @@ fn open(path: &Path) -> io::Result<(File, u64)> {
     Ok((file, size))
 }
 
-/// The path of an older log file: `NAME.log.1` is the youngest of them.
+/// The path of a rotated log file. `NAME.log.1` is the newest.
 pub(super) fn numbered(path: &Path, number: u32) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(format!(".{number}"));
     name.into()
 }
 
-fn rename_if_there(from: &Path, to: &Path) -> io::Result<()> {
+fn rename_if_exists(from: &Path, to: &Path) -> io::Result<()> {
     match Files::NAMED.rename(from, to) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),

@@ -1,8 +1,8 @@
-//! Process groups: every child leads one, so that its own children end with it.
+//! Signals process groups. Every child leads its own group, so that its descendants are stopped with it.
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
-/// A process group that is ended when this value goes away.
+/// A guard that kills a process group when dropped.
 #[derive(Debug)]
 pub struct Group {
     leader: u32,
@@ -15,17 +15,17 @@ impl Group {
         Self { leader, armed: true }
     }
 
-    /// Asks every member to end.
+    /// Sends SIGTERM to the group.
     pub fn terminate(&self) {
         signal_group(self.leader, Signal::TERM);
     }
 
-    /// Ends every member at once.
+    /// Sends SIGKILL to the group.
     pub fn kill(&self) {
         signal_group(self.leader, Signal::KILL);
     }
 
-    /// Ends what is left after the leader has ended, and lets go of the group.
+    /// Kills the remaining members after the leader has exited, and disarms the guard.
     pub fn finish(mut self) {
         self.kill();
         self.armed = false;
@@ -40,7 +40,7 @@ impl Drop for Group {
     }
 }
 
-/// Signals a group. A group that has ended already is what the caller wanted.
+/// Signals a group. Errors are ignored, because a group that no longer exists needs no signal.
 pub(crate) fn signal_group(leader: u32, signal: Signal) {
     if let Some(pid) = pid(leader) {
         let _ = kill_process_group(pid, signal);

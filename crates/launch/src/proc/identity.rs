@@ -1,22 +1,22 @@
-//! Who a process is, beyond a number that the system hands out again.
+//! Identifies processes reliably, although the operating system reuses process ids.
 
 use serde::{Deserialize, Serialize};
 
 use crate::Error;
 
-/// The environment variable that marks everything one run of a supervisor started.
+/// The environment variable with the [`RunId`], which is set for every process that a run starts.
 pub const RUN_VARIABLE: &str = "TOPOLOGY_RUN";
 
-/// The environment variable that marks everything the supervisors of one project started: holds its `.topology` folder.
+/// The environment variable with the project's `.topology` directory, which is set for every supervised process.
 ///
-/// By it, processes are found when the state that lists them is lost. Helpers do not carry it: a build may leave a daemon
-/// (sccache) on purpose, and the helper itself ends by itself.
+/// It identifies those processes if the state file is lost. It is not set for helpers: they exit on their own, and a
+/// build may deliberately leave a daemon (sccache) running.
 pub const PROJECT_VARIABLE: &str = "TOPOLOGY_PROJECT";
 
 /// The environment variable that holds a supervised process's name.
 pub const PROCESS_VARIABLE: &str = "TOPOLOGY_PROCESS";
 
-/// A process: its id and when it started. Two processes never share both within one boot.
+/// A process id and a start time. The pair is unique within one boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
     /// The process id.
@@ -26,36 +26,36 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// The identity of a process that runs now.
+    /// The identity of a running process.
     pub fn of(pid: u32) -> Option<Self> {
         host::current().process(pid).map(|process| Self { pid, start_ticks: process.start })
     }
 
-    /// Whether this very process still runs (a zombie does not).
+    /// Whether this process is still running. A zombie, or another process with the same id, does not count.
     pub fn is_alive(self) -> bool {
         host::current().process(self.pid).is_some_and(|process| process.start == self.start_ticks && !process.is_zombie)
     }
 }
 
-/// A name that no other run of any supervisor has: 32 hexadecimal digits.
+/// The unique id of one supervisor run: 32 hexadecimal digits.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RunId(String);
 
 impl RunId {
-    /// A new name, from the system's random numbers.
+    /// Generates a random id.
     pub fn new() -> Result<Self, Error> {
         let bytes: [u8; 16] = random()?;
         Ok(Self(hexadecimal(&bytes)))
     }
 
-    /// The name.
+    /// The id as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// The name of this boot of the machine. Identities of another boot mean nothing.
+/// The id of the current boot. An [`Identity`] from another boot is meaningless.
 pub fn boot_id() -> Result<String, Error> {
     host::current().boot_id().map_err(Error::ProcUnavailable)
 }
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_with_another_start_time_is_someone_else() {
+    fn a_different_start_time_means_a_different_process() {
         let me = Identity::of(std::process::id()).unwrap();
         assert!(me.is_alive());
         assert!(!Identity { start_ticks: me.start_ticks + 1, ..me }.is_alive());

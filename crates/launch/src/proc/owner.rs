@@ -1,4 +1,4 @@
-//! Who listens on a port.
+//! Finds the process that listens on a port.
 
 use std::fmt;
 
@@ -8,11 +8,11 @@ use super::{command_line, environment_variable};
 /// The process that listens on a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
-    /// Its id.
+    /// The process id.
     pub pid: u32,
     /// Its command line, shortened.
     pub command: String,
-    /// If a supervisor of this tool started it: its name there and the folder where it runs.
+    /// If a supervisor started the process: a description with its name and working directory.
     pub supervised: Option<String>,
 }
 
@@ -25,7 +25,7 @@ impl fmt::Display for Owner {
     }
 }
 
-/// The owner of a listening TCP port, if this user may know it.
+/// The process that listens on a TCP port, if it is visible to this user.
 pub fn owner_of(port: u16) -> Option<Owner> {
     let pid = host::current().listener(port)?;
     Some(Owner { pid, command: command_line(pid).unwrap_or_else(|| "unknown".to_owned()), supervised: supervised(pid) })

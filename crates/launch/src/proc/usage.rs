@@ -1,4 +1,4 @@
-//! CPU and memory of process groups.
+//! Measures the CPU and memory usage of process groups.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -7,16 +7,16 @@ use serde::{Deserialize, Serialize};
 
 use super::all_pids;
 
-/// What a process and its descendants in the same group use.
+/// The resource usage of a process group.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Usage {
-    /// Share of one core, in percent, over the time between two samples. Above 100 with several busy threads.
+    /// CPU usage between two samples, as a percentage of one core. It exceeds 100 if several threads are busy.
     pub cpu_percent: f64,
-    /// Resident memory in bytes; memory that members share counts once per member.
+    /// Resident memory in bytes. Shared memory counts once for each member of the group.
     pub resident_bytes: u64,
 }
 
-/// The time between the two samples behind [`Usage::cpu_percent`].
+/// The sampling interval of [`Usage::cpu_percent`].
 pub const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Totals per process group at one moment.

@@ -1,6 +1,6 @@
-//! Starting, stopping and restarting single processes, from the specifications that they have.
+//! Starts, stops and restarts individual processes, using their existing specifications.
 //!
-//! What a person does to one process holds until the next reconciliation, which makes everything run that should.
+//! Such an action lasts until the next reconciliation, which starts stopped processes again.
 
 use std::collections::BTreeSet;
 
@@ -9,26 +9,26 @@ use serde::{Deserialize, Serialize};
 use super::{Changes, Supervisor};
 use crate::Error;
 
-/// What to do with single processes.
+/// An action on individual processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Action {
-    /// Those that do not run begin, also one that has finished.
+    /// Starts the processes that are not running, including those that have finished.
     Start,
-    /// Those that run end, and stay down.
+    /// Stops the running processes. They stay down.
     Stop,
-    /// All begin anew.
+    /// Restarts the running processes, and starts the others.
     Restart,
 }
 
 impl Supervisor {
-    /// Starts, stops or restarts the named processes. Returns once the stops are done and the starts have begun.
+    /// Starts, stops or restarts the named processes. Returns once the stops are complete and the starts have begun.
     ///
     /// # Errors
     ///
-    /// [`Error::UnknownProcess`] for a name that no process has; then nothing is done.
+    /// [`Error::UnknownProcess`] if any name is unknown. No process is changed in that case.
     pub async fn act(&self, action: Action, names: &[String]) -> Result<Changes, Error> {
-        let _turn = self.inner.reconciling.lock().await;
+        let _guard = self.inner.reconciling.lock().await;
         self.check_running()?;
         let specs = self.current_specs();
         if let Some(unknown) = names.iter().find(|name| !specs.contains_key(*name)) {
@@ -40,20 +40,20 @@ impl Supervisor {
         let changes = changes(action, &down, &running);
         match action {
             Action::Start => {}
-            Action::Stop => self.stop_and_remember(&running).await?,
-            Action::Restart => self.stop_some(&running).await?,
+            Action::Stop => self.stop_and_keep_spec(&running).await?,
+            Action::Restart => self.stop_and_remove(&running).await?,
         }
-        let begun = changes.started.iter().chain(&changes.restarted);
-        self.start_some(begun.map(|name| specs[name].as_ref().clone()).collect())?;
+        let started = changes.started.iter().chain(&changes.restarted);
+        self.start_all(started.map(|name| specs[name].as_ref().clone()).collect())?;
         Ok(changes)
     }
 
-    /// Ends processes that can be started again by their names.
-    async fn stop_and_remember(&self, names: &BTreeSet<String>) -> Result<(), Error> {
-        self.end_some(names).await;
+    /// Stops processes but keeps their specifications, so that they can be started again by name.
+    async fn stop_and_keep_spec(&self, names: &BTreeSet<String>) -> Result<(), Error> {
+        self.stop_in_order(names).await;
         self.inner.shared.state.change(|state| {
             for record in state.processes.values_mut().filter(|record| names.contains(&record.name)) {
-                record.detail = Some(format!("`topology start {}` starts it", record.name));
+                record.detail = Some(format!("run `topology start {}` to start it again", record.name));
             }
         })
     }

@@ -1,28 +1,28 @@
-//! When a process that ended is started again, and when no more. Pure: time comes in as a value.
+//! Restart backoff and crash loop detection. The caller passes in the time, so this module is pure.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use crate::logs::Rotation;
 
-/// The times by which a supervisor acts. Tests shorten them.
+/// The supervisor's intervals and thresholds. Tests shorten them.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Settings {
-    /// The pause before the first restart. Default: 0.5 s. Doubles with each restart.
+    /// The delay before the first restart, which doubles with each further restart. Default: 0.5 s.
     pub backoff_min: Duration,
-    /// The longest pause. Default: 30 s.
+    /// The maximum delay before a restart. Default: 30 s.
     pub backoff_max: Duration,
-    /// How long a process must have been ready for its pauses to start over. Default: 60 s.
+    /// How long a process must have been ready for its backoff to be reset. Default: 60 s.
     pub healthy_after: Duration,
-    /// How many exits make a crash loop. Default: 5.
+    /// How many exits within `crash_loop_window` count as a crash loop. Default: 5.
     pub crash_loop_exits: usize,
-    /// Within which time those exits must be. Default: 60 s.
+    /// The window in which exits are counted. Default: 60 s.
     pub crash_loop_window: Duration,
-    /// The pause between probes of a process that is not ready. Default: 0.1 s.
+    /// The probe interval while a process is not ready. Default: 0.1 s.
     pub probe_starting: Duration,
-    /// The pause between probes of a process that is ready. Default: 5 s.
+    /// The probe interval while a process is ready. Default: 5 s.
     pub probe_ready: Duration,
-    /// How many probes in a row must not succeed for a ready process to become unready. Default: 3.
+    /// How many consecutive probe failures make a ready process unready. Default: 3.
     pub unready_after: u32,
     /// How log files rotate.
     pub log_rotation: Rotation,
@@ -44,25 +44,31 @@ impl Default for Settings {
     }
 }
 
-/// What to do about a process that ended by itself.
+/// Whether to restart a process that exited on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    /// Start it again after a pause.
+pub(crate) enum RestartDecision {
+    /// Restart it after this delay.
     After(Duration),
-    /// It will not get better by itself.
+    /// Do not restart it: it is in a crash loop.
     CrashLoop,
 }
 
-/// The exits of one process.
+/// The recent exits of one process.
 #[derive(Debug, Default)]
-pub(crate) struct Exits {
+pub(crate) struct ExitHistory {
     recent: VecDeque<Instant>,
-    in_a_row: u32,
+    consecutive: u32,
 }
 
-impl Exits {
-    /// Judges an exit at `now` of a process that had been ready for `ready_for`. `jitter` is from 0 to 1.
-    pub(crate) fn judge(&mut self, now: Instant, ready_for: Duration, jitter: f64, settings: &Settings) -> Verdict {
+impl ExitHistory {
+    /// Records an exit at `now`, after the process had been ready for `ready_for`. `jitter` is between 0 and 1.
+    pub(crate) fn record(
+        &mut self,
+        now: Instant,
+        ready_for: Duration,
+        jitter: f64,
+        settings: &Settings,
+    ) -> RestartDecision {
         if ready_for >= settings.healthy_after {
             *self = Self::default();
         }
@@ -71,12 +77,13 @@ impl Exits {
             self.recent.pop_front();
         }
         if self.recent.len() >= settings.crash_loop_exits {
-            return Verdict::CrashLoop;
+            return RestartDecision::CrashLoop;
         }
-        let pause = settings.backoff_min.saturating_mul(2u32.saturating_pow(self.in_a_row)).min(settings.backoff_max);
-        self.in_a_row += 1;
-        // Up to a fifth longer, so that processes that fell together do not rise together.
-        Verdict::After(pause.mul_f64(1.0 + 0.2 * jitter.clamp(0.0, 1.0)))
+        let delay =
+            settings.backoff_min.saturating_mul(2u32.saturating_pow(self.consecutive)).min(settings.backoff_max);
+        self.consecutive += 1;
+        // Add up to 20 %, so that processes that crashed together do not all restart at the same moment.
+        RestartDecision::After(delay.mul_f64(1.0 + 0.2 * jitter.clamp(0.0, 1.0)))
     }
 }
 
@@ -87,42 +94,42 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn pauses_double_up_to_the_longest() {
+    fn delays_double_up_to_the_maximum() {
         let settings = Settings { crash_loop_exits: 100, ..Settings::default() };
-        let mut exits = Exits::default();
+        let mut exits = ExitHistory::default();
         let now = Instant::now();
-        let pauses: Vec<_> = (0..8).map(|_| exits.judge(now, Duration::ZERO, 0.0, &settings)).collect();
+        let delays: Vec<_> = (0..8).map(|_| exits.record(now, Duration::ZERO, 0.0, &settings)).collect();
         let seconds = [0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 30.0, 30.0];
-        assert_eq!(pauses, seconds.map(|pause| Verdict::After(Duration::from_secs_f64(pause))));
+        assert_eq!(delays, seconds.map(|delay| RestartDecision::After(Duration::from_secs_f64(delay))));
     }
 
     #[test]
-    fn a_healthy_minute_forgives_everything() {
+    fn a_healthy_minute_resets_the_backoff() {
         let settings = Settings::default();
-        let mut exits = Exits::default();
+        let mut exits = ExitHistory::default();
         let now = Instant::now();
         for _ in 0..4 {
-            exits.judge(now, Duration::ZERO, 0.0, &settings);
+            exits.record(now, Duration::ZERO, 0.0, &settings);
         }
-        assert_eq!(exits.judge(now, 60 * SECOND, 0.0, &settings), Verdict::After(Duration::from_millis(500)));
+        assert_eq!(exits.record(now, 60 * SECOND, 0.0, &settings), RestartDecision::After(Duration::from_millis(500)));
     }
 
     #[test]
     fn five_exits_within_a_minute_are_a_crash_loop_and_five_within_an_hour_are_not() {
         let settings = Settings::default();
-        let judge_every = |pause: Duration| {
-            let mut exits = Exits::default();
+        let exit_every = |delay: Duration| {
+            let mut exits = ExitHistory::default();
             let start = Instant::now();
-            (0..5).map(|exit| exits.judge(start + exit * pause, Duration::ZERO, 0.0, &settings)).last()
+            (0..5).map(|exit| exits.record(start + exit * delay, Duration::ZERO, 0.0, &settings)).last()
         };
-        assert_eq!(judge_every(10 * SECOND), Some(Verdict::CrashLoop));
-        assert_ne!(judge_every(600 * SECOND), Some(Verdict::CrashLoop));
+        assert_eq!(exit_every(10 * SECOND), Some(RestartDecision::CrashLoop));
+        assert_ne!(exit_every(600 * SECOND), Some(RestartDecision::CrashLoop));
     }
 
     #[test]
-    fn jitter_only_lengthens() {
-        let mut exits = Exits::default();
-        let verdict = exits.judge(Instant::now(), Duration::ZERO, 1.0, &Settings::default());
-        assert_eq!(verdict, Verdict::After(Duration::from_millis(600)));
+    fn jitter_only_increases_the_delay() {
+        let mut exits = ExitHistory::default();
+        let decision = exits.record(Instant::now(), Duration::ZERO, 1.0, &Settings::default());
+        assert_eq!(decision, RestartDecision::After(Duration::from_millis(600)));
     }
 }

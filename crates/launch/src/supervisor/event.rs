@@ -1,11 +1,11 @@
-//! What a supervisor tells about what happens.
+//! The events that a supervisor publishes.
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 
 use crate::state::Phase;
 
-/// Which of its streams a process wrote to.
+/// An output stream of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Stream {
@@ -15,45 +15,45 @@ pub enum Stream {
     Error,
 }
 
-/// Something that happened.
+/// An event from a supervisor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "event")]
 pub enum Event {
     /// A process wrote a line.
     Log {
-        /// The process.
+        /// The process name.
         name: String,
-        /// Where it wrote.
+        /// The output stream.
         stream: Stream,
-        /// The line, without its end.
+        /// The line, without its terminator.
         line: String,
     },
-    /// A process changed its phase, or there is more to say about it.
+    /// The phase of a process, or the detail of its phase, has changed.
     State {
-        /// The process.
+        /// The process name.
         name: String,
-        /// The phase before.
+        /// The previous phase.
         old: Phase,
-        /// The phase now.
+        /// The current phase.
         new: Phase,
-        /// Why, in words.
+        /// An explanation of the phase.
         detail: Option<String>,
-        /// The last lines of its log, when it has ended for good.
+        /// The last lines of the log if the process is crash-looping, and otherwise empty.
         lines: Vec<String>,
     },
-    /// A stop waits for these processes. Told at once and then every second.
+    /// The supervisor is waiting for processes to stop. Sent immediately, and then every second.
     WaitingFor {
-        /// Their names.
+        /// The process names.
         names: Vec<String>,
     },
-    /// Anything else that a person should know.
+    /// Any other message for the user.
     Notice {
         /// One sentence.
         text: String,
     },
 }
 
-/// The events of a supervisor, from the moment of subscription.
+/// A subscription to a supervisor's events.
 #[derive(Debug)]
 pub struct Events {
     receiver: Receiver<Event>,
@@ -64,7 +64,8 @@ impl Events {
         Self { receiver }
     }
 
-    /// The next event; none when the supervisor is gone. A listener that was too slow gets a notice about what it missed.
+    /// Waits for the next event. Returns `None` once the supervisor is dropped. A lagging subscriber gets a notice of
+    /// how many events it missed.
     pub async fn next(&mut self) -> Option<Event> {
         match self.receiver.recv().await {
             Ok(event) => Some(event),
@@ -75,7 +76,7 @@ impl Events {
         }
     }
 
-    /// The next event that is there already, without waiting.
+    /// Returns the next event if one is available, without waiting.
     pub fn try_next(&mut self) -> Option<Event> {
         self.receiver.try_recv().ok()
     }

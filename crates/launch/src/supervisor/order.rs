@@ -1,4 +1,4 @@
-//! In which order processes start and stop. Pure.
+//! Computes the order in which processes start and stop. This module is pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{Others, ProcessSpec};
 use crate::Error;
 
-/// Checks that names are unique and fit for files, that dependencies exist, and that they form no cycle.
+/// Checks that names are unique and usable as file names, that dependencies exist, and that they form no cycle.
 pub(super) fn check(
     specs: &[ProcessSpec],
     current: &BTreeMap<String, Arc<ProcessSpec>>,
@@ -29,7 +29,7 @@ pub(super) fn check(
         }
         all.insert(&spec.name, &spec.depends_on);
     }
-    // What runs already may depend on a process that has left since.
+    // Check only the new specifications: a running process may depend on a process that has since been removed.
     for ProcessSpec { name, depends_on, .. } in specs {
         if let Some(missing) = depends_on.iter().find(|dependency| !all.contains_key(dependency.as_str())) {
             return Err(Error::Specification(format!(
@@ -46,7 +46,8 @@ pub(super) fn check(
     Err(Error::Specification(format!("these processes depend on each other in a cycle: {}", cycle.join(", "))))
 }
 
-/// The processes in stop order: each level may stop at once, after every level before it has ended.
+/// Groups the processes into levels, in stop order. The processes of a level can stop concurrently once all earlier
+/// levels have stopped.
 pub(super) fn stop_levels(specs: &BTreeMap<String, Arc<ProcessSpec>>) -> Vec<Vec<String>> {
     let all = specs.iter().map(|(name, spec)| (name.as_str(), spec.depends_on.as_slice())).collect();
     let mut levels = levels(&all);
@@ -54,7 +55,7 @@ pub(super) fn stop_levels(specs: &BTreeMap<String, Arc<ProcessSpec>>) -> Vec<Vec
     levels
 }
 
-/// The processes in start order. Members of a cycle, and what depends on them, are in no level.
+/// Groups the processes into levels, in start order. Omits the members of a cycle and their dependents.
 fn levels(all: &BTreeMap<&str, &[String]>) -> Vec<Vec<String>> {
     let mut done: BTreeSet<&str> = BTreeSet::new();
     let mut levels = Vec::new();
@@ -102,25 +103,25 @@ mod tests {
     }
 
     #[test]
-    fn a_cycle_is_named() {
+    fn a_cycle_is_reported_with_its_members() {
         let error = check_all(&[spec("a", &["b"]), spec("b", &["a"]), spec("c", &[])]).unwrap_err();
         assert_eq!(error, "these processes depend on each other in a cycle: a, b");
     }
 
     #[test]
-    fn a_missing_dependency_and_a_double_name_are_told() {
+    fn missing_dependencies_and_duplicate_names_are_reported() {
         assert!(check_all(&[spec("a", &["x"])]).unwrap_err().contains("depends on `x`"));
         assert!(check_all(&[spec("a", &[]), spec("a", &[])]).unwrap_err().contains("two processes"));
     }
 
     #[test]
-    fn a_name_that_leaves_the_folder_is_refused() {
+    fn a_name_that_is_not_a_file_name_is_rejected() {
         assert!(check_all(&[spec("../a", &[])]).is_err());
         assert!(check_all(&[spec("", &[])]).is_err());
     }
 
     #[test]
-    fn kept_processes_may_be_depended_on() {
+    fn a_dependency_can_be_an_unlisted_process_that_keeps_running() {
         let current = BTreeMap::from([("b1".to_owned(), Arc::new(spec("b1", &[])))]);
         assert!(check(&[spec("a", &["b1"])], &current, Others::Keep).is_ok());
         assert!(check(&[spec("a", &["b1"])], &current, Others::Stop).is_err());

@@ -1,4 +1,4 @@
-//! How a process is known to be ready: by asking it, never by its log or by a port that merely accepts.
+//! Readiness probes. A probe sends a request to the process; it never relies on log output or on a port being open.
 
 use std::fmt;
 use std::pin::Pin;
@@ -9,40 +9,40 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// A question whose answer is that a process is ready, or why it is not.
+/// A readiness probe.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "type")]
 pub enum Probe {
-    /// Ready as soon as it runs.
+    /// Ready as soon as the process has started.
     None,
-    /// Ready once it has run for a second. For a program that cannot be asked.
+    /// Ready once the process has run for a second. For programs without a readiness endpoint.
     Alive,
-    /// Ready when a GET answers with a status from 200 to 299.
+    /// Ready when a GET request returns a 2xx status.
     Http {
-        /// The address: `http://`, host, port and path.
+        /// The URL: `http://`, host, port and path.
         url: String,
     },
-    /// Ready when a ZooKeeper node tells its mode (leader, follower, standalone) on the command `srvr`.
+    /// Ready when a ZooKeeper node reports its mode (leader, follower or standalone) in response to `srvr`.
     #[serde(rename = "zookeeper")]
     ZooKeeper {
         /// Host and port.
         address: String,
     },
-    /// Ready when the caller's check says so.
+    /// Ready when the caller's check succeeds.
     Custom(CustomProbe),
 }
 
-/// A check that this crate cannot make itself, such as asking Kafka for its metadata.
+/// A check that this crate cannot implement itself, such as a Kafka metadata request.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct CustomProbe {
-    /// Names the check across processes: the receiver of a specification builds its own check from the label.
+    /// Identifies the check on the control socket. The supervisor rebuilds the check from this label.
     pub label: String,
     /// The check.
     #[serde(skip, default = "unbound")]
     pub check: Check,
 }
 
-/// An asynchronous question. An error says, in words, why the process is not ready.
+/// An asynchronous readiness check. The error explains why the process is not ready.
 pub type Check = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync>;
 
 impl fmt::Debug for CustomProbe {
@@ -55,17 +55,17 @@ fn unbound() -> Check {
     Arc::new(|| Box::pin(async { Err("its readiness check is not known to the supervisor".to_owned()) }))
 }
 
-/// How long one question may take.
-const LIMIT: Duration = Duration::from_secs(5);
+/// The timeout of one probe.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a process with [`Probe::Alive`] must run.
 const MIN_UPTIME: Duration = Duration::from_secs(1);
 
-/// How much of an answer is read.
-const LONGEST_ANSWER: u64 = 10_000;
+/// The maximum number of response bytes that a probe reads.
+const MAX_RESPONSE_BYTES: u64 = 10_000;
 
 impl Probe {
-    /// A check of the caller's own. See [`CustomProbe::label`].
+    /// Creates a probe from the caller's check. See [`CustomProbe::label`].
     pub fn custom<F, Fut>(label: impl Into<String>, check: F) -> Self
     where
         F: Fn() -> Fut + Send + Sync + 'static,
@@ -74,9 +74,9 @@ impl Probe {
         Self::Custom(CustomProbe { label: label.into(), check: Arc::new(move || Box::pin(check())) })
     }
 
-    /// Asks once.
-    pub(crate) async fn ask(&self) -> Result<(), String> {
-        let question = async {
+    /// Runs the probe once.
+    pub(crate) async fn run(&self) -> Result<(), String> {
+        let request = async {
             match self {
                 Self::None => Ok(()),
                 Self::Alive => {
@@ -88,20 +88,20 @@ impl Probe {
                 Self::Custom(custom) => (custom.check)().await,
             }
         };
-        match tokio::time::timeout(LIMIT, question).await {
-            Ok(answer) => answer,
-            Err(_) => Err(format!("no response within {} s", LIMIT.as_secs())),
+        match tokio::time::timeout(TIMEOUT, request).await {
+            Ok(response) => response,
+            Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
         }
     }
 }
 
-/// Asks as simply as HTTP allows: one connection, no redirects. Services on this machine need no more.
+/// Sends a minimal GET request, without connection reuse or redirects, which is enough for local services.
 async fn http(url: &str) -> Result<(), String> {
     let (host, path) =
-        split_url(url).ok_or_else(|| format!("`{url}` is not an address such as `http://127.0.0.1:80/ready`"))?;
+        split_url(url).ok_or_else(|| format!("`{url}` is not a URL such as `http://127.0.0.1:80/ready`"))?;
     let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
-    let answer = exchange(host, request.as_bytes()).await?;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
+    let response = exchange(host, request.as_bytes()).await?;
+    let (head, body) = response.split_once("\r\n\r\n").unwrap_or((&response, ""));
     let status: u16 =
         head.split(' ').nth(1).and_then(|status| status.parse().ok()).ok_or("the response is not HTTP")?;
     if (200..300).contains(&status) {
@@ -114,37 +114,37 @@ async fn http(url: &str) -> Result<(), String> {
     Err(if reason.is_empty() { format!("status {status}") } else { format!("status {status}: {reason}") })
 }
 
-/// What a service says in its own words about why it is not ready.
+/// Extracts the `reasons` from the JSON response of a service that is not ready.
 fn reasons(body: &str) -> Option<String> {
-    let answer: serde_json::Value = serde_json::from_str(body.trim()).ok()?;
-    let reasons: Vec<&str> = answer["reasons"].as_array()?.iter().filter_map(serde_json::Value::as_str).collect();
+    let response: serde_json::Value = serde_json::from_str(body.trim()).ok()?;
+    let reasons: Vec<&str> = response["reasons"].as_array()?.iter().filter_map(serde_json::Value::as_str).collect();
     (!reasons.is_empty()).then(|| reasons.join("; "))
 }
 
 fn split_url(url: &str) -> Option<(&str, &str)> {
     let rest = url.strip_prefix("http://")?;
     let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    let is_whole = host.contains(':') && !url.contains(char::is_whitespace);
-    is_whole.then_some((host, if path.is_empty() { "/" } else { path }))
+    let is_valid = host.contains(':') && !url.contains(char::is_whitespace);
+    is_valid.then_some((host, if path.is_empty() { "/" } else { path }))
 }
 
 async fn zookeeper(address: &str) -> Result<(), String> {
-    let answer = exchange(address, b"srvr").await?;
-    if answer.lines().any(|line| line.starts_with("Mode:")) {
+    let response = exchange(address, b"srvr").await?;
+    if response.lines().any(|line| line.starts_with("Mode:")) {
         Ok(())
     } else {
-        Err(answer.lines().next().unwrap_or("empty response").to_owned())
+        Err(response.lines().next().unwrap_or("empty response").to_owned())
     }
 }
 
-/// Sends a question and reads the answer until the other side closes.
-async fn exchange(address: &str, question: &[u8]) -> Result<String, String> {
+/// Sends a request, and reads the response until the peer closes the connection.
+async fn exchange(address: &str, request: &[u8]) -> Result<String, String> {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await?;
-        stream.write_all(question).await?;
-        let mut answer = Vec::new();
-        stream.take(LONGEST_ANSWER).read_to_end(&mut answer).await?;
-        Ok::<_, std::io::Error>(String::from_utf8_lossy(&answer).into_owned())
+        stream.write_all(request).await?;
+        let mut response = Vec::new();
+        stream.take(MAX_RESPONSE_BYTES).read_to_end(&mut response).await?;
+        Ok::<_, std::io::Error>(String::from_utf8_lossy(&response).into_owned())
     };
     exchange.await.map_err(|error| error.to_string())
 }
@@ -155,8 +155,8 @@ mod tests {
 
     use super::*;
 
-    /// Answers one connection and returns what a probe makes of it.
-    async fn ask(answer: &'static str) -> Result<(), String> {
+    /// Runs an HTTP probe against a server that sends `response`.
+    async fn run(response: &'static str) -> Result<(), String> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/ready", listener.local_addr().unwrap());
         let serve = async {
@@ -164,26 +164,26 @@ mod tests {
             let mut request = [0; 200];
             let length = stream.read(&mut request).await.unwrap();
             assert!(request[..length].starts_with(b"GET /ready HTTP/1.1\r\n"));
-            stream.write_all(answer.as_bytes()).await.unwrap();
+            stream.write_all(response.as_bytes()).await.unwrap();
         };
         let probe = Probe::Http { url };
-        tokio::join!(probe.ask(), serve).0
+        tokio::join!(probe.run(), serve).0
     }
 
     #[tokio::test]
-    async fn a_status_of_success_is_ready_and_any_other_tells_its_reason() {
-        assert_eq!(ask("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok").await, Ok(()));
+    async fn only_2xx_is_ready_and_other_responses_give_the_reason() {
+        assert_eq!(run("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok").await, Ok(()));
         let unready = "HTTP/1.1 503 Service Unavailable\r\n\r\nno partition is assigned yet\n";
-        assert_eq!(ask(unready).await, Err("status 503: no partition is assigned yet".to_owned()));
-        let in_words = "HTTP/1.1 503 Service Unavailable\r\n\r\n{\"ready\": false, \"reasons\": [\"one\", \"two\"]}";
-        assert_eq!(ask(in_words).await, Err("one; two".to_owned()));
-        assert_eq!(ask("nonsense").await, Err("the response is not HTTP".to_owned()));
+        assert_eq!(run(unready).await, Err("status 503: no partition is assigned yet".to_owned()));
+        let json = "HTTP/1.1 503 Service Unavailable\r\n\r\n{\"ready\": false, \"reasons\": [\"one\", \"two\"]}";
+        assert_eq!(run(json).await, Err("one; two".to_owned()));
+        assert_eq!(run("nonsense").await, Err("the response is not HTTP".to_owned()));
     }
 
     #[tokio::test]
-    async fn an_address_that_is_none_is_told() {
+    async fn invalid_urls_are_reported() {
         for url in ["https://127.0.0.1:1/", "127.0.0.1:1", "http://127.0.0.1", "http://a:1/ b"] {
-            assert!(Probe::Http { url: url.to_owned() }.ask().await.unwrap_err().contains("is not an address"));
+            assert!(Probe::Http { url: url.to_owned() }.run().await.unwrap_err().contains("is not a URL"));
         }
     }
 }

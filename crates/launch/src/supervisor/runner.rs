@@ -1,6 +1,6 @@
-//! Owns one process: waits for its dependencies, starts it, probes it, restarts it, ends it.
+//! Manages one process: waits for its dependencies, then starts, probes, restarts and stops it.
 //!
-//! A runner is a task. Dropping its handle aborts the task, and the group guard inside kills whatever runs.
+//! A runner is a task. Dropping its handle aborts the task, whose [`Group`] guard then kills the process group.
 
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
@@ -12,18 +12,19 @@ use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::backoff::{Exits, Verdict};
+use super::backoff::{ExitHistory, RestartDecision};
 use super::{Event, ProcessSpec, Restart, Shared};
 use crate::logs::{Pumps, Sink};
 use crate::proc::group::Group;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, random};
 use crate::state::{Phase, ProcessRecord, State, now_millis};
 
-/// How often the file is looked for that says that everything is saved, and how long a process may live on after that.
-const SAVED_POLL: Duration = Duration::from_millis(50);
+/// How often to check for [`ProcessSpec::saved_file`], and how long the process may keep running after that file
+/// appears.
+const SAVED_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const SAVED_GRACE: Duration = Duration::from_millis(500);
 
-/// What a runner is told to do. Only ever grows.
+/// The supervisor's instruction to a runner. It only ever escalates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Order {
     Run,
@@ -31,7 +32,7 @@ pub(super) enum Order {
     Kill,
 }
 
-/// The supervisor's end of a runner.
+/// The supervisor's handle to a runner.
 #[derive(Debug)]
 pub(super) struct RunnerHandle {
     pub(super) spec: Arc<ProcessSpec>,
@@ -66,7 +67,7 @@ impl RunnerHandle {
         self.sink.last_lines()
     }
 
-    /// Becomes true when nothing of the process is left.
+    /// Becomes true when the runner has finished and its process is gone.
     pub(super) fn ended(&self) -> watch::Receiver<bool> {
         self.ended.clone()
     }
@@ -85,61 +86,66 @@ struct Runner {
     orders: watch::Receiver<Order>,
 }
 
-/// How one life of the process ended.
-enum Life {
-    /// By itself.
-    Ended { how: String, success: bool, ready_for: Duration },
-    /// Because it was told to.
-    Stopped { how: String },
+/// How one execution of the process ended.
+enum Exit {
+    /// The process exited on its own, or could not be spawned.
+    Unrequested { description: String, success: bool, ready_for: Duration },
+    /// The supervisor stopped the process.
+    Stopped { description: String },
 }
 
-/// Whether a dependency that has given up still holds a process back.
+/// Whether this is the first start, which decides whether a failed dependency blocks it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Attempt {
-    /// It does: the process has never run.
+    /// The process has never run. A failed dependency blocks it.
     First,
-    /// It does not: a broker that is gone for good must not keep services of the others down.
-    Again,
+    /// A failed dependency does not block a restart: one dead broker must not keep down services that can use the
+    /// others.
+    Restart,
 }
 
 impl Runner {
     async fn run(mut self) {
-        let mut exits = Exits::default();
+        let mut exits = ExitHistory::default();
         let mut attempt = Attempt::First;
         while self.dependencies_ready(attempt).await {
-            attempt = Attempt::Again;
-            match self.live().await {
-                Life::Stopped { how } => return self.settle(how),
-                Life::Ended { how, success, ready_for } => {
+            attempt = Attempt::Restart;
+            match self.run_once().await {
+                Exit::Stopped { description } => return self.mark_stopped(description),
+                Exit::Unrequested { description, success, ready_for } => {
                     if success && self.spec.restart == Restart::UnlessStopped {
                         let detail = format!(
-                            "{how}, which counts as a requested stop; `topology start {}` starts it",
+                            "{description}, which counts as a requested stop; run `topology start {}` to start it again",
                             self.spec.name
                         );
-                        return self.settle_and_wait(Phase::Stopped, detail).await;
+                        return self.set_terminal_phase(Phase::Stopped, detail).await;
                     }
-                    if !self.is_restarted(success) {
-                        return self.settle_and_wait(Phase::Exited, how).await;
+                    if !self.should_restart(success) {
+                        return self.set_terminal_phase(Phase::Exited, description).await;
                     }
-                    let verdict = exits.judge(Instant::now(), ready_for, jitter(), &self.shared.settings);
-                    let Verdict::After(pause) = verdict else {
+                    let decision = exits.record(Instant::now(), ready_for, jitter(), &self.shared.settings);
+                    let RestartDecision::After(delay) = decision else {
                         let times = self.shared.settings.crash_loop_exits;
-                        let detail = format!("{how}; it exited {times} times in a short time and is not restarted");
-                        return self.settle_and_wait(Phase::CrashLooping, detail).await;
+                        let detail =
+                            format!("{description}; it exited {times} times in a short time and will not be restarted");
+                        return self.set_terminal_phase(Phase::CrashLooping, detail).await;
                     };
-                    self.set(Phase::Waiting, Some(format!("{how}; restarts in {:.1} s", pause.as_secs_f64())));
+                    self.set(
+                        Phase::Waiting,
+                        Some(format!("{description}; restarting in {:.1} s", delay.as_secs_f64())),
+                    );
                     tokio::select! {
-                        () = tokio::time::sleep(pause) => {}
-                        _ = stop_ordered(&mut self.orders) => return self.settle(how),
+                        () = tokio::time::sleep(delay) => {}
+                        _ = stop_ordered(&mut self.orders) => return self.mark_stopped(description),
                     }
                     self.update(|record| record.restarts += 1);
                 }
             }
         }
-        self.settle("stopped before it started".to_owned());
+        self.mark_stopped("stopped before it started".to_owned());
     }
 
-    fn is_restarted(&self, success: bool) -> bool {
+    fn should_restart(&self, success: bool) -> bool {
         match self.spec.restart {
             Restart::Always => true,
             Restart::OnFailure | Restart::UnlessStopped => !success,
@@ -147,11 +153,11 @@ impl Runner {
         }
     }
 
-    /// Waits for the dependencies. False when told to stop.
+    /// Waits until the dependencies are ready. Returns false if the runner is told to stop first.
     async fn dependencies_ready(&mut self, attempt: Attempt) -> bool {
         let mut states = self.shared.state.subscribe();
         loop {
-            let missing = first_missing(&states.borrow_and_update(), &self.spec.depends_on, attempt);
+            let missing = first_blocking_dependency(&states.borrow_and_update(), &self.spec.depends_on, attempt);
             let Some(detail) = missing else { return *self.orders.borrow() == Order::Run };
             self.set(Phase::Waiting, Some(detail));
             tokio::select! {
@@ -161,17 +167,21 @@ impl Runner {
         }
     }
 
-    /// Runs the process once, from start to end.
-    async fn live(&mut self) -> Life {
+    /// Spawns the process, and monitors it until it exits or is stopped.
+    async fn run_once(&mut self) -> Exit {
         let mut child = match self.spawn() {
             Ok(child) => child,
             Err(error) => {
-                let how = format!("cannot start `{}`: {error}", self.spec.program.display());
-                return Life::Ended { how, success: false, ready_for: Duration::ZERO };
+                let description = format!("cannot start `{}`: {error}", self.spec.program.display());
+                return Exit::Unrequested { description, success: false, ready_for: Duration::ZERO };
             }
         };
         let Some(pid) = child.id() else {
-            return Life::Ended { how: "exited immediately".to_owned(), success: false, ready_for: Duration::ZERO };
+            return Exit::Unrequested {
+                description: "exited immediately".to_owned(),
+                success: false,
+                ready_for: Duration::ZERO,
+            };
         };
         let group = Group::led_by(pid);
         self.update(|record| {
@@ -190,14 +200,14 @@ impl Runner {
             status = child.wait() => {
                 group.finish();
                 pumps.finish().await;
-                return self.ended(status, ready_since.get());
+                return self.record_exit(status, ready_since.get());
             }
             () = self.monitor(&ready_since) => None,
         };
-        let how = self.end(&mut child, &group, order.unwrap_or(Order::Terminate)).await;
+        let description = self.terminate(&mut child, &group, order.unwrap_or(Order::Terminate)).await;
         group.finish();
         pumps.finish().await;
-        Life::Stopped { how }
+        Exit::Stopped { description }
     }
 
     fn spawn(&self) -> std::io::Result<Child> {
@@ -213,41 +223,41 @@ impl Runner {
         command.spawn()
     }
 
-    /// Probes the process for as long as it lives.
+    /// Probes the process in a loop. Never returns.
     async fn monitor(&self, ready_since: &OnceLock<Instant>) {
         let settings = &self.shared.settings;
-        let mut silent = 0;
+        let mut failures = 0;
         loop {
-            match self.spec.probe.ask().await {
+            match self.spec.probe.run().await {
                 Ok(()) => {
-                    silent = 0;
+                    failures = 0;
                     ready_since.get_or_init(Instant::now);
                     self.set(Phase::Ready, None);
                 }
                 Err(reason) if ready_since.get().is_none() => self.set(Phase::Starting, Some(reason)),
                 Err(reason) => {
-                    silent += 1;
-                    if silent >= settings.unready_after {
+                    failures += 1;
+                    if failures >= settings.unready_after {
                         self.set(Phase::Unready, Some(reason));
                     }
                 }
             }
-            let is_ready = ready_since.get().is_some() && silent < settings.unready_after;
+            let is_ready = ready_since.get().is_some() && failures < settings.unready_after;
             tokio::time::sleep(if is_ready { settings.probe_ready } else { settings.probe_starting }).await;
         }
     }
 
-    /// Asks the process to end, waits its grace, then kills its group.
-    async fn end(&self, child: &mut Child, group: &Group, order: Order) -> String {
+    /// Sends SIGTERM and waits for the grace period, unless the order is to kill. Then kills the process group.
+    async fn terminate(&self, child: &mut Child, group: &Group, order: Order) -> String {
         self.set(Phase::Stopping, None);
         if order == Order::Terminate {
             group.terminate();
             let mut orders = self.orders.clone();
             tokio::select! {
-                status = child.wait() => return stopped_in_words(status),
+                status = child.wait() => return describe_stop(status),
                 () = tokio::time::sleep(self.spec.grace) => {
                     let grace = self.spec.grace.as_secs_f64();
-                    self.set(Phase::Stopping, Some(format!("did not exit within {grace} s and is killed")));
+                    self.set(Phase::Stopping, Some(format!("did not exit within {grace} s; sending SIGKILL")));
                     group.kill();
                     let _ = child.wait().await;
                     return format!("killed after {grace} s");
@@ -265,19 +275,19 @@ impl Runner {
         "killed".to_owned()
     }
 
-    fn ended(&self, status: std::io::Result<ExitStatus>, ready_since: Option<&Instant>) -> Life {
-        let how = status.as_ref().map_or_else(ToString::to_string, |status| exit_in_words(*status));
+    fn record_exit(&self, status: std::io::Result<ExitStatus>, ready_since: Option<&Instant>) -> Exit {
+        let description = status.as_ref().map_or_else(ToString::to_string, |status| describe_exit(*status));
         self.update(|record| {
             record.identity = None;
-            record.last_exit = Some(how.clone());
+            record.last_exit = Some(description.clone());
             record.exit_status = status.as_ref().ok().and_then(ExitStatus::code);
         });
         let success = status.is_ok_and(|status| status.success());
-        Life::Ended { how, success, ready_for: ready_since.map_or(Duration::ZERO, Instant::elapsed) }
+        Exit::Unrequested { description, success, ready_for: ready_since.map_or(Duration::ZERO, Instant::elapsed) }
     }
 
-    /// The last phase of a process that was told to end.
-    fn settle(&self, detail: String) {
+    /// Records that the supervisor has stopped the process.
+    fn mark_stopped(&self, detail: String) {
         self.update(|record| {
             record.identity = None;
             record.last_exit = Some(detail.clone());
@@ -286,8 +296,8 @@ impl Runner {
         self.set(Phase::Stopped, Some(detail));
     }
 
-    /// The last phase of a process that ended by itself. The runner stays until it is told to go.
-    async fn settle_and_wait(&mut self, phase: Phase, detail: String) {
+    /// Records the terminal phase of a process that exited on its own, and then waits until the runner is told to stop.
+    async fn set_terminal_phase(&mut self, phase: Phase, detail: String) {
         self.set(phase, Some(detail));
         stop_ordered(&mut self.orders).await;
     }
@@ -299,12 +309,12 @@ impl Runner {
             }
         });
         if let Err(error) = saved {
-            let text = format!("{error}; the state of `{}` is not saved", self.spec.name);
+            let text = format!("{error}; the state of `{}` was not saved", self.spec.name);
             drop(self.shared.events.send(Event::Notice { text }));
         }
     }
 
-    /// Enters a phase and tells about it, unless nothing is new.
+    /// Sets the phase and publishes an event, unless the phase and the detail are unchanged.
     fn set(&self, phase: Phase, detail: Option<String>) {
         let state = self.shared.state.snapshot();
         let Some(record) = state.processes.get(&self.spec.name) else { return };
@@ -321,28 +331,28 @@ impl Runner {
     }
 }
 
-fn first_missing(state: &State, dependencies: &[String], attempt: Attempt) -> Option<String> {
+fn first_blocking_dependency(state: &State, dependencies: &[String], attempt: Attempt) -> Option<String> {
     dependencies.iter().find_map(|name| match state.processes.get(name) {
-        // It has left since.
+        // The dependency has been removed.
         None => None,
-        // Whoever stopped one did not mean those that come after it.
+        // Stopping a process is not meant to block its dependents.
         Some(record) if record.is_settled() || record.phase == Phase::Stopped => None,
-        Some(record) if record.has_given_up() && attempt == Attempt::Again => None,
-        Some(record) if record.has_given_up() => Some(format!("needs `{name}`, which is {}", record.phase)),
-        Some(_) => Some(format!("waits for `{name}`")),
+        Some(record) if record.has_failed() && attempt == Attempt::Restart => None,
+        Some(record) if record.has_failed() => Some(format!("needs `{name}`, which is {}", record.phase)),
+        Some(_) => Some(format!("waiting for `{name}`")),
     })
 }
 
 async fn stop_ordered(orders: &mut watch::Receiver<Order>) -> Order {
-    // A supervisor that is gone wants nothing to run.
+    // If the supervisor has been dropped, kill the process.
     orders.wait_for(|order| *order != Order::Run).await.map_or(Order::Kill, |order| *order)
 }
 
-/// Returns when a process has had its time after it saved everything. Never returns without a file that says so.
+/// Completes [`SAVED_GRACE`] after `file` appears. Never completes if there is no file to wait for.
 async fn saved(file: Option<&Path>) {
     let Some(file) = file else { return std::future::pending().await };
     while !file.exists() {
-        tokio::time::sleep(SAVED_POLL).await;
+        tokio::time::sleep(SAVED_POLL_INTERVAL).await;
     }
     tokio::time::sleep(SAVED_GRACE).await;
 }
@@ -355,19 +365,20 @@ fn jitter() -> f64 {
     random::<4>().map_or(0.5, |bytes| f64::from(u32::from_le_bytes(bytes)) / f64::from(u32::MAX))
 }
 
-/// How a process ended that was asked to. Without a handler of its own, the signal is how it ends; a JVM tells it as 143.
-fn stopped_in_words(status: std::io::Result<ExitStatus>) -> String {
+/// Describes the exit of a process that received SIGTERM. Termination by that signal is a clean stop, and so is the
+/// JVM's exit code 143.
+fn describe_stop(status: std::io::Result<ExitStatus>) -> String {
     match status {
         Ok(status) if status.success() || status.signal() == Some(15) || status.code() == Some(143) => {
             "stopped".to_owned()
         }
-        Ok(status) => format!("{} when asked to stop", exit_in_words(status)),
+        Ok(status) => format!("{} when asked to stop", describe_exit(status)),
         Err(error) => error.to_string(),
     }
 }
 
-/// How a process ended, as a phrase: `exited with status 1`, `was terminated by SIGKILL (9)`.
-pub(crate) fn exit_in_words(status: ExitStatus) -> String {
+/// Describes an exit status: `exited with status 1`, `was terminated by SIGKILL (9)`.
+pub(crate) fn describe_exit(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
         (Some(0), _) => "exited normally".to_owned(),
         (Some(code), _) => format!("exited with status {code}"),

@@ -1,4 +1,4 @@
-//! Stopping everything, in reverse dependency order, while telling whom it waits for.
+//! Stops all processes in reverse dependency order, and reports which processes are still running.
 
 use std::sync::PoisonError;
 use std::time::Duration;
@@ -8,26 +8,26 @@ use tokio::sync::watch;
 use super::runner::Order;
 use super::{Event, StopState, Supervisor, Urgency, order};
 
-/// How often a stop tells whom it waits for.
-const TELL_EVERY: Duration = Duration::from_secs(1);
+/// How often to report the processes that are still running.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Stops every process and then frees the project.
+/// Stops every process, and then releases the project's lock.
 pub(super) async fn run(supervisor: Supervisor) {
     let mut stop = supervisor.inner.stop.subscribe();
-    // Only for the messages of other commands: a disk that refuses it must not keep anything from stopping.
+    // The flag only improves the messages of other commands, so a failed write must not prevent the shutdown.
     drop(supervisor.shared().state.change(|state| state.is_stopping = true));
-    // A reconciliation in progress may still start processes, so the list of levels is made after it.
+    // A reconciliation in progress may still start processes, so wait for it before computing the levels.
     let graceful = async {
-        let _turn = supervisor.inner.reconciling.lock().await;
+        let _guard = supervisor.inner.reconciling.lock().await;
         for level in order::stop_levels(&supervisor.current_specs()) {
-            end_level(&supervisor, &level, Order::Terminate).await;
+            stop_level(&supervisor, &level, Order::Terminate).await;
         }
     };
     tokio::select! {
         () = graceful => {}
         () = killed(&mut stop) => {
             let everything: Vec<String> = supervisor.current_specs().into_keys().collect();
-            end_level(&supervisor, &everything, Order::Kill).await;
+            stop_level(&supervisor, &everything, Order::Kill).await;
         }
     }
     supervisor.inner.runners.lock().unwrap_or_else(PoisonError::into_inner).clear();
@@ -41,8 +41,8 @@ async fn killed(stop: &mut watch::Receiver<StopState>) {
     }
 }
 
-/// Ends some processes at once and waits until all have ended.
-pub(super) async fn end_level(supervisor: &Supervisor, names: &[String], order: Order) {
+/// Stops the named processes concurrently, and waits until all have exited.
+pub(super) async fn stop_level(supervisor: &Supervisor, names: &[String], order: Order) {
     let mut waiting = Vec::new();
     {
         let runners = supervisor.inner.runners.lock().unwrap_or_else(PoisonError::into_inner);
@@ -59,7 +59,7 @@ pub(super) async fn end_level(supervisor: &Supervisor, names: &[String], order: 
         let names = waiting.iter().map(|(name, _)| name.clone()).collect();
         drop(supervisor.shared().events.send(Event::WaitingFor { names }));
         let mut next = next.clone();
-        // One that ends sooner than the first is noticed at the next telling at the latest.
-        drop(tokio::time::timeout(TELL_EVERY, next.wait_for(|ended| *ended)).await);
+        // Waits only for the first process. The exit of another process is noticed by the next report at the latest.
+        drop(tokio::time::timeout(REPORT_INTERVAL, next.wait_for(|ended| *ended)).await);
     }
 }

@@ -1,4 +1,4 @@
-//! What to run: the description of one process.
+//! The specification of a supervised process.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Probe;
 
-/// What a process is. Decides how long it may take to end and in which order orphans are ended.
+/// The role of a process. It determines the default grace period, and the order in which orphans are stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
@@ -20,12 +20,12 @@ pub enum Kind {
     Registry,
     /// A service of the manifest.
     Service,
-    /// Pages that show the others. Nobody waits for it: the environment is as good without it.
+    /// The web console. It is optional, so its readiness is never awaited.
     Console,
 }
 
 impl Kind {
-    /// The word for people and for JSON.
+    /// The name used in messages and in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Coordination => "coordination",
@@ -36,10 +36,11 @@ impl Kind {
         }
     }
 
-    /// How long a process of this kind may take to end before it is killed: 3 s, 10 s, 5 s, 25 s and 3 s.
+    /// The time between SIGTERM and SIGKILL: 25 s for services, 10 s for brokers, 5 s for the registry, and otherwise 3
+    /// s.
     ///
-    /// A service gives itself 10 s for the work it has begun and 10 s for what it sent to be acknowledged, then leaves its
-    /// group. Killed before that, it would lose records that it could still have written.
+    /// A service allows 10 s for in-flight work and 10 s for acknowledgements, and then leaves its consumer group.
+    /// Killing it earlier would lose records that it could still have written.
     pub fn grace(self) -> Duration {
         Duration::from_secs(match self {
             Self::Coordination | Self::Console => 3,
@@ -50,25 +51,26 @@ impl Kind {
     }
 }
 
-/// Whether a process that ended by itself is started again.
+/// The restart policy for a process that exits on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Restart {
-    /// Whatever the exit status. For what should never end by itself.
+    /// Restarts after any exit. For processes that should never exit on their own.
     Always,
-    /// Unless it ended with status 0: then it has finished, and only a change starts it again. For what has an end.
+    /// Restarts unless the exit status is 0. Status 0 means that the process has finished, and a reconciliation starts
+    /// it again only if it has changed. For processes with finite work.
     OnFailure,
-    /// Unless it ended with status 0: then somebody has asked it to end, and it is started when it is asked for. For what
-    /// never finishes by itself.
+    /// Restarts unless the exit status is 0. Status 0 means that the process was stopped from outside, and it can be
+    /// started again on request. For processes that never finish on their own.
     UnlessStopped,
-    /// Never.
+    /// Never restarts.
     Never,
 }
 
 /// A port that a process listens on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Port {
-    /// What it is for: `kafka`, `controller`, `http`.
+    /// The purpose: `kafka`, `controller`, `http`.
     pub label: String,
     /// The number.
     pub number: u16,
@@ -77,35 +79,35 @@ pub struct Port {
 /// One process to be supervised.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ProcessSpec {
-    /// Its name: also that of its log file. Letters, digits, `-`, `_` and `.`.
+    /// The name of the process and of its log file. It may contain letters, digits, `-`, `_` and `.`.
     pub name: String,
-    /// What it is.
+    /// The role of the process.
     pub kind: Kind,
-    /// The service that it is an instance of; others may be too. Default: none.
+    /// The service that the process is an instance of. A service can have several instances. Default: none.
     #[serde(default)]
     pub service: Option<String>,
     /// The program, looked up in PATH unless it has a slash.
     pub program: PathBuf,
     /// Its arguments.
     pub args: Vec<String>,
-    /// Variables set over the inherited environment.
+    /// Environment variables, which override inherited values.
     pub env: BTreeMap<String, String>,
-    /// Its working folder; that of the supervisor if none.
+    /// The working directory. Default: the supervisor's.
     pub cwd: Option<PathBuf>,
-    /// How it is known to be ready.
+    /// The readiness probe.
     pub probe: Probe,
     /// Names of processes that must be ready before it starts, and that stop after it.
     pub depends_on: Vec<String>,
-    /// How long it may take to end after SIGTERM. Default: [`Kind::grace`].
+    /// The time between SIGTERM and SIGKILL. Default: [`Kind::grace`].
     pub grace: Duration,
-    /// A file that the process writes when it has been asked to end and has saved everything. It is killed soon after, even
-    /// if it would like to say goodbye to others that are gone already. Default: none.
+    /// A file that the process writes during shutdown, once its data is safely on disk. The process is killed shortly
+    /// after the file appears, so that it does not wait for peers that have already stopped. Default: none.
     pub saved_file: Option<PathBuf>,
-    /// Whether it is started again. Default: [`Restart::OnFailure`] for services, else [`Restart::Always`].
+    /// The restart policy. Default: [`Restart::OnFailure`] for services, otherwise [`Restart::Always`].
     pub restart: Restart,
     /// The ports it listens on, for `status`.
     pub ports: Vec<Port>,
-    /// Changes when the process must be restarted: a hash over everything that it is made of.
+    /// A hash of the process's inputs. A reconciliation restarts the process when it changes.
     pub fingerprint: String,
 }
 
@@ -156,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_not_killed_while_it_ends_by_itself() {
+    fn the_grace_period_of_a_service_covers_its_graceful_shutdown() {
         let work_and_flush = Duration::from_secs(10 + 10);
         assert!(Kind::Service.grace() > work_and_flush);
     }

@@ -1,4 +1,4 @@
-//! Tells a service that works from one that is ready for a moment before each crash.
+//! Distinguishes a stable service from one that is briefly ready before each crash.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -6,17 +6,18 @@ use super::{Changes, Kind, Supervisor};
 use crate::Error;
 use crate::state::{ProcessRecord, State};
 
-/// How long a service that was just started has to stay ready.
+/// How long a newly started service must stay ready.
 const AFTER_START: Duration = Duration::from_secs(1);
-/// How long one that has crashed recently has to.
+/// How long a service that crashed recently must stay ready.
 const AFTER_CRASH: Duration = Duration::from_secs(5);
 
 impl Supervisor {
-    /// Waits until the named processes are ready, and the services among them stay so.
+    /// Waits until the named processes are ready, and the services among them have stayed ready for a short period.
     ///
     /// # Errors
     ///
-    /// As [`wait_ready`](Self::wait_ready). A service that crashes each time that it is ready ends as a crash loop.
+    /// Like [`wait_ready`](Self::wait_ready). A service that crashes each time it becomes ready is reported as
+    /// crash-looping.
     pub async fn wait_stable(&self, names: &[String], changes: &Changes, limit: Duration) -> Result<(), Error> {
         let deadline = Instant::now() + limit;
         self.wait_ready(names, limit).await?;
@@ -25,13 +26,13 @@ impl Supervisor {
             let before = self.inner.shared.state.snapshot();
             let named = || names.iter().filter_map(|name| before.processes.get(name));
             let services = || named().filter(|record| record.kind == Kind::Service);
-            let Some(period) = services().filter_map(|service| self.probation(service, changes)).max() else {
+            let Some(period) = services().filter_map(|service| self.stability_period(service, changes)).max() else {
                 return Ok(());
             };
             let has_crashed = |state: &State| {
                 services().any(|was| {
-                    let is_well = |now: &ProcessRecord| now.is_settled() && now.restarts == was.restarts;
-                    !state.processes.get(&was.name).is_some_and(is_well)
+                    let is_healthy = |now: &ProcessRecord| now.is_settled() && now.restarts == was.restarts;
+                    !state.processes.get(&was.name).is_some_and(is_healthy)
                 })
             };
             if tokio::time::timeout(period, states.wait_for(has_crashed)).await.is_err() {
@@ -40,7 +41,7 @@ impl Supervisor {
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 let state = self.inner.shared.state.snapshot();
-                let unstable = services().filter(|service| self.probation(service, changes).is_some());
+                let unstable = services().filter(|service| self.stability_period(service, changes).is_some());
                 let why = |service: &ProcessRecord| {
                     self.why_not_ready(&service.name, state.processes.get(&service.name), limit)
                 };
@@ -50,13 +51,13 @@ impl Supervisor {
         }
     }
 
-    /// How long a service has to stay ready; `None` if it has proved itself or has finished.
-    fn probation(&self, service: &ProcessRecord, changes: &Changes) -> Option<Duration> {
+    /// How long a service must stay ready. Returns `None` if it is already considered stable or has finished.
+    fn stability_period(&self, service: &ProcessRecord, changes: &Changes) -> Option<Duration> {
         let started = SystemTime::UNIX_EPOCH + Duration::from_millis(service.started_at?);
-        let is_young = started.elapsed().unwrap_or_default() < self.inner.shared.settings.crash_loop_window;
+        let is_recent = started.elapsed().unwrap_or_default() < self.inner.shared.settings.crash_loop_window;
         if service.has_finished() {
             None
-        } else if service.restarts > 0 && is_young {
+        } else if service.restarts > 0 && is_recent {
             Some(AFTER_CRASH)
         } else {
             (changes.started.contains(&service.name) || changes.restarted.contains(&service.name))

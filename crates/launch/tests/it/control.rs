@@ -1,4 +1,4 @@
-//! The socket between commands.
+//! Tests of the control socket.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
@@ -11,7 +11,7 @@ use topology_launch::state::{Phase, State};
 use topology_launch::supervisor::{Action, Check, Event, Others, Probe, Urgency};
 use topology_launch::{Error, control};
 
-use super::fixture::{Fixture, LIMIT, shell, sleeper};
+use super::fixture::{Fixture, TIMEOUT, shell, sleeper};
 
 fn probes() -> control::ProbeFactory {
     Arc::new(|label: &str| {
@@ -21,20 +21,20 @@ fn probes() -> control::ProbeFactory {
 }
 
 #[tokio::test]
-async fn another_command_sees_reconciles_restarts_and_stops() {
+async fn a_client_can_query_reconcile_restart_and_stop() {
     let fixture = Fixture::new().await;
     let server = serve(fixture.supervisor.clone(), probes()).unwrap();
     let socket = State::load(&fixture.project()).unwrap().unwrap().socket.unwrap();
     assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     let client = connect(&fixture.project()).await.unwrap().unwrap();
 
-    // The check of a custom probe does not travel; the server's own takes its place.
+    // Only the probe's label is sent, so the server uses its own check.
     let mut broker = sleeper("broker", &[]);
     broker.probe = Probe::custom("kafka", || async { Err("the client's own".to_owned()) });
     let mut ready = Vec::new();
     let specs = vec![broker, sleeper("service", &["broker"])];
     let changes = client
-        .reconcile(specs, Others::Stop, LIMIT, |event| {
+        .reconcile(specs, Others::Stop, TIMEOUT, |event| {
             if let Event::State { name, new: Phase::Ready, .. } = event {
                 ready.push(name);
             }
@@ -46,7 +46,7 @@ async fn another_command_sees_reconciles_restarts_and_stops() {
 
     let before = client.status().await.unwrap();
     assert_eq!((before.environment.as_str(), before.supervisor), ("local", std::process::id()));
-    let restart = async |name: &str| client.act(Action::Restart, vec![name.to_owned()], LIMIT, |_| {}).await;
+    let restart = async |name: &str| client.act(Action::Restart, vec![name.to_owned()], TIMEOUT, |_| {}).await;
     assert_eq!(restart("service").await.unwrap().restarted, ["service"]);
     let after = client.status().await.unwrap();
     assert_eq!(after.processes[0].record.identity, before.processes[0].record.identity);
@@ -75,15 +75,15 @@ async fn a_process_that_does_not_start_is_an_error_with_its_last_lines() {
     let _server = serve(fixture.supervisor.clone(), probes()).unwrap();
     let client = connect(&fixture.project()).await.unwrap().unwrap();
     let specs = vec![shell("service", "echo port taken; exit 1")];
-    let error = client.reconcile(specs, Others::Keep, LIMIT, |_| {}).await;
-    // Without a probe it is ready for a moment; what counts is that it is told.
+    let error = client.reconcile(specs, Others::Keep, TIMEOUT, |_| {}).await;
+    // Without a probe, the process is briefly ready, so the call may succeed. An error must include the output.
     if let Err(error) = error {
         assert!(matches!(error, Error::Refused { .. }) && error.to_string().contains("port taken"), "{error}");
     }
 }
 
 #[tokio::test]
-async fn a_supervisor_whose_state_is_lost_still_answers_and_writes_it_anew() {
+async fn a_supervisor_responds_without_its_state_file_and_rewrites_it() {
     let mut fixture = Fixture::new().await;
     let _server = serve(fixture.supervisor.clone(), probes()).unwrap();
     fixture.up(vec![sleeper("service", &[])]).await;
@@ -102,7 +102,7 @@ async fn a_supervisor_whose_state_is_lost_still_answers_and_writes_it_anew() {
 }
 
 #[tokio::test]
-async fn a_socket_that_nobody_listens_on_is_no_supervisor() {
+async fn connect_finds_no_supervisor_without_a_listener() {
     let fixture = Fixture::new().await;
     let server = serve(fixture.supervisor.clone(), probes()).unwrap();
     let project = fixture.project();
@@ -113,7 +113,7 @@ async fn a_socket_that_nobody_listens_on_is_no_supervisor() {
 }
 
 #[tokio::test]
-async fn a_stop_waits_for_a_supervisor_that_hangs_up_before_it_exits() {
+async fn stop_waits_for_a_supervisor_that_disconnects_before_it_exits() {
     let fixture = Fixture::new().await;
     let project = fixture.project();
     let mut exiting = Command::new("sh").args(["-c", "sleep 0.5"]).spawn().unwrap();
@@ -133,11 +133,11 @@ async fn a_stop_waits_for_a_supervisor_that_hangs_up_before_it_exits() {
 }
 
 #[tokio::test]
-async fn a_service_that_crashes_each_time_that_it_is_ready_is_not_reconciled() {
+async fn reconcile_fails_for_a_service_that_keeps_crashing_after_it_is_ready() {
     let fixture = Fixture::new().await;
     let _server = serve(fixture.supervisor.clone(), probes()).unwrap();
     let client = connect(&fixture.project()).await.unwrap().unwrap();
     let specs = vec![shell("service", "sleep 0.2; echo bad record; exit 1")];
-    let error = client.reconcile(specs, Others::Stop, LIMIT, |_| {}).await.unwrap_err();
+    let error = client.reconcile(specs, Others::Stop, TIMEOUT, |_| {}).await.unwrap_err();
     assert_eq!(client.status().await.unwrap().processes[0].record.phase, Phase::CrashLooping, "{error:?}");
 }

@@ -1,11 +1,11 @@
-//! Folders that cannot be used.
+//! Tests of unusable state directories, and of purging.
 
 use tempfile::TempDir;
 use topology_launch::folder::Project;
 use topology_launch::run::Run;
 
 #[tokio::test]
-async fn a_file_in_the_place_of_the_folder_is_told_with_its_path() {
+async fn a_file_in_place_of_the_state_directory_is_reported_with_its_path() {
     let folder = TempDir::new().unwrap();
     std::fs::write(folder.path().join(".topology"), "").unwrap();
     let error = Run::begin(&Project::new(folder.path()), "local", &|_| {}).await.unwrap_err();
@@ -14,14 +14,14 @@ async fn a_file_in_the_place_of_the_folder_is_told_with_its_path() {
 }
 
 #[tokio::test]
-async fn a_folder_of_the_system_that_takes_no_files_is_told() {
-    // Nobody can create a folder in /proc, not even root.
+async fn an_unwritable_project_directory_is_reported() {
+    // Not even root can create a directory in /proc.
     let error = Run::begin(&Project::new("/proc/self"), "local", &|_| {}).await.unwrap_err();
     assert_eq!(error.to_string(), "cannot create the directory `/proc/self/.topology`");
 }
 
 #[test]
-fn purging_deletes_one_environment_and_twice_is_no_error() {
+fn purge_deletes_one_environment_and_is_idempotent() {
     let folder = TempDir::new().unwrap();
     let project = Project::new(folder.path());
     let (local, other) = (project.environment("local"), project.environment("other"));

@@ -1,4 +1,4 @@
-//! Finding Kafka and Java, with scripts in the place of Java and Maven.
+//! Tests of finding Kafka and Java, with scripts that stand in for `java` and `mvn`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,13 +11,13 @@ use topology_launch::distribution::{Distribution, Lookup, Source};
 use topology_launch::java::Places;
 use topology_launch::proc::identity::RunId;
 
-/// A machine with a folder of programs, a cache and maybe a Kafka.
-struct Machine {
+/// A fake machine with a `bin` directory, a cache and an optional `KAFKA_HOME`.
+struct FakeHost {
     folder: TempDir,
     kafka_home: Option<PathBuf>,
 }
 
-impl Machine {
+impl FakeHost {
     fn new() -> Self {
         let folder = TempDir::new().unwrap();
         fs::create_dir(folder.path().join("bin")).unwrap();
@@ -26,7 +26,8 @@ impl Machine {
 
     fn program(&self, name: &str, script: &str) -> &Self {
         let path = self.folder.path().join("bin").join(name);
-        // By another process: a program that this one has open for writing, if only in a fork of a test beside, does not run.
+        // Write from a child process. A fork in a concurrent test could inherit a file that this process has open for
+        // writing, and executing the script would then fail with `ETXTBSY`.
         let write = "printf '#!/bin/sh\n%s\n' \"$1\" > \"$0\" && chmod 755 \"$0\"";
         assert!(Command::new("sh").args(["-c", write]).arg(&path).arg(script).status().unwrap().success());
         self
@@ -58,9 +59,9 @@ fn touch_jars(folder: &Path, jars: &[&str]) {
     }
 }
 
-const WHOLE: [&str; 3] = ["kafka_2.13-4.3.1.jar", "kafka-clients-4.3.1.jar", "log4j-slf4j-impl-2.24.3.jar"];
+const REQUIRED_JARS: [&str; 3] = ["kafka_2.13-4.3.1.jar", "kafka-clients-4.3.1.jar", "log4j-slf4j-impl-2.24.3.jar"];
 
-/// A Maven that copies empty jars to the folder that it is told.
+/// A fake `mvn` that creates empty jars in the output directory.
 const MAVEN: &str = r#"
 for argument; do case "$argument" in -DoutputDirectory=*) out="${argument#*=}";; esac; done
 [ -f pom.xml ] || exit 9
@@ -69,30 +70,30 @@ for jar in kafka_2.13-4.3.1.jar kafka-clients-4.3.1.jar log4j-slf4j-impl-2.24.3.
 done"#;
 
 #[tokio::test]
-async fn without_java_every_place_is_named() {
-    let machine = Machine::new();
-    let error = machine.find("4.3.1").await.unwrap_err();
+async fn missing_java_is_reported_with_every_searched_location() {
+    let host = FakeHost::new();
+    let error = host.find("4.3.1").await.unwrap_err();
     assert_eq!(
         error.to_string(),
-        "no Java was found for Apache Kafka 4.3.1; looked at JAVA_HOME (not set) (no program `java`), \
+        "no Java was found for Apache Kafka 4.3.1; searched JAVA_HOME (not set) (no program `java`), \
          PATH (no program `java`)"
     );
     assert!(error.help().unwrap().starts_with("install Java 17 or newer"));
 }
 
 #[tokio::test]
-async fn a_java_that_is_too_old_is_named() {
-    let machine = Machine::new();
-    machine.java("11.0.22");
-    let error = machine.find("4.3.1").await.unwrap_err().to_string();
+async fn an_unsupported_java_version_is_reported() {
+    let host = FakeHost::new();
+    host.java("11.0.22");
+    let error = host.find("4.3.1").await.unwrap_err().to_string();
     assert!(error.starts_with("Apache Kafka 4.3.1 needs Java 17 or newer, but found only Java 11 at `"), "{error}");
 }
 
 #[tokio::test]
-async fn without_maven_every_place_is_named() {
-    let machine = Machine::new();
-    machine.java("17.0.15");
-    let error = machine.find("4.3.1").await.unwrap_err();
+async fn missing_maven_is_reported_with_every_searched_location() {
+    let host = FakeHost::new();
+    host.java("17.0.15");
+    let error = host.find("4.3.1").await.unwrap_err();
     let text = error.to_string();
     assert!(text.contains("KAFKA_HOME (not set), the cache `") && text.contains("no program `mvn` in `"), "{text}");
     assert!(error.help().unwrap().contains("install Maven"));
@@ -100,24 +101,24 @@ async fn without_maven_every_place_is_named() {
 
 #[tokio::test]
 async fn maven_fills_the_cache_once() {
-    let machine = Machine::new();
-    machine.java("17.0.15").program("mvn", MAVEN);
-    let (found, lines) = machine.find("4.3.1").await.unwrap();
+    let host = FakeHost::new();
+    host.java("17.0.15").program("mvn", MAVEN);
+    let (found, lines) = host.find("4.3.1").await.unwrap();
     assert_eq!((found.source, found.jars.len(), found.java.version), (Source::Maven, 3, 17));
     assert!(lines.iter().any(|line| line.contains("3 jars (log4j-slf4j-impl-2.24.3.jar)")), "{lines:?}");
-    machine.program("mvn", "exit 1");
-    let (found, _) = machine.find("4.3.1").await.unwrap();
+    host.program("mvn", "exit 1");
+    let (found, _) = host.find("4.3.1").await.unwrap();
     assert_eq!(found.source, Source::Cache);
-    let left: Vec<_> = fs::read_dir(machine.cache()).unwrap().flatten().map(|entry| entry.file_name()).collect();
+    let left: Vec<_> = fs::read_dir(host.cache()).unwrap().flatten().map(|entry| entry.file_name()).collect();
     assert_eq!(left, ["4.3.1"]);
 }
 
 #[tokio::test]
-async fn an_interrupted_download_is_not_taken() {
-    let machine = Machine::new();
-    machine.java("17.0.15").program("mvn", "echo '[ERROR] Could not resolve dependencies: offline -> [Help 1]'; echo '[ERROR] '; echo '[ERROR] To see the full stack trace'; exit 1");
-    touch_jars(&machine.cache().join("4.3.1/lib"), &WHOLE);
-    let error = machine.find("4.3.1").await.unwrap_err();
+async fn an_interrupted_download_is_not_used() {
+    let host = FakeHost::new();
+    host.java("17.0.15").program("mvn", "echo '[ERROR] Could not resolve dependencies: offline -> [Help 1]'; echo '[ERROR] '; echo '[ERROR] To see the full stack trace'; exit 1");
+    touch_jars(&host.cache().join("4.3.1/lib"), &REQUIRED_JARS);
+    let error = host.find("4.3.1").await.unwrap_err();
     assert_eq!(
         error.to_string(),
         "Maven could not fetch Apache Kafka 4.3.1 (exited with status 1):\n    \
@@ -127,29 +128,29 @@ async fn an_interrupted_download_is_not_taken() {
 
 #[tokio::test]
 async fn a_damaged_cache_is_fetched_again() {
-    let machine = Machine::new();
-    machine.java("17.0.15").program("mvn", MAVEN);
-    touch_jars(&machine.cache().join("4.3.1/lib"), &WHOLE[..1]);
-    fs::write(machine.cache().join("4.3.1/complete"), "").unwrap();
-    let (found, lines) = machine.find("4.3.1").await.unwrap();
+    let host = FakeHost::new();
+    host.java("17.0.15").program("mvn", MAVEN);
+    touch_jars(&host.cache().join("4.3.1/lib"), &REQUIRED_JARS[..1]);
+    fs::write(host.cache().join("4.3.1/complete"), "").unwrap();
+    let (found, lines) = host.find("4.3.1").await.unwrap();
     assert_eq!(found.source, Source::Maven);
     assert!(lines[0].contains("is damaged"), "{lines:?}");
 }
 
 #[tokio::test]
-async fn kafka_home_counts_only_with_the_version_asked_for() {
-    let mut machine = Machine::new();
-    machine.java("17.0.15");
-    let home = machine.folder.path().join("kafka");
-    machine.kafka_home = Some(home.clone());
+async fn kafka_home_must_contain_the_requested_version() {
+    let mut host = FakeHost::new();
+    host.java("17.0.15");
+    let home = host.folder.path().join("kafka");
+    host.kafka_home = Some(home.clone());
     let text = |error: Error| error.to_string();
     assert!(
-        text(machine.find("4.3.1").await.unwrap_err())
+        text(host.find("4.3.1").await.unwrap_err())
             .ends_with("which contains no `libs` directory instead of Apache Kafka 4.3.1")
     );
     touch_jars(&home.join("libs"), &["kafka_2.13-4.2.0-javadoc.jar", "kafka_2.13-4.2.0.jar"]);
-    assert!(text(machine.find("4.3.1").await.unwrap_err()).contains("which contains Apache Kafka 4.2.0 instead of"));
-    touch_jars(&home.join("libs"), &WHOLE);
+    assert!(text(host.find("4.3.1").await.unwrap_err()).contains("which contains Apache Kafka 4.2.0 instead of"));
+    touch_jars(&home.join("libs"), &REQUIRED_JARS);
     fs::remove_file(home.join("libs/kafka_2.13-4.2.0.jar")).unwrap();
-    assert_eq!(machine.find("4.3.1").await.unwrap().0.source, Source::KafkaHome);
+    assert_eq!(host.find("4.3.1").await.unwrap().0.source, Source::KafkaHome);
 }

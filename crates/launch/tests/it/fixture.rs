@@ -1,4 +1,4 @@
-//! A project in a temporary folder, and waiting for what should happen.
+//! A supervised project in a temporary directory, with helpers that wait for events.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use topology_launch::state::Phase;
 use topology_launch::supervisor::{Event, Events, Others, Settings, Supervisor};
 use topology_launch::{Kind, ProcessSpec};
 
-/// How long anything may take on a busy machine.
-pub(crate) const LIMIT: Duration = Duration::from_secs(30);
+/// The timeout of every wait, long enough for a busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A project with a supervisor. The folder goes away with it.
+/// A project with a supervisor. Dropping it deletes the directory.
 pub(crate) struct Fixture {
     pub(crate) folder: TempDir,
     pub(crate) supervisor: Supervisor,
@@ -26,7 +26,7 @@ impl Fixture {
         let folder = TempDir::new().unwrap();
         let (run, orphans) = Run::begin(&Project::new(folder.path()), "local", &|_| {}).await.unwrap();
         assert_eq!(orphans, []);
-        let supervisor = Supervisor::new(run, quick());
+        let supervisor = Supervisor::new(run, fast_settings());
         let events = supervisor.events();
         Self { folder, supervisor, events }
     }
@@ -38,10 +38,10 @@ impl Fixture {
     /// Starts processes and waits until they are ready.
     pub(crate) async fn up(&mut self, specs: Vec<ProcessSpec>) {
         let changes = self.supervisor.reconcile(specs, Others::Keep).await.unwrap();
-        self.supervisor.wait_ready(&changes.started, LIMIT).await.unwrap();
+        self.supervisor.wait_ready(&changes.started, TIMEOUT).await.unwrap();
     }
 
-    /// Waits for an event and returns what `select` makes of it.
+    /// Waits for the first event for which `select` returns a value.
     pub(crate) async fn wait<T>(&mut self, mut select: impl FnMut(Event) -> Option<T>) -> T {
         let found = async {
             loop {
@@ -50,7 +50,7 @@ impl Fixture {
                 }
             }
         };
-        timeout(LIMIT, found).await.expect("it happens in time")
+        timeout(TIMEOUT, found).await.expect("the event arrives before the timeout")
     }
 
     /// Waits until a process enters a phase; returns the detail.
@@ -62,7 +62,7 @@ impl Fixture {
         .await
     }
 
-    /// Waits for a line of a process that is a process id.
+    /// Waits until a process prints a process id, and returns that process's identity.
     pub(crate) async fn wait_pid(&mut self, wanted: &str) -> Identity {
         let pid = self
             .wait(|event| match event {
@@ -79,12 +79,12 @@ impl Fixture {
     }
 
     pub(crate) async fn stopped(&self) {
-        timeout(LIMIT, self.supervisor.stopped()).await.unwrap();
+        timeout(TIMEOUT, self.supervisor.stopped()).await.unwrap();
     }
 }
 
-/// The real times, shortened.
-pub(crate) fn quick() -> Settings {
+/// The default settings, with shorter intervals.
+pub(crate) fn fast_settings() -> Settings {
     Settings {
         backoff_min: Duration::from_millis(10),
         backoff_max: Duration::from_millis(50),
@@ -102,7 +102,7 @@ pub(crate) fn shell(name: &str, script: &str) -> ProcessSpec {
     spec
 }
 
-/// A service that runs until it is asked to end.
+/// A service that runs until it is signalled.
 pub(crate) fn sleeper(name: &str, depends_on: &[&str]) -> ProcessSpec {
     let mut spec = shell(name, "exec sleep 1000");
     spec.depends_on = depends_on.iter().map(ToString::to_string).collect();
@@ -110,11 +110,11 @@ pub(crate) fn sleeper(name: &str, depends_on: &[&str]) -> ProcessSpec {
 }
 
 /// Waits until a process is gone.
-pub(crate) async fn gone(identity: Identity) {
+pub(crate) async fn wait_for_exit(identity: Identity) {
     let ended = async {
         while identity.is_alive() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(LIMIT, ended).await.expect("the process ends");
+    timeout(TIMEOUT, ended).await.expect("the process exits before the timeout");
 }

@@ -1,4 +1,4 @@
-//! Log files, as they are written and read.
+//! Tests of writing, rotating and reading log files.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use topology_launch::run::Run;
 use topology_launch::state::Phase;
 use topology_launch::supervisor::{Others, Settings, Supervisor};
 
-use super::fixture::{Fixture, LIMIT, quick, shell};
+use super::fixture::{Fixture, TIMEOUT, fast_settings, shell};
 
 #[tokio::test]
 async fn a_log_rotates_and_a_follower_misses_nothing() {
@@ -16,13 +16,13 @@ async fn a_log_rotates_and_a_follower_misses_nothing() {
     let project = topology_launch::folder::Project::new(folder.path());
     let (run, _) = Run::begin(&project, "local", &|_| {}).await.unwrap();
     let log_rotation = Rotation { max_bytes: 700, older_files: 5 };
-    let supervisor = Supervisor::new(run, Settings { log_rotation, ..quick() });
+    let supervisor = Supervisor::new(run, Settings { log_rotation, ..fast_settings() });
     let mut follow = Follow::new(supervisor.folder(), &["service"]).unwrap();
-    // Fast enough for two rotations between two looks of a follower.
+    // Writes fast enough for the log to rotate twice between two polls.
     let script = "i=0; while [ $i -lt 400 ]; do echo line $i; i=$((i+1)); [ $((i%150)) -eq 0 ] && sleep 0.3; done";
     supervisor.reconcile(vec![shell("service", script)], Others::Keep).await.unwrap();
     for expected in 0..400 {
-        let (name, line) = timeout(LIMIT, follow.next()).await.unwrap().unwrap();
+        let (name, line) = timeout(TIMEOUT, follow.next()).await.unwrap().unwrap();
         assert_eq!((name.as_str(), line), ("service", format!("line {expected}")));
     }
     let files = std::fs::read_dir(supervisor.folder().logs()).unwrap().flatten();
@@ -33,7 +33,7 @@ async fn a_log_rotates_and_a_follower_misses_nothing() {
 }
 
 #[tokio::test]
-async fn the_tail_reaches_into_the_file_before() {
+async fn tail_continues_into_the_rotated_file() {
     let fixture = Fixture::new().await;
     let log = fixture.supervisor.folder().log("service");
     std::fs::write(log.with_extension("log.1"), "one\ntwo\n").unwrap();
@@ -47,7 +47,7 @@ async fn the_tail_reaches_into_the_file_before() {
 }
 
 #[tokio::test]
-async fn a_tail_longer_than_a_block_is_whole() {
+async fn tail_reads_across_several_blocks() {
     let fixture = Fixture::new().await;
     let text: Vec<String> = (0..50_000).map(|number| format!("line {number}\n")).collect();
     std::fs::write(fixture.supervisor.folder().log("service"), text.concat()).unwrap();
@@ -56,7 +56,7 @@ async fn a_tail_longer_than_a_block_is_whole() {
 }
 
 #[tokio::test]
-async fn output_of_the_last_moment_and_without_an_end_is_kept() {
+async fn final_output_without_a_newline_is_logged() {
     let mut fixture = Fixture::new().await;
     fixture.supervisor.reconcile(vec![shell("service", "printf 'one\\ntwo'")], Others::Keep).await.unwrap();
     timeout(Duration::from_secs(10), fixture.wait_phase("service", Phase::Exited)).await.unwrap();

@@ -1,4 +1,4 @@
-//! The crate as its caller uses it, with shells in the place of brokers.
+//! Tests of the public API, with shell scripts that stand in for brokers and services.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 #![expect(clippy::disallowed_methods, reason = "tests prepare their own files")]

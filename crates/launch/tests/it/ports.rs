@@ -1,4 +1,4 @@
-//! Port plans against ports that are really taken.
+//! Tests of port plans, with real listeners on the conflicting ports.
 
 use std::net::TcpListener;
 
@@ -18,7 +18,7 @@ fn folder() -> Folder {
     Folder { _folder: folder, environment }
 }
 
-/// A listener on a port below those of outgoing connections and of other tests' servers, with room above it.
+/// Binds a port below the ephemeral range and below the ports of other tests' servers, with free ports above it.
 fn taken() -> (TcpListener, u16) {
     let listener = (10_000..11_000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -26,7 +26,7 @@ fn taken() -> (TcpListener, u16) {
 }
 
 #[test]
-fn a_default_that_is_taken_moves_up_and_says_so() {
+fn a_default_port_in_use_is_replaced_and_reported() {
     let folder = folder();
     let (_listener, port) = taken();
     let plan = plan(&folder.environment, &[PortRequest::preferred("registry", port)], Mode::Preferred, &[]).unwrap();
@@ -39,39 +39,39 @@ fn a_default_that_is_taken_moves_up_and_says_so() {
 }
 
 #[test]
-fn a_kept_port_that_is_taken_is_an_error_with_its_owner() {
+fn a_saved_port_in_use_is_an_error_that_names_the_owner() {
     let folder = folder();
     let (listener, port) = taken();
     drop(listener);
     let requests = [PortRequest::preferred("broker-1", port)];
     let first = plan(&folder.environment, &requests, Mode::Preferred, &[]).unwrap();
-    let kept = first.get("broker-1").unwrap();
-    let _listener = TcpListener::bind(("127.0.0.1", kept)).unwrap();
+    let saved = first.get("broker-1").unwrap();
+    let _listener = TcpListener::bind(("127.0.0.1", saved)).unwrap();
     let error = plan(&folder.environment, &requests, Mode::Preferred, &[]).unwrap_err();
     assert!(
         matches!(&error, Error::PortsTaken { taken } if taken[0].owner.as_ref().unwrap().pid == std::process::id())
     );
-    // The ports of the running environment are not taken by someone else.
-    let again = plan(&folder.environment, &requests, Mode::Preferred, &[kept]).unwrap();
-    assert_eq!(again.get("broker-1"), Some(kept));
+    // A port that the running environment uses is not a conflict.
+    let again = plan(&folder.environment, &requests, Mode::Preferred, &[saved]).unwrap();
+    assert_eq!(again.get("broker-1"), Some(saved));
     let anywhere = plan(&folder.environment, &requests, Mode::Any, &[]).unwrap();
-    assert_ne!(anywhere.get("broker-1"), Some(kept));
+    assert_ne!(anywhere.get("broker-1"), Some(saved));
 }
 
 #[test]
-fn an_optional_port_moves_also_where_it_was_kept() {
+fn an_optional_port_is_replaced_even_if_it_was_saved() {
     let folder = folder();
     let (listener, port) = taken();
     drop(listener);
     let requests = [PortRequest::optional("console", port)];
-    let kept = plan(&folder.environment, &requests, Mode::Preferred, &[]).unwrap().get("console").unwrap();
-    let _listener = TcpListener::bind(("127.0.0.1", kept)).unwrap();
+    let saved = plan(&folder.environment, &requests, Mode::Preferred, &[]).unwrap().get("console").unwrap();
+    let _listener = TcpListener::bind(("127.0.0.1", saved)).unwrap();
     let moved = plan(&folder.environment, &requests, Mode::Preferred, &[]).unwrap().get("console").unwrap();
-    assert_ne!(moved, kept);
+    assert_ne!(moved, saved);
 }
 
 #[test]
-fn a_demanded_port_is_never_exchanged() {
+fn a_configured_port_is_never_replaced() {
     let folder = folder();
     let (_listener, port) = taken();
     let requests = [PortRequest::demanded("registry", port)];

@@ -1,4 +1,4 @@
-//! Supervisors that were killed, and two that want the same project.
+//! Tests of recovery after a supervisor is killed, and of the project lock.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -11,12 +11,13 @@ use topology_launch::state::{Phase, State};
 use topology_launch::supervisor::{Event, Others, Settings, Supervisor, Urgency};
 use topology_launch::{Error, control};
 
-use super::fixture::{Fixture, LIMIT, gone, shell, sleeper};
+use super::fixture::{Fixture, TIMEOUT, shell, sleeper, wait_for_exit};
 
-/// The folder of the project that the victim runs.
+/// The environment variable with the project directory for [`victim`].
 const VICTIM: &str = "TEST_VICTIM_FOLDER";
 
-/// Not a test of its own: what [`spawn_victim`] runs in another process. It prints when everything is ready.
+/// Not a real test: the supervisor that [`spawn_victim`] runs in a child process. It creates the file `ready` once its
+/// processes are ready.
 #[tokio::test]
 async fn victim() {
     let Some(folder) = std::env::var_os(VICTIM) else { return };
@@ -24,7 +25,7 @@ async fn victim() {
     let supervisor = Supervisor::new(run, Settings::default());
     let stubborn = shell("parent", "sleep 1000 & wait");
     let changes = supervisor.reconcile(vec![sleeper("broker", &[]), stubborn], Others::Keep).await.unwrap();
-    supervisor.wait_ready(&changes.started, LIMIT).await.unwrap();
+    supervisor.wait_ready(&changes.started, TIMEOUT).await.unwrap();
     std::fs::write(Path::new(&folder).join("ready"), "").unwrap();
     std::future::pending::<()>().await;
 }
@@ -38,12 +39,12 @@ async fn spawn_victim(folder: &Path) -> Child {
             tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         }
     };
-    tokio::time::timeout(LIMIT, ready).await.unwrap();
+    tokio::time::timeout(TIMEOUT, ready).await.unwrap();
     child
 }
 
 #[tokio::test]
-async fn the_next_run_ends_what_a_killed_supervisor_left() {
+async fn the_next_run_stops_the_orphans_of_a_killed_supervisor() {
     let folder = TempDir::new().unwrap();
     let project = Project::new(folder.path());
     let mut victim = spawn_victim(folder.path()).await;
@@ -52,39 +53,39 @@ async fn the_next_run_ends_what_a_killed_supervisor_left() {
     assert_eq!(left.len(), 2);
 
     let refused = Run::begin(&project, "local", &|_| {}).await.unwrap_err();
-    assert_eq!(refused.to_string(), format!("process {} already runs this project", victim.id()));
+    assert_eq!(refused.to_string(), format!("process {} is already running this project", victim.id()));
 
     victim.kill().unwrap();
     victim.wait().unwrap();
-    assert!(left.iter().all(|identity| identity.is_alive()), "a killed supervisor cannot end its children");
+    assert!(left.iter().all(|identity| identity.is_alive()), "a killed supervisor cannot stop its children");
     assert!(control::connect(&project).await.unwrap().is_none());
 
     let (run, orphans) = Run::begin(&project, "local", &|_| {}).await.unwrap();
-    // The grandchild is found by the name of the run in its environment.
+    // The grandchild is found by the run id in its environment.
     let mut names: Vec<&str> = orphans.iter().map(|orphan| orphan.name.as_str()).collect();
     names.sort_unstable();
     assert_eq!(names, ["broker", "parent", "parent"]);
     for identity in left {
-        gone(identity).await;
+        wait_for_exit(identity).await;
     }
     drop(run);
     assert!(recover(&project, &|_| {}).await.unwrap().is_empty());
 }
 
 #[tokio::test]
-async fn a_child_that_the_state_does_not_know_is_found_by_the_run() {
+async fn an_unrecorded_child_is_found_by_its_run_id() {
     let folder = TempDir::new().unwrap();
     let project = Project::new(folder.path());
     let mut victim = spawn_victim(folder.path()).await;
     victim.kill().unwrap();
     victim.wait().unwrap();
-    // As if the supervisor had been killed between the start of a child and the note about it.
+    // Simulate a supervisor that was killed after spawning a child but before recording it.
     let mut state = State::load(&project).unwrap().unwrap();
     let unknown = state.processes.get_mut("broker").unwrap().identity.take().unwrap();
     std::fs::write(project.state_file(), serde_json::to_vec(&state).unwrap()).unwrap();
     let orphans = recover(&project, &|_| {}).await.unwrap();
     assert!(orphans.iter().any(|orphan| orphan.pid == unknown.pid && orphan.name == "broker"));
-    gone(unknown).await;
+    wait_for_exit(unknown).await;
 }
 
 #[tokio::test]
@@ -94,21 +95,22 @@ async fn a_reused_process_id_is_left_alone() {
     let mut victim = spawn_victim(folder.path()).await;
     victim.kill().unwrap();
     victim.wait().unwrap();
-    let mut stranger = Command::new("sleep").arg("1000").spawn().unwrap();
+    let mut unrelated = Command::new("sleep").arg("1000").spawn().unwrap();
     let mut state = State::load(&project).unwrap().unwrap();
     let record = state.processes.get_mut("broker").unwrap();
-    let stranger_identity = Identity::of(stranger.id()).unwrap();
-    // The process that had this id before began earlier. Its real start would do, but both may begin in one tick.
-    record.identity = Some(Identity { pid: stranger.id(), start_ticks: stranger_identity.start_ticks - 1 });
+    let unrelated_identity = Identity::of(unrelated.id()).unwrap();
+    // Simulate an earlier process with the same id. The broker's real start time will not do, because both may start in
+    // the same clock tick.
+    record.identity = Some(Identity { pid: unrelated.id(), start_ticks: unrelated_identity.start_ticks - 1 });
     std::fs::write(project.state_file(), serde_json::to_vec(&state).unwrap()).unwrap();
     recover(&project, &|_| {}).await.unwrap();
-    assert!(stranger_identity.is_alive());
-    stranger.kill().unwrap();
-    stranger.wait().unwrap();
+    assert!(unrelated_identity.is_alive());
+    unrelated.kill().unwrap();
+    unrelated.wait().unwrap();
 }
 
 #[tokio::test]
-async fn a_state_that_does_not_read_does_not_block_the_project() {
+async fn a_corrupt_state_file_does_not_block_the_project() {
     let folder = TempDir::new().unwrap();
     let project = Project::new(folder.path());
     project.create().unwrap();
@@ -118,12 +120,12 @@ async fn a_state_that_does_not_read_does_not_block_the_project() {
 }
 
 #[tokio::test]
-async fn a_state_that_is_lost_leaves_no_orphans() {
+async fn orphans_are_stopped_without_a_usable_state_file() {
     for lose in [|file: &Path| std::fs::remove_file(file).unwrap(), |file: &Path| std::fs::write(file, "{").unwrap()] {
         let folder = TempDir::new().unwrap();
         let project = Project::new(folder.path());
         let mut victim = spawn_victim(folder.path()).await;
-        let mut stranger = spawn_stranger(&folder.path().join("other/.topology"));
+        let mut unrelated = spawn_unrelated(&folder.path().join("other/.topology"));
         victim.kill().unwrap();
         victim.wait().unwrap();
         let left = processes(&project);
@@ -134,18 +136,18 @@ async fn a_state_that_is_lost_leaves_no_orphans() {
         let (run, orphans) = Run::begin(&project, "local", &|_| {}).await.unwrap();
         assert_eq!(orphans.len(), 3, "{orphans:?}");
         for identity in left {
-            gone(identity).await;
+            wait_for_exit(identity).await;
         }
-        assert!(stranger.try_wait().unwrap().is_none(), "another project's processes are left alone");
-        stranger.kill().unwrap();
-        stranger.wait().unwrap();
+        assert!(unrelated.try_wait().unwrap().is_none(), "another project's processes are left alone");
+        unrelated.kill().unwrap();
+        unrelated.wait().unwrap();
         drop(run);
         assert!(!project.state_file().exists());
     }
 }
 
 #[tokio::test]
-async fn a_folder_that_is_deleted_while_it_runs_leaves_no_orphans() {
+async fn orphans_are_stopped_after_the_state_directory_is_deleted() {
     let folder = TempDir::new().unwrap();
     let project = Project::new(folder.path());
     let mut victim = spawn_victim(folder.path()).await;
@@ -158,12 +160,12 @@ async fn a_folder_that_is_deleted_while_it_runs_leaves_no_orphans() {
     assert!(!supervisor.is_alive());
     victim.wait().unwrap();
     for identity in left {
-        gone(identity).await;
+        wait_for_exit(identity).await;
     }
 }
 
 #[tokio::test]
-async fn a_project_that_never_ran_gets_no_folder() {
+async fn recovery_creates_no_state_directory_for_a_new_project() {
     let folder = TempDir::new().unwrap();
     let project = Project::new(folder.path());
     assert!(recover(&project, &|_| {}).await.unwrap().is_empty());
@@ -175,15 +177,15 @@ fn processes(project: &Project) -> Vec<Identity> {
     state.processes.values().map(|record| record.identity.unwrap()).collect()
 }
 
-/// A process that a supervisor of another project might have started.
-fn spawn_stranger(project: &Path) -> Child {
+/// Spawns a process with the environment variables of another project's supervised process.
+fn spawn_unrelated(project: &Path) -> Child {
     let mut command = Command::new("sleep");
     command.arg("1000").env(RUN_VARIABLE, "another").env(PROCESS_VARIABLE, "broker").env(PROJECT_VARIABLE, project);
     command.spawn().unwrap()
 }
 
 #[tokio::test]
-async fn two_runs_of_one_project_do_not_fight() {
+async fn a_second_run_of_the_same_project_is_refused() {
     let fixture = Fixture::new().await;
     let error = Run::begin(&fixture.project(), "other", &|_| {}).await.unwrap_err();
     assert!(matches!(error, Error::Locked { holder: Some(pid), is_stopping: false } if pid == std::process::id()));
@@ -191,7 +193,7 @@ async fn two_runs_of_one_project_do_not_fight() {
 }
 
 #[tokio::test]
-async fn a_project_that_is_stopping_says_so() {
+async fn the_lock_error_reports_a_supervisor_that_is_stopping() {
     let mut fixture = Fixture::new().await;
     let stubborn = "trap '' TERM; echo ready; while :; do sleep 0.05; done";
     fixture.up(vec![shell("service", stubborn)]).await;
@@ -199,7 +201,7 @@ async fn a_project_that_is_stopping_says_so() {
     fixture.supervisor.stop(Urgency::Graceful);
     fixture.wait_phase("service", Phase::Stopping).await;
     let error = Run::begin(&fixture.project(), "local", &|_| {}).await.unwrap_err();
-    assert_eq!(error.to_string(), format!("process {} runs this project and is stopping", std::process::id()));
+    assert_eq!(error.to_string(), format!("process {} is still stopping this project", std::process::id()));
     fixture.supervisor.stop(Urgency::Kill);
     fixture.stopped().await;
 }

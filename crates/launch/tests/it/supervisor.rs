@@ -1,4 +1,4 @@
-//! Starting, restarting and stopping.
+//! Tests of starting, restarting and stopping processes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +10,7 @@ use topology_launch::state::Phase;
 use topology_launch::supervisor::{Action, Changes, Event, Others, Probe, Restart, Urgency};
 use topology_launch::{Error, Kind, ProcessSpec};
 
-use super::fixture::{Fixture, LIMIT, gone, shell, sleeper};
+use super::fixture::{Fixture, TIMEOUT, shell, sleeper, wait_for_exit};
 
 #[tokio::test]
 async fn a_process_starts_when_its_dependencies_are_ready() {
@@ -24,7 +24,7 @@ async fn a_process_starts_when_its_dependencies_are_ready() {
     });
     fixture.supervisor.reconcile(vec![sleeper("service", &["broker"]), broker], Others::Keep).await.unwrap();
     let detail = fixture.wait_phase("service", Phase::Waiting).await;
-    assert_eq!(detail.as_deref(), Some("waits for `broker`"));
+    assert_eq!(detail.as_deref(), Some("waiting for `broker`"));
     open.store(true, Ordering::SeqCst);
     let mut order = Vec::new();
     fixture
@@ -44,7 +44,7 @@ async fn a_process_starts_when_its_dependencies_are_ready() {
 }
 
 #[tokio::test]
-async fn a_process_that_falls_is_restarted_and_counted() {
+async fn a_crashed_process_is_restarted_and_counted() {
     let mut fixture = Fixture::new().await;
     fixture.up(vec![sleeper("service", &[])]).await;
     let first = fixture.identity("service").await;
@@ -54,7 +54,7 @@ async fn a_process_that_falls_is_restarted_and_counted() {
     )
     .unwrap();
     let detail = fixture.wait_phase("service", Phase::Waiting).await.unwrap();
-    assert!(detail.starts_with("was terminated by SIGKILL (9); restarts in 0.0"), "{detail}");
+    assert!(detail.starts_with("was terminated by SIGKILL (9); restarting in 0.0"), "{detail}");
     fixture.wait_phase("service", Phase::Ready).await;
     let status = fixture.supervisor.status().await;
     let record = &status.processes[0].record;
@@ -64,17 +64,17 @@ async fn a_process_that_falls_is_restarted_and_counted() {
 }
 
 #[tokio::test]
-async fn nobody_waits_for_a_console_that_fails() {
+async fn a_failing_console_does_not_block_readiness() {
     let fixture = Fixture::new().await;
     let mut console = shell("console", "exit 1");
     console.kind = Kind::Console;
     let names = ["console".to_owned(), "service".to_owned()];
     fixture.supervisor.reconcile(vec![console, sleeper("service", &[])], Others::Keep).await.unwrap();
-    fixture.supervisor.wait_ready(&names, LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&names, TIMEOUT).await.unwrap();
 }
 
 #[tokio::test]
-async fn lines_of_an_earlier_run_do_not_explain_this_one() {
+async fn errors_omit_the_log_lines_of_earlier_runs() {
     let fixture = Fixture::new().await;
     let log = fixture.supervisor.folder().log("service");
     std::fs::write(log, "of an earlier run\n").unwrap();
@@ -82,22 +82,25 @@ async fn lines_of_an_earlier_run_do_not_explain_this_one() {
     spec.restart = Restart::Never;
     spec.probe = Probe::custom("never", || async { Err("not yet".to_owned()) });
     fixture.supervisor.reconcile(vec![spec], Others::Keep).await.unwrap();
-    let error = fixture.supervisor.wait_ready(&["service".to_owned()], LIMIT).await.unwrap_err();
+    let error = fixture.supervisor.wait_ready(&["service".to_owned()], TIMEOUT).await.unwrap_err();
     let Error::NotReady { processes } = error else { panic!("{error}") };
     assert_eq!(processes[0].lines, ["of this one"]);
 }
 
 #[tokio::test]
-async fn a_crash_loop_ends_with_the_last_lines() {
+async fn a_crash_loop_is_reported_with_the_last_log_lines() {
     let mut fixture = Fixture::new().await;
     let mut spec = shell("service", "echo out; echo no such table >&2; exit 3");
     spec.probe = Probe::custom("never", || async { Err("not yet".to_owned()) });
     fixture.supervisor.reconcile(vec![spec, sleeper("after", &["service"])], Others::Keep).await.unwrap();
     let names = ["after".to_owned()];
-    let error = fixture.supervisor.wait_ready(&names, LIMIT).await.unwrap_err();
+    let error = fixture.supervisor.wait_ready(&names, TIMEOUT).await.unwrap_err();
     let Error::NotReady { processes } = &error else { panic!("{error}") };
     assert_eq!(processes.len(), 1);
-    assert_eq!(processes[0].reason, "exited with status 3; it exited 5 times in a short time and is not restarted");
+    assert_eq!(
+        processes[0].reason,
+        "exited with status 3; it exited 5 times in a short time and will not be restarted"
+    );
     assert!(error.to_string().contains("    no such table"), "{error}");
     let lines = fixture
         .wait(|event| match event {
@@ -109,7 +112,7 @@ async fn a_crash_loop_ends_with_the_last_lines() {
 }
 
 #[tokio::test]
-async fn what_is_not_restarted_has_exited() {
+async fn a_process_that_is_not_restarted_enters_the_exited_phase() {
     let mut fixture = Fixture::new().await;
     let mut never = shell("never", "exit 1");
     never.restart = Restart::Never;
@@ -126,18 +129,18 @@ async fn what_is_not_restarted_has_exited() {
 }
 
 #[tokio::test]
-async fn a_program_that_is_not_there_is_told() {
+async fn a_missing_program_is_reported() {
     let fixture = Fixture::new().await;
     let mut spec = sleeper("service", &[]);
     spec.program = "/no/such/program".into();
     spec.restart = Restart::Never;
     fixture.supervisor.reconcile(vec![spec], Others::Keep).await.unwrap();
-    let error = fixture.supervisor.wait_ready(&["service".to_owned()], LIMIT).await.unwrap_err();
+    let error = fixture.supervisor.wait_ready(&["service".to_owned()], TIMEOUT).await.unwrap_err();
     assert!(error.to_string().contains("cannot start `/no/such/program`: No such file"), "{error}");
 }
 
 #[tokio::test]
-async fn everything_stops_in_reverse_order_and_frees_the_project() {
+async fn shutdown_stops_in_reverse_order_and_releases_the_project() {
     let mut fixture = Fixture::new().await;
     let specs = vec![sleeper("a", &[]), sleeper("b", &["a"]), sleeper("c", &["b"])];
     fixture.up(specs).await;
@@ -167,7 +170,7 @@ async fn everything_stops_in_reverse_order_and_frees_the_project() {
 }
 
 #[tokio::test]
-async fn a_process_that_will_not_end_is_killed_after_its_grace() {
+async fn a_process_that_ignores_sigterm_is_killed_after_its_grace_period() {
     let mut fixture = Fixture::new().await;
     let mut spec = shell("stubborn", "trap '' TERM; echo $$; while :; do sleep 0.05; done");
     spec.grace = Duration::from_millis(100);
@@ -179,7 +182,7 @@ async fn a_process_that_will_not_end_is_killed_after_its_grace() {
 }
 
 #[tokio::test]
-async fn a_process_that_has_saved_everything_is_not_waited_for() {
+async fn a_process_is_killed_once_its_saved_file_appears() {
     let mut fixture = Fixture::new().await;
     let saved = fixture.folder.path().join("saved");
     let script = format!("trap ': > {}' TERM; echo $$; while :; do sleep 0.05; done", saved.display());
@@ -206,35 +209,35 @@ async fn a_second_request_kills_at_once() {
 }
 
 #[tokio::test]
-async fn grandchildren_end_with_their_parent_however_it_ends() {
+async fn grandchildren_are_killed_whether_the_parent_stops_or_crashes() {
     let mut fixture = Fixture::new().await;
-    let told = shell("told", "sleep 1000 & echo $!; wait");
-    let mut falls = shell("falls", "sleep 1000 & echo $!; exit 1");
-    falls.restart = Restart::Never;
-    fixture.supervisor.reconcile(vec![told], Others::Keep).await.unwrap();
-    let of_told = fixture.wait_pid("told").await;
-    fixture.supervisor.reconcile(vec![falls], Others::Keep).await.unwrap();
-    let of_falls = fixture.wait(|event| match event {
-        Event::Log { name, line, .. } if name == "falls" => line.parse::<u32>().ok(),
+    let stopped = shell("stopped", "sleep 1000 & echo $!; wait");
+    let mut crashing = shell("crashing", "sleep 1000 & echo $!; exit 1");
+    crashing.restart = Restart::Never;
+    fixture.supervisor.reconcile(vec![stopped], Others::Keep).await.unwrap();
+    let child_of_stopped = fixture.wait_pid("stopped").await;
+    fixture.supervisor.reconcile(vec![crashing], Others::Keep).await.unwrap();
+    let child_of_crashing = fixture.wait(|event| match event {
+        Event::Log { name, line, .. } if name == "crashing" => line.parse::<u32>().ok(),
         _ => None,
     });
-    let of_falls = of_falls.await;
-    fixture.wait_phase("falls", Phase::Exited).await;
-    if let Some(identity) = Identity::of(of_falls) {
-        gone(identity).await;
+    let child_of_crashing = child_of_crashing.await;
+    fixture.wait_phase("crashing", Phase::Exited).await;
+    if let Some(identity) = Identity::of(child_of_crashing) {
+        wait_for_exit(identity).await;
     }
     fixture.supervisor.stop(Urgency::Graceful);
     fixture.stopped().await;
-    gone(of_told).await;
+    wait_for_exit(child_of_stopped).await;
 }
 
 #[tokio::test]
-async fn a_dropped_supervisor_leaves_nothing() {
+async fn dropping_the_supervisor_kills_its_processes() {
     let mut fixture = Fixture::new().await;
     fixture.up(vec![sleeper("service", &[])]).await;
     let identity = fixture.identity("service").await;
     drop(fixture);
-    gone(identity).await;
+    wait_for_exit(identity).await;
 }
 
 #[tokio::test]
@@ -250,7 +253,7 @@ async fn a_reconciliation_touches_only_what_changed() {
     assert_eq!((changes.started, changes.restarted), (vec!["added".to_owned()], vec!["changed".to_owned()]));
     assert_eq!((changes.stopped, changes.unchanged), (vec!["removed".to_owned()], vec!["same".to_owned()]));
     let names = ["same", "changed", "added"].map(str::to_owned);
-    fixture.supervisor.wait_ready(&names, LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&names, TIMEOUT).await.unwrap();
     assert_eq!(fixture.identity("same").await, same);
     assert_ne!(fixture.identity("changed").await, old);
     assert!(!removed.is_alive());
@@ -258,7 +261,7 @@ async fn a_reconciliation_touches_only_what_changed() {
 }
 
 #[tokio::test]
-async fn what_has_failed_is_started_by_the_next_reconciliation() {
+async fn a_failed_process_is_started_by_the_next_reconciliation() {
     let mut fixture = Fixture::new().await;
     let mut spec = shell("service", "exit 1");
     spec.restart = Restart::Never;
@@ -268,7 +271,7 @@ async fn what_has_failed_is_started_by_the_next_reconciliation() {
     assert_eq!(changes.started, ["service"]);
 }
 
-/// A service that ends with status 0 before its probe has succeeded.
+/// A service that exits with status 0 before its probe has succeeded.
 fn finisher(fingerprint: &str) -> ProcessSpec {
     let mut spec = shell("producer", "exit 0");
     spec.probe = Probe::custom("never", || async { Err("not yet".to_owned()) });
@@ -277,12 +280,12 @@ fn finisher(fingerprint: &str) -> ProcessSpec {
 }
 
 #[tokio::test]
-async fn what_finishes_before_it_is_ready_is_done_and_no_failure() {
+async fn finishing_before_readiness_is_not_a_failure() {
     let fixture = Fixture::new().await;
     let specs = vec![finisher("1"), sleeper("after", &["producer"])];
     fixture.supervisor.reconcile(specs, Others::Keep).await.unwrap();
     let names = ["producer", "after"].map(str::to_owned);
-    fixture.supervisor.wait_ready(&names, LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&names, TIMEOUT).await.unwrap();
     let status = fixture.supervisor.status().await;
     let record = &status.processes.iter().find(|process| process.record.name == "producer").unwrap().record;
     assert!(record.has_finished());
@@ -290,18 +293,18 @@ async fn what_finishes_before_it_is_ready_is_done_and_no_failure() {
 }
 
 #[tokio::test]
-async fn what_has_finished_is_started_again_only_when_it_changed() {
+async fn a_finished_process_is_started_again_only_if_it_changed() {
     let mut fixture = Fixture::new().await;
     fixture.up(vec![finisher("1")]).await;
     let changes = fixture.supervisor.reconcile(vec![finisher("1")], Others::Stop).await.unwrap();
     assert_eq!(changes, Changes { unchanged: vec!["producer".to_owned()], ..Changes::default() });
     let changes = fixture.supervisor.reconcile(vec![finisher("2")], Others::Stop).await.unwrap();
     assert_eq!(changes.started, ["producer"]);
-    fixture.supervisor.wait_ready(&changes.started, LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&changes.started, TIMEOUT).await.unwrap();
 }
 
 #[tokio::test]
-async fn what_never_finishes_is_started_again_after_it_was_asked_to_end() {
+async fn an_externally_stopped_process_is_started_by_the_next_reconciliation() {
     let mut fixture = Fixture::new().await;
     let mut spec = shell("consumer", "trap 'exit 0' TERM; echo $$; while :; do sleep 0.05; done");
     spec.restart = Restart::UnlessStopped;
@@ -316,7 +319,7 @@ async fn what_never_finishes_is_started_again_after_it_was_asked_to_end() {
     assert!(detail.contains("topology start consumer"), "{detail}");
     let changes = fixture.supervisor.reconcile(vec![spec], Others::Stop).await.unwrap();
     assert_eq!(changes.started, ["consumer"]);
-    fixture.supervisor.wait_ready(&changes.started, LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&changes.started, TIMEOUT).await.unwrap();
 }
 
 #[tokio::test]
@@ -336,17 +339,17 @@ async fn single_processes_are_stopped_started_and_restarted_by_name() {
     assert_eq!(status.processes[0].record.phase, Phase::Stopped);
     let changes = act(Action::Restart, &["b"]).await.unwrap();
     assert_eq!(changes.restarted, ["b"]);
-    supervisor.wait_ready(&changes.restarted, LIMIT).await.expect("what was stopped keeps nothing else down");
+    supervisor.wait_ready(&changes.restarted, TIMEOUT).await.expect("a stopped dependency does not block a restart");
 
     let changes = act(Action::Start, &["a", "b", "producer"]).await.unwrap();
     assert_eq!((changes.started.clone(), changes.unchanged), (vec!["a".into(), "producer".into()], vec!["b".into()]));
-    supervisor.wait_ready(&changes.started, LIMIT).await.unwrap();
+    supervisor.wait_ready(&changes.started, TIMEOUT).await.unwrap();
     assert!(matches!(act(Action::Stop, &["a", "c"]).await, Err(Error::UnknownProcess { name, .. }) if name == "c"));
-    assert!(fixture.identity("a").await.is_alive(), "one unknown name, and nothing is done");
+    assert!(fixture.identity("a").await.is_alive(), "an unknown name cancels the whole action");
 }
 
 #[tokio::test]
-async fn a_ready_process_whose_probe_goes_silent_is_unready_and_runs_on() {
+async fn a_failing_probe_marks_a_process_unready_without_a_restart() {
     let mut fixture = Fixture::new().await;
     let works = Arc::new(AtomicBool::new(true));
     let probed = works.clone();
@@ -374,11 +377,11 @@ async fn a_cancelled_helper_dies_with_its_children() {
     });
     let grandchild = Identity::of(receiver.recv().await.unwrap()).unwrap();
     task.abort();
-    gone(grandchild).await;
+    wait_for_exit(grandchild).await;
 }
 
 #[tokio::test]
-async fn a_helper_tells_its_status_and_its_last_lines() {
+async fn a_helper_reports_its_status_and_its_last_lines() {
     let run = RunId::new().unwrap();
     let helper = Helper::new("sh", &run).args(["-c", "seq 100; echo last >&2; exit 7"]);
     let mut count = 0;
@@ -390,15 +393,15 @@ async fn a_helper_tells_its_status_and_its_last_lines() {
 }
 
 #[tokio::test]
-async fn who_depended_on_a_process_that_has_left_is_ready_all_the_same() {
+async fn a_removed_dependency_does_not_block_readiness() {
     let mut fixture = Fixture::new().await;
     fixture.up(vec![sleeper("old", &[]), sleeper("service", &["old"])]).await;
     fixture.supervisor.reconcile(vec![sleeper("service", &[])], Others::Stop).await.unwrap();
-    fixture.supervisor.wait_ready(&["service".to_owned()], LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&["service".to_owned()], TIMEOUT).await.unwrap();
 }
 
 #[tokio::test]
-async fn instances_of_a_service_come_and_go_and_nothing_else_does() {
+async fn stop_siblings_changes_only_instances_of_the_listed_services() {
     let mut fixture = Fixture::new().await;
     let instance = |name: &str| {
         let mut spec = sleeper(name, &[]);
@@ -410,7 +413,7 @@ async fn instances_of_a_service_come_and_go_and_nothing_else_does() {
     let only = vec![instance("billing-1"), instance("billing-3")];
     let changes = fixture.supervisor.reconcile(only, Others::StopSiblings).await.unwrap();
     assert_eq!((changes.started, changes.stopped), (vec!["billing-3".to_owned()], vec!["billing-2".to_owned()]));
-    // It depended on an instance that has left, and does not wait for it.
+    // `checkout` depends on a removed instance, and must not wait for it.
     fixture.supervisor.act(Action::Start, &["checkout".to_owned()]).await.unwrap();
-    fixture.supervisor.wait_ready(&["checkout".to_owned()], LIMIT).await.unwrap();
+    fixture.supervisor.wait_ready(&["checkout".to_owned()], TIMEOUT).await.unwrap();
 }

@@ -1,6 +1,7 @@
-//! Says which cluster the data of an environment belongs to, and refuses another.
+//! Records which cluster an environment's data belongs to, and refuses to reuse the data for a different cluster.
 //!
-//! Kafka itself would start on data of another version or size and fail in ways that take an hour to understand.
+//! Kafka itself would start on data of another version or cluster size, and then fail in ways that are hard to
+//! diagnose.
 
 use std::io;
 
@@ -14,14 +15,15 @@ use crate::proc::identity::random;
 
 /// The cluster that wrote the data, in `kafka/cluster.json`.
 #[derive(Debug, Serialize, Deserialize)]
-struct Stamp {
+struct ClusterMarker {
     cluster_id: String,
     version: KafkaVersion,
     brokers: u8,
     coordination: Coordination,
 }
 
-/// The id of the cluster whose data is in the folder. A folder without data gets a new cluster.
+/// Returns the cluster id of the existing data, after checking that it matches `spec`. Generates an id if there is no
+/// data.
 pub(super) fn check_or_write(folder: &EnvironmentFolder, spec: &ClusterSpec) -> Result<String, Error> {
     let path = folder.kafka().join("cluster.json");
     let text = match folder.files().read(&path) {
@@ -29,18 +31,18 @@ pub(super) fn check_or_write(folder: &EnvironmentFolder, spec: &ClusterSpec) -> 
         Err(error) if error.kind() == io::ErrorKind::NotFound => return write_new(folder, spec),
         Err(error) => return Err(Error::file("read", &path)(error)),
     };
-    let stamp: Stamp = serde_json::from_slice(&text).map_err(|source| Error::Corrupt { path, source })?;
-    let found = in_words(&stamp.version, stamp.brokers, stamp.coordination);
-    let wanted = in_words(&spec.version, spec.brokers, spec.coordination);
+    let marker: ClusterMarker = serde_json::from_slice(&text).map_err(|source| Error::Corrupt { path, source })?;
+    let found = describe(&marker.version, marker.brokers, marker.coordination);
+    let wanted = describe(&spec.version, spec.brokers, spec.coordination);
     if found == wanted {
-        Ok(stamp.cluster_id)
+        Ok(marker.cluster_id)
     } else {
         Err(Error::DataOfAnother { path: folder.kafka(), found, wanted })
     }
 }
 
 fn write_new(folder: &EnvironmentFolder, spec: &ClusterSpec) -> Result<String, Error> {
-    let stamp = Stamp {
+    let marker = ClusterMarker {
         cluster_id: new_cluster_id()?,
         version: spec.version.clone(),
         brokers: spec.brokers,
@@ -48,17 +50,18 @@ fn write_new(folder: &EnvironmentFolder, spec: &ClusterSpec) -> Result<String, E
     };
     create_folder(&folder.kafka())?;
     let path = folder.kafka().join("cluster.json");
-    let text = serde_json::to_vec_pretty(&stamp).map_err(|source| Error::Corrupt { path: path.clone(), source })?;
+    let text = serde_json::to_vec_pretty(&marker).map_err(|source| Error::Corrupt { path: path.clone(), source })?;
     write_atomically(&path, &text)?;
-    Ok(stamp.cluster_id)
+    Ok(marker.cluster_id)
 }
 
-fn in_words(version: &KafkaVersion, brokers: u8, coordination: Coordination) -> String {
+fn describe(version: &KafkaVersion, brokers: u8, coordination: Coordination) -> String {
     let plural = if brokers == 1 { "" } else { "s" };
     format!("Apache Kafka {version} with {brokers} broker{plural} and `{}`", coordination.as_str())
 }
 
-/// A cluster id as Kafka makes them: 16 random bytes in URL-safe base64, 22 characters that do not begin with a hyphen.
+/// Generates a cluster id as Kafka does: 16 random bytes as 22 characters of URL-safe base64, not starting with a
+/// hyphen.
 fn new_cluster_id() -> Result<String, Error> {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     loop {
