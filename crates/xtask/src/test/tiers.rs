@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn a_test_is_in_the_default_tier_unless_a_rule_names_another() {
-        let text = "# The locks:\n#   jvm  Java\n\ntests/it *_kafka interop\ntests/it plan::*|lint::a lock=jvm # why\nruntime * soak";
+        let text = "# The locks:\n#   jvm  Java\n\ntests/cli *_kafka interop\ntests/cli plan::*|lint::a lock=jvm # why\nruntime * soak";
         let (rules, suites) = (Rules::parse(text).unwrap(), suites());
         let tests = rules.assign(&suites).unwrap();
         let found: Vec<_> = tests.iter().map(|test| (test.tier, test.values("lock").next())).collect();
@@ -187,7 +187,7 @@ mod tests {
     fn a_test_in_two_tiers_or_in_none_is_refused() {
         let mut suites = suites();
         suites[0].ignored.push("lint::a".to_owned());
-        let rules = Rules::parse("tests/cli *_kafka interop\ntests/it plan::* soak").unwrap();
+        let rules = Rules::parse("tests/cli *_kafka interop\ntests/cli plan::* soak").unwrap();
         let expected = "`tests/cli lint::a` is ignored, so no tier runs it; give it a tier in tests/tiers.txt instead\n\
                         tests/tiers.txt puts `tests/cli plan::on_kafka` in interop and soak";
         assert_eq!(rules.assign(&suites).unwrap_err(), expected);
@@ -195,10 +195,10 @@ mod tests {
 
     #[test]
     fn a_pattern_without_a_test_and_an_unknown_option_are_refused() {
-        let unused = Rules::parse("\ntests/it lint::a|lint::b soak").unwrap().check_patterns(&suites());
+        let unused = Rules::parse("\ntests/cli lint::a|lint::b soak").unwrap().check_patterns(&suites());
         assert_eq!(unused.unwrap_err(), "tests/tiers.txt:2: `tests/cli` has no test `lint::b`");
         assert!(Rules::parse("tests/cli * nightly").unwrap_err().contains(":1: there is no option `nightly`"));
-        let misspelt = Rules::parse("# The locks:\n#   cargo  builds\n\ntests/it * lock=crago");
+        let misspelt = Rules::parse("# The locks:\n#   cargo  builds\n\ntests/cli * lock=crago");
         assert!(misspelt.unwrap_err().contains(":4: there is no option `lock=crago`"));
         assert!(Rules::parse("tests/cli soak").unwrap_err().contains("SUITE PATTERN OPTION"));
     }
