@@ -1,9 +1,10 @@
-// The jobs of `streams/topology.yaml` with Kafka Streams: `servers, job, guarantee, application id,
-// state folder, records, output, input...`.
+// The jobs of `streams/topology.yaml`, in Kafka Streams.
 //
-// It says `running` on standard output when all state is there, `first` when the first record is
-// processed, and `done` when so many are and all that they led to is committed; both wait for a line
-// of standard input. With 0 records it runs until its input ends.
+// Arguments: bootstrap servers, job, guarantee, application id, state directory, record count, output topic, input topics.
+//
+// Prints `running` once all state is restored, `first` once the first record is processed, and `done` once the given number of
+// records is processed and their output is committed. It then waits for stdin, so that the driver can measure the process.
+// With a record count of 0, it keeps processing until stdin has input or closes.
 
 import java.time.Duration;
 import java.util.Arrays;
@@ -26,18 +27,18 @@ import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.kstream.TimeWindows;
 
 public class Jobs {
-    public static void main(String[] words) throws Exception {
+    public static void main(String[] args) throws Exception {
         Properties settings = new Properties();
-        settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, words[0]);
-        settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, words[2]);
-        settings.put(StreamsConfig.APPLICATION_ID_CONFIG, words[3]);
-        settings.put(StreamsConfig.STATE_DIR_CONFIG, words[4]);
+        settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, args[0]);
+        settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, args[2]);
+        settings.put(StreamsConfig.APPLICATION_ID_CONFIG, args[3]);
+        settings.put(StreamsConfig.STATE_DIR_CONFIG, args[4]);
         settings.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, Runtime.getRuntime().availableProcessors());
         settings.put(StreamsConfig.consumerPrefix("auto.offset.reset"), "earliest");
-        // It does not leave its group when it ends, and whoever comes next waits for so long.
+        // Kafka Streams does not leave its group on close, so the next run waits for this timeout.
         settings.put(StreamsConfig.consumerPrefix("session.timeout.ms"), 6000);
-        long records = Long.parseLong(words[5]);
-        KafkaStreams streams = new KafkaStreams(topology(words[1], words[6], Arrays.copyOfRange(words, 7, words.length)), settings);
+        long records = Long.parseLong(args[5]);
+        KafkaStreams streams = new KafkaStreams(topology(args[1], args[6], Arrays.copyOfRange(args, 7, args.length)), settings);
         CountDownLatch running = new CountDownLatch(1);
         streams.setStateListener((now, before) -> {
             if (now == KafkaStreams.State.RUNNING) {
@@ -75,7 +76,7 @@ public class Jobs {
                 .reduce(Long::sum)
                 .toStream((window, sum) -> window.key())
                 .to(output, Produced.with(Serdes.String(), Serdes.Long()));
-            // Without a grace as long as the backlog, Kafka Streams drops records that the repartitioning has put out of order.
+            // The grace period must cover the backlog, or Kafka Streams drops the records that repartitioning has reordered.
             case "rekeyed" -> builder.stream(inputs[0], Consumed.with(Serdes.String(), Serdes.Long()))
                 .groupBy((key, value) -> value.toString(), Grouped.with(Serdes.String(), Serdes.Long()))
                 .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), Duration.ofHours(1)))
@@ -97,7 +98,7 @@ public class Jobs {
         return builder.build();
     }
 
-    /** How many records each thread has processed. */
+    /** The counters of processed records, one for each thread. */
     private static List<Metric> counters(KafkaStreams streams) {
         return streams.metrics().values().stream()
             .filter(metric -> metric.metricName().group().equals("stream-thread-metrics"))

@@ -1,6 +1,8 @@
-// Topics and rights with Kafka's own client, each with a request of its own and ten of them at a time: what a tool does that
-// knows one resource at a time. `servers`; on standard input a line for each, `topic name partitions replicas key=value...` or
-// `right principal type name pattern operation`. It prints how many seconds that took, without the start of Java.
+// Creates topics and ACLs with Kafka's admin client, with one request per resource and ten requests in flight. This models a tool
+// that manages one resource at a time.
+//
+// The argument is the bootstrap servers. Each line of stdin has tab-separated fields: `topic name partitions replicas key=value...`
+// or `acl principal type name pattern operation`. Prints the elapsed seconds, excluding the JVM's startup.
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -24,37 +26,37 @@ import org.apache.kafka.common.resource.ResourcePattern;
 import org.apache.kafka.common.resource.ResourceType;
 
 public class OneByOne {
-    static final int AT_ONCE = 10;
+    static final int MAX_IN_FLIGHT = 10;
 
-    public static void main(String[] words) throws Exception {
+    public static void main(String[] args) throws Exception {
         List<String[]> lines = new BufferedReader(new InputStreamReader(System.in)).lines().map(line -> line.split("\t")).toList();
-        ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE);
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", words[0]))) {
-            long began = System.nanoTime();
+        ExecutorService threads = Executors.newFixedThreadPool(MAX_IN_FLIGHT);
+        try (Admin admin = Admin.create(Map.of("bootstrap.servers", args[0]))) {
+            long started = System.nanoTime();
             List<Callable<Void>> requests = new ArrayList<>();
             for (String[] line : lines) {
-                requests.add(line[0].equals("topic") ? () -> topic(admin, line) : () -> right(admin, line));
+                requests.add(line[0].equals("topic") ? () -> createTopic(admin, line) : () -> createAcl(admin, line));
             }
             for (Future<Void> request : threads.invokeAll(requests)) {
                 request.get();
             }
-            System.out.println((System.nanoTime() - began) / 1e9);
+            System.out.println((System.nanoTime() - started) / 1e9);
         } finally {
             threads.shutdown();
         }
     }
 
-    static Void topic(Admin admin, String[] line) throws Exception {
+    static Void createTopic(Admin admin, String[] line) throws Exception {
         Map<String, String> settings = new HashMap<>();
-        for (int place = 4; place < line.length; place++) {
-            String[] setting = line[place].split("=", 2);
+        for (int index = 4; index < line.length; index++) {
+            String[] setting = line[index].split("=", 2);
             settings.put(setting[0], setting[1]);
         }
         NewTopic topic = new NewTopic(line[1], Integer.parseInt(line[2]), Short.parseShort(line[3])).configs(settings);
         return admin.createTopics(List.of(topic)).all().get();
     }
 
-    static Void right(Admin admin, String[] line) throws Exception {
+    static Void createAcl(Admin admin, String[] line) throws Exception {
         PatternType pattern = PatternType.fromString(line[4].toUpperCase());
         ResourcePattern resource = new ResourcePattern(ResourceType.fromString(line[2]), line[3], pattern);
         AclOperation operation = AclOperation.fromString(line[5]);

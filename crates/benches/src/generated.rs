@@ -18,7 +18,8 @@ pub fn build(directory: &Path, services: &[&str]) {
     fs::copy(repository().join("examples/shop/Cargo.lock"), directory.join("Cargo.lock"))
         .expect("the project directory is writable");
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    // Cargo unifies features over the selected packages. With `--package`, a stateless service would get a runtime of its own.
+    // Cargo unifies features over the selected packages. With `--package`, the runtime would be compiled again for a
+    // stateless service.
     cargo.args(["build", "--release", "--workspace"]).args(services.iter().flat_map(|&service| ["--bin", service]));
     // `cargo run` sets these for xtask. Some build scripts watch them, and would run again when they differ.
     for (name, _) in std::env::vars_os() {
@@ -27,7 +28,7 @@ pub fn build(directory: &Path, services: &[&str]) {
         }
     }
     let status = cargo.current_dir(directory).env("CARGO_TARGET_DIR", target()).status().expect("cargo starts");
-    assert!(status.success(), "the build of {services:?} ended with {status}");
+    assert!(status.success(), "the build of {services:?} failed ({status})");
 }
 
 /// The executable that [`build`] creates for a service.

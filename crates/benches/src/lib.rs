@@ -1,12 +1,15 @@
-//! What several benchmarks share.
+//! Code that the benchmark drivers share.
 //!
-//! * [`cli`]: the `topology` binary of a run.
-//! * [`contender`]: clusters of three brokers; [`node`]: one Apache Kafka broker.
-//! * [`generated`]: projects whose services are generated and built on demand.
-//! * [`meter`]: the time and memory that a process uses.
+//! * [`cli`]: locates the `topology` binary.
+//! * [`cluster`]: clusters of three brokers. [`node`]: a single Apache Kafka broker. [`registry`]: a schema registry.
+//! * [`generated`]: builds the services of a generated project.
+//! * [`process`]: stops child processes.
+//! * [`meter`]: measures the time and memory that a process uses.
 
 pub mod cli;
-pub mod contender;
+pub mod cluster;
 pub mod node;
+pub mod registry;
 pub mod generated;
+pub mod process;
 pub mod meter;

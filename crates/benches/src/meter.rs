@@ -1,70 +1,105 @@
-//! Says what a process has cost between two moments, from within it or from outside.
+//! Measures the wall time, CPU time and memory of a running process, by reading `/proc`.
 
+use std::fs;
 use std::io::{self, Write as _};
 use std::time::Instant;
 
-use crate::contender::{peak_megabytes, processor_seconds};
+/// The unit of the CPU times in `/proc`.
+const TICKS_PER_SECOND: f64 = 100.0;
 
-/// What a run has cost.
+/// The resource usage of a process over an interval.
 #[derive(Clone, Copy, Debug)]
 pub struct Cost {
-    /// How long it took.
+    /// The wall time.
     pub seconds: f64,
-    /// How much of the processors it has used.
-    pub processor_seconds: f64,
-    /// The most memory that it has had since it began.
+    /// The user and system CPU time.
+    pub cpu_seconds: f64,
+    /// The peak resident memory since the process started, which may be before the interval.
     pub peak_megabytes: f64,
 }
 
-/// Begins with the first record.
+/// A measurement in progress, of this process or of another.
 #[derive(Debug)]
 pub struct Meter {
-    began: Instant,
-    processor: f64,
+    started: Instant,
+    cpu_at_start: f64,
     pid: u32,
 }
 
 impl Meter {
-    /// Counts what this process costs from now on.
-    ///
-    /// # Panics
-    ///
-    /// If it does not run.
+    /// Starts measuring a process.
     pub fn begin(pid: u32) -> Self {
-        Self { began: Instant::now(), processor: processor_seconds(pid), pid }
+        Self { started: Instant::now(), cpu_at_start: cpu_seconds(pid), pid }
     }
 
-    /// What it has cost so far.
-    ///
-    /// # Panics
-    ///
-    /// If the process has ended.
+    /// The cost since [`begin`](Self::begin). The process must still be running.
     pub fn end(&self) -> Cost {
         Cost {
-            seconds: self.began.elapsed().as_secs_f64(),
-            processor_seconds: processor_seconds(self.pid) - self.processor,
+            seconds: self.started.elapsed().as_secs_f64(),
+            cpu_seconds: cpu_seconds(self.pid) - self.cpu_at_start,
             peak_megabytes: peak_megabytes(self.pid),
         }
     }
 
-    /// Tells the benchmark, on the line that it waits for.
+    /// Prints the cost as one line on stdout, for the driver that started this process.
     ///
     /// # Panics
     ///
-    /// If nobody listens.
+    /// If stdout is closed.
     pub fn report(&self) {
-        let Cost { seconds, processor_seconds, peak_megabytes } = self.end();
+        let Cost { seconds, cpu_seconds, peak_megabytes } = self.end();
         let mut out = io::stdout().lock();
-        writeln!(out, "{seconds} {processor_seconds} {peak_megabytes}").expect("the benchmark listens");
-        out.flush().expect("the benchmark listens");
+        writeln!(out, "{seconds} {cpu_seconds} {peak_megabytes}").expect("the driver reads stdout");
+        out.flush().expect("the driver reads stdout");
     }
 }
 
 impl Cost {
-    /// Reads what [`Meter::report`] wrote.
+    /// Parses the line that [`Meter::report`] prints.
     pub fn parse(line: &str) -> Option<Self> {
         let figures: Vec<f64> = line.split(' ').map_while(|figure| figure.trim().parse().ok()).collect();
-        let [seconds, processor_seconds, peak_megabytes] = figures[..] else { return None };
-        Some(Self { seconds, processor_seconds, peak_megabytes })
+        let [seconds, cpu_seconds, peak_megabytes] = figures[..] else { return None };
+        Some(Self { seconds, cpu_seconds, peak_megabytes })
     }
+}
+
+/// The CPU time that a process has used, in seconds.
+///
+/// # Panics
+///
+/// If the process does not exist.
+pub fn cpu_seconds(pid: u32) -> f64 {
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process is running");
+    // User and system time are fields 14 and 15. Count from the end of field 2, the name, which may contain spaces.
+    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
+    fields[11..13].iter().map(|ticks| ticks.parse::<f64>().expect("ticks are a number") / TICKS_PER_SECOND).sum()
+}
+
+/// The current resident memory of a process.
+///
+/// # Panics
+///
+/// If the process has exited.
+pub fn resident_megabytes(pid: u32) -> f64 {
+    megabytes(pid, "VmRSS:").expect("the process is running")
+}
+
+/// The peak resident memory of a process.
+///
+/// # Panics
+///
+/// If the process has exited.
+pub fn peak_megabytes(pid: u32) -> f64 {
+    try_peak_megabytes(pid).expect("the process is running")
+}
+
+/// Like [`peak_megabytes`], but returns `None` if the process has exited.
+pub fn try_peak_megabytes(pid: u32) -> Option<f64> {
+    megabytes(pid, "VmHWM:")
+}
+
+fn megabytes(pid: u32, field: &str) -> Option<f64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    let line = status.lines().find(|line| line.starts_with(field))?;
+    line.split_whitespace().nth(1)?.parse::<f64>().ok().map(|kilobytes| kilobytes / 1024.0)
 }

@@ -1,7 +1,7 @@
-//! One broker of Apache Kafka with one copy of each record: as little as possible besides the clients.
+//! Runs a single Apache Kafka broker without replication, which leaves as much CPU as possible to the clients.
 
 use std::fs::{self, File};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -12,15 +12,17 @@ use tempfile::TempDir;
 use topology_tests::kafka::distribution;
 use topology_tests::{poll, ports};
 
+use crate::process::Process;
+
 /// Any 16 bytes, in URL-safe base64.
 const CLUSTER_ID: &str = "c3RyZWFtcy1iZW5jaC0tLQ";
 
-/// A running broker. It ends with this.
+/// A running broker, which is killed when dropped.
 #[derive(Debug)]
 pub struct Node {
     /// Its bootstrap address.
     pub server: String,
-    process: Child,
+    _process: Process,
     folder: TempDir,
 }
 
@@ -29,9 +31,9 @@ impl Node {
     ///
     /// # Panics
     ///
-    /// If it does not.
+    /// If the broker does not start.
     pub fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let [client, controller] = ports::free().map(|port| format!("127.0.0.1:{port}"));
         let config = folder.path().join("node.properties");
         let settings = format!(
@@ -43,30 +45,30 @@ impl Node {
              transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n",
             folder.path().join("data").display()
         );
-        fs::write(&config, settings).expect("a temporary folder is writable");
-        let java = |words: &[&str]| {
-            let log = File::create(folder.path().join("log")).expect("a temporary folder is writable");
+        fs::write(&config, settings).expect("a temporary directory is writable");
+        let java = |args: &[&str]| {
+            let log = File::create(folder.path().join("log")).expect("a temporary directory is writable");
             let mut command = Command::new(&distribution().java.program);
-            command.args(["-Xmx1g", "-cp", &distribution().class_path()]).args(words).arg(&config);
-            command.stdin(Stdio::null()).stderr(Stdio::null()).stdout(log).spawn().expect("java starts")
+            command.args(["-Xmx1g", "-cp", &distribution().class_path()]).args(args).arg(&config);
+            Process::spawn(command.stdin(Stdio::null()).stderr(Stdio::null()).stdout(log))
         };
         let formatted = java(&["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).wait();
-        assert!(formatted.is_ok_and(|status| status.success()), "the folder of the node can be formatted");
+        assert!(formatted.is_ok_and(|status| status.success()), "formatting the storage failed");
         let process = java(&["kafka.Kafka"]);
-        let node = Self { server: client, process, folder };
-        let consumer: BaseConsumer = node.client().create().expect("a client can be made");
+        let node = Self { server: client, _process: process, folder };
+        let consumer: BaseConsumer = node.client().create().expect("a client can be created");
         poll::until("Apache Kafka", 60, || {
             consumer.fetch_metadata(None, Duration::from_secs(1)).map(drop).map_err(|error| error.to_string())
         });
         node
     }
 
-    /// A folder that ends with the node.
+    /// A temporary directory that is deleted with the node.
     pub fn folder(&self) -> &std::path::Path {
         self.folder.path()
     }
 
-    /// The configuration of a client.
+    /// A client configuration with the bootstrap address.
     pub fn client(&self) -> ClientConfig {
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", &self.server);
@@ -84,18 +86,11 @@ impl Node {
     ///
     /// If it exists.
     pub fn create_with(&self, topic: &str, partitions: i32) {
-        let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be made");
+        let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be created");
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let topic = NewTopic::new(topic, partitions, TopicReplication::Fixed(1));
         let options = AdminOptions::new();
-        let created = runtime.expect("a runtime can be made").block_on(admin.create_topics([&topic], &options));
-        assert!(created.expect("the broker answers").iter().all(Result::is_ok), "{topic:?} is new");
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
+        let created = runtime.expect("a runtime can be created").block_on(admin.create_topics([&topic], &options));
+        assert!(created.expect("the broker responds").iter().all(Result::is_ok), "cannot create {topic:?}");
     }
 }

@@ -5,7 +5,7 @@ use crate::{Account, Aggregate, Rejection};
 impl Aggregate for Account {
     fn decide(_: &str, balance: Option<&i64>, amount: &i64) -> Result<Vec<i64>, Rejection> {
         let balance = balance.copied().unwrap_or_default();
-        if balance + amount < 0 { Err("there is not enough".into()) } else { Ok(vec![*amount]) }
+        if balance + amount < 0 { Err("insufficient funds".into()) } else { Ok(vec![*amount]) }
     }
 
     fn evolve(balance: Option<i64>, amount: &i64) -> i64 {

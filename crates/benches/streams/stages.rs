@@ -1,5 +1,5 @@
-//! Prints what one more stage of a flow costs a record: the same records go through one stage and through nine, without a
-//! cluster. `cargo xtask bench streams` makes this the program of the service `stages`.
+//! Prints the per-record cost of an additional stage, by sending the same records through one stage and through nine,
+//! without a cluster. `cargo xtask bench streams` installs this file as the `main.rs` of the service `stages`.
 
 use std::time::{Duration, Instant};
 
@@ -12,16 +12,16 @@ const ROUNDS: usize = 100;
 fn main() {
     let values: Vec<i64> = (1000..1000 + RECORDS).collect();
     let records: Vec<(&str, &i64)> = values.iter().map(|value| ("key", value)).collect();
-    let mut quickest = [Duration::MAX; 2];
+    let mut fastest = [Duration::MAX; 2];
     for _ in 0..ROUNDS {
-        for (topic, quickest) in [topics::FEW, topics::MANY].iter().zip(&mut quickest) {
+        for (topic, fastest) in [topics::FEW, topics::MANY].iter().zip(&mut fastest) {
             let mut harness = Harness::from(jobs_stages::processor());
-            let began = Instant::now();
+            let started = Instant::now();
             assert_eq!(harness.send_all(topic, &records), Outcome::Done);
-            *quickest = began.elapsed().min(*quickest);
+            *fastest = started.elapsed().min(*fastest);
         }
     }
-    let [few, many] = quickest.map(|time| time.as_secs_f64() * 1e9 / RECORDS as f64);
+    let [few, many] = fastest.map(|time| time.as_secs_f64() * 1e9 / RECORDS as f64);
     println!(
         "one more stage costs {:.1} ns a record: {few:.0} ns with one, {many:.0} ns with nine",
         (many - few) / 8.0

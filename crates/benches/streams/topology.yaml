@@ -1,4 +1,4 @@
-# The jobs that `cargo xtask bench streams` gives to services of this manifest and to Kafka Streams.
+# The services that `cargo xtask bench streams` compares with Kafka Streams.
 topology: jobs
 version: 1
 
@@ -20,11 +20,11 @@ topics:
   users:    { key: string, value: string, cleanup: compact }
   sold:     { key: string, value: string }
   events:   { value: string }
-  chosen:   { value: string }
-  exact:    { value: string }
+  filtered: { value: string }
+  filtered-exactly: { value: string }
   ticks:    { value: string }
-  told:     { value: string }
-  told-by-key: { key: string, value: string }
+  relayed:  { value: string }
+  relayed-by-key: { key: string, value: string }
   rekeyed-ticks: { value: string }
   joined-ticks:  { value: string }
   labels:   { key: string, value: string, cleanup: compact }
@@ -34,14 +34,14 @@ topics:
   openings: { key: string, value: long }
   opened:   { key: string, value: long, retention: forever }
   history:  { key: string, value: long, retention: forever }
-  by-hand-events:   { key: string, value: long }
-  by-hand-balances: { key: string, value: long, cleanup: compact }
+  baseline-events:   { key: string, value: long }
+  baseline-balances: { key: string, value: long, cleanup: compact }
   few:      { key: string, value: long }
   many:     { key: string, value: long }
   left:     { key: string, value: long }
 
 producers:
-  filler: { topics: [lines, readings, orders, users, events, ticks, rekeyed-ticks, joined-ticks, labels, members, few, many, commands, openings, history, by-hand-events, by-hand-balances] }
+  filler: { topics: [lines, readings, orders, users, events, ticks, rekeyed-ticks, joined-ticks, labels, members, few, many, commands, openings, history, baseline-events, baseline-balances] }
 
 aggregates:
   account: { commands: commands, events: decided, state: long, functions: account.rs }
@@ -77,28 +77,28 @@ processors:
       events: { source: events }
       even:   { from: events, filter: "event.as_bytes()[10] % 2 == 0" }
       upper:  { from: even, into: string, map: event.to_uppercase() }
-      out:    { from: upper, sink: chosen }
+      out:    { from: upper, sink: filtered }
   filter-exactly:
     guarantee: exactly_once
     flow:
       events: { source: events }
       even:   { from: events, filter: "event.as_bytes()[10] % 2 == 0" }
       upper:  { from: even, into: string, map: event.to_uppercase() }
-      out:    { from: upper, sink: exact }
+      out:    { from: upper, sink: filtered-exactly }
   relay:
     guarantee: exactly_once
     flow:
       ticks: { source: ticks }
       even:  { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
       upper: { from: even, into: string, map: event.to_uppercase() }
-      out:   { from: upper, sink: told }
+      out:   { from: upper, sink: relayed }
   relay-rekeyed:
     flow:
       ticks:     { source: rekeyed-ticks }
       even:      { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
       by-number: { from: even, key_by: "event[..10].to_owned()" }
       firsts:    { from: by-number, dedupe: 1ms }
-      out:       { from: firsts, sink: told-by-key }
+      out:       { from: firsts, sink: relayed-by-key }
   relay-joined:
     flow:
       ticks:     { source: joined-ticks }
@@ -106,7 +106,7 @@ processors:
       by-number: { from: even, key_by: "event[..10].to_owned()" }
       labels:    { table: labels }
       labelled:  { from: by-number, join: labels, kind: left, into: string, map: "format!(\"{event}{}\", other.unwrap_or_default())" }
-      out:       { from: labelled, sink: told-by-key }
+      out:       { from: labelled, sink: relayed-by-key }
   members:
     flow:
       members: { table: members }
@@ -138,7 +138,7 @@ processors:
       history:  { source: history }
       balances: { from: history, aggregate: sum(event), into: long }
   stages:
-    doc: The same with one stage and with nine, to see what one more costs. No record passes the last one.
+    doc: A chain of one stage and a chain of nine, to measure the cost of an additional stage. The last filter of each drops every record.
     flow:
       few:     { source: few }
       none:    { from: few, filter: event == 7 }
@@ -156,4 +156,4 @@ processors:
       others:  { from: last, sink: left }
 
 consumers:
-  reader: { topics: [words, sums, regrouped, sold, chosen, exact, told, told-by-key, left, decided, opened, by-hand-events, by-hand-balances] }
+  reader: { topics: [words, sums, regrouped, sold, filtered, filtered-exactly, relayed, relayed-by-key, left, decided, opened, baseline-events, baseline-balances] }

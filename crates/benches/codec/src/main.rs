@@ -1,14 +1,14 @@
 //! Times encoding and decoding of the shop's `order` with the generated code and with `apache-avro`.
 //!
-//! All contenders run in one process and take turns, so that what else the machine does hits them alike. Each sample
-//! goes through all of [`orders::ORDERS`] distinct orders, so that the branch predictor cannot learn one by heart.
-//! The minimum says what the code costs, the median what one gets; the ratios are the point, for absolute times are
-//! the machine's.
+//! All candidates run interleaved in one process, so that background load affects them equally. Each sample processes
+//! all [`orders::ORDERS`] distinct orders, so that the branch predictor cannot memorize a single order. The minimum
+//! approximates the cost of the code itself, and the median is the typical time. Compare the ratios, because the
+//! absolute times depend on the machine.
 //!
 //! Run with `cargo xtask bench codec`.
 
 mod orders;
-mod oracle;
+mod baseline;
 mod timing;
 
 use std::hint::black_box;
@@ -16,37 +16,41 @@ use std::io::{self, Write};
 
 use codec::Encode;
 
-use oracle::Oracle;
-use timing::{Contender, Timing};
+use baseline::Baseline;
+use timing::{Candidate, Timing};
 
-/// What the others are compared with.
+/// The candidate that the others are compared with.
 const PEER: &str = "apache-avro, serde";
 
 fn main() -> io::Result<()> {
     let orders = orders::orders();
     let encoded: Vec<Vec<u8>> = orders.iter().map(codec::to_bytes).collect();
-    let oracle = Oracle::new();
-    let twins: Vec<oracle::Order> = encoded.iter().map(|bytes| oracle.decode_value(bytes)).collect();
-    assert_agreement(&oracle, &twins, &encoded);
+    let baseline = Baseline::new();
+    let baseline_orders: Vec<baseline::Order> = encoded.iter().map(|bytes| baseline.decode_value(bytes)).collect();
+    assert_agreement(&baseline, &baseline_orders, &encoded);
 
     let bytes: usize = encoded.iter().map(Vec::len).sum();
     let mut out = io::stdout().lock();
     writeln!(out, "order: {} distinct values, {} bytes on average", orders.len(), bytes / orders.len())?;
-    report(&mut out, "encode", &encode(&orders, &oracle, &twins))?;
-    report(&mut out, "decode", &decode(&orders, &encoded, &oracle))
+    report(&mut out, "encode", &encode(&orders, &baseline, &baseline_orders))?;
+    report(&mut out, "decode", &decode(&orders, &encoded, &baseline))
 }
 
-/// A benchmark of code that does something else would be worth nothing.
-fn assert_agreement(oracle: &Oracle, twins: &[oracle::Order], encoded: &[Vec<u8>]) {
+/// Checks that both libraries encode the same bytes, without which the comparison would be meaningless.
+fn assert_agreement(baseline: &Baseline, baseline_orders: &[baseline::Order], encoded: &[Vec<u8>]) {
     let mut buffer = Vec::new();
-    for (twin, bytes) in twins.iter().zip(encoded) {
+    for (order, bytes) in baseline_orders.iter().zip(encoded) {
         buffer.clear();
-        oracle.encode_value(twin, &mut buffer);
-        assert_eq!(buffer, *bytes, "both write the same bytes");
+        baseline.encode_value(order, &mut buffer);
+        assert_eq!(buffer, *bytes, "both libraries must write the same bytes");
     }
 }
 
-fn encode(orders: &[shop_events::Order], oracle: &Oracle, twins: &[oracle::Order]) -> Vec<(&'static str, Timing)> {
+fn encode(
+    orders: &[shop_events::Order],
+    baseline: &Baseline,
+    baseline_orders: &[baseline::Order],
+) -> Vec<(&'static str, Timing)> {
     let [mut ours, mut by_serde, mut by_value] = [const { Vec::new() }; 3];
     let generated = each("generated", orders, |order| {
         ours.clear();
@@ -56,24 +60,24 @@ fn encode(orders: &[shop_events::Order], oracle: &Oracle, twins: &[oracle::Order
     let generated_new = each("generated, new buffer", orders, |order| {
         black_box(codec::to_bytes(order));
     });
-    let serde = each(PEER, twins, |twin| {
+    let serde = each(PEER, baseline_orders, |order| {
         by_serde.clear();
-        oracle.encode_serde(twin, &mut by_serde);
+        baseline.encode_serde(order, &mut by_serde);
         black_box(&by_serde);
     });
-    let value = each("apache-avro, Value", twins, |twin| {
+    let value = each("apache-avro, Value", baseline_orders, |order| {
         by_value.clear();
-        oracle.encode_value(twin, &mut by_value);
+        baseline.encode_value(order, &mut by_value);
         black_box(&by_value);
     });
-    timing::race(vec![generated, generated_new, serde, value], orders.len(), timing::SAMPLES)
+    timing::interleave(vec![generated, generated_new, serde, value], orders.len(), timing::SAMPLES)
 }
 
-fn decode(orders: &[shop_events::Order], encoded: &[Vec<u8>], oracle: &Oracle) -> Vec<(&'static str, Timing)> {
+fn decode(orders: &[shop_events::Order], encoded: &[Vec<u8>], baseline: &Baseline) -> Vec<(&'static str, Timing)> {
     let owned = each("generated", encoded, |bytes| {
         black_box(codec::from_bytes::<shop_events::Order>(bytes).is_ok());
     });
-    // What an owned value costs at least: its texts and lists are allocated and freed.
+    // A lower bound for any owned value: allocating and freeing its strings and lists.
     let copy = each("clone of the value", orders, |order| {
         black_box(order.clone());
     });
@@ -86,22 +90,22 @@ fn decode(orders: &[shop_events::Order], encoded: &[Vec<u8>], oracle: &Oracle) -
         }
     });
     let serde = each(PEER, encoded, |bytes| {
-        black_box(oracle.decode_serde(bytes));
+        black_box(baseline.decode_serde(bytes));
     });
     let value = each("apache-avro, Value", encoded, |bytes| {
-        black_box(oracle.decode_value(bytes));
+        black_box(baseline.decode_value(bytes));
     });
-    timing::race(vec![owned, copy, view, view_and_lines, serde, value], encoded.len(), timing::SAMPLES)
+    timing::interleave(vec![owned, copy, view, view_and_lines, serde, value], encoded.len(), timing::SAMPLES)
 }
 
-/// A contender of which a sample does one operation for each item.
-fn each<'a, T>(name: &'static str, items: &'a [T], mut run: impl FnMut(&'a T) + 'a) -> Contender<'a> {
-    Contender::new(name, move || items.iter().for_each(&mut run))
+/// A candidate that runs one operation on each item per sample.
+fn each<'a, T>(name: &'static str, items: &'a [T], mut run: impl FnMut(&'a T) + 'a) -> Candidate<'a> {
+    Candidate::new(name, move || items.iter().for_each(&mut run))
 }
 
-/// Prints each contender and how many times quicker than [`PEER`] it is.
+/// Prints the times of each candidate, and its speedup over [`PEER`].
 fn report(out: &mut impl Write, title: &str, timings: &[(&'static str, Timing)]) -> io::Result<()> {
-    writeln!(out, "\n{title:<24} {:>10} {:>10} {:>14} {:>14}", "min ns", "median ns", "times (min)", "times (median)")?;
+    writeln!(out, "\n{title:<24} {:>10} {:>10} {:>14} {:>14}", "min ns", "median ns", "ratio (min)", "ratio (median)")?;
     let peer = timings.iter().find(|(name, _)| *name == PEER).map(|(_, timing)| *timing).unwrap_or_default();
     for (name, timing) in timings {
         let (min, median) = (peer.min / timing.min, peer.median / timing.median);

@@ -1,4 +1,4 @@
-//! Orders as a shop has them.
+//! Generates realistic orders.
 
 use shop_events::{Line, Order, Region, Status, TimestampMillis};
 
@@ -12,7 +12,7 @@ const NOTES: [&str; 4] = [
     "左側の玄関へ",
 ];
 
-/// The orders, the same in every run.
+/// Generates the orders deterministically.
 pub(crate) fn orders() -> Vec<Order> {
     (0..ORDERS).map(order).collect()
 }

@@ -1,6 +1,8 @@
-// Accounts in Axon, without its server and at its quickest: commands are calls within the process, every account is in a cache, and
-// events stay in memory, so that nothing survives a crash. `commands accounts`; it says `first` when the accounts are open and the
-// compiler is warm, and `done` when the commands have their events. It ends with its standard input.
+// The account aggregate in Axon, without Axon Server and in its fastest configuration: commands are in-process calls, every account
+// is cached, and events are stored only in memory, so nothing survives a crash.
+//
+// The arguments are the numbers of commands and accounts. Prints `first` once the accounts are open and the JIT compiler has warmed
+// up, and `done` once every command has produced its event. Exits when stdin closes.
 
 import static org.axonframework.modelling.command.AggregateLifecycle.apply;
 
@@ -22,7 +24,7 @@ import org.axonframework.modelling.command.AggregateIdentifier;
 import org.axonframework.modelling.command.TargetAggregateIdentifier;
 
 public class Accounts {
-    static final int WARM = 100_000;
+    static final int WARM_UP_COMMANDS = 100_000;
 
     public record Open(String id) {}
 
@@ -47,7 +49,7 @@ public class Accounts {
         @CommandHandler
         void decide(Change change) {
             if (balance + change.amount() < 0) {
-                throw new IllegalStateException("there is not enough");
+                throw new IllegalStateException("insufficient funds");
             }
             apply(new Changed(change.amount()));
         }
@@ -63,23 +65,23 @@ public class Accounts {
         }
     }
 
-    /** Forgets nothing: the store in memory would look through all events for an account that is not here. */
-    static class Everything extends WeakReferenceCache {
-        final Map<Object, Object> held = new ConcurrentHashMap<>();
+    /** A cache that never evicts. On a miss, the in-memory event store would scan all events. */
+    static class UnboundedCache extends WeakReferenceCache {
+        final Map<Object, Object> strongReferences = new ConcurrentHashMap<>();
 
         @Override
         public void put(Object key, Object value) {
-            held.put(key, value);
+            strongReferences.put(key, value);
             super.put(key, value);
         }
     }
 
-    public static void main(String[] words) throws Exception {
-        int commands = Integer.parseInt(words[0]);
-        int accounts = Integer.parseInt(words[1]);
+    public static void main(String[] args) throws Exception {
+        int commands = Integer.parseInt(args[0]);
+        int accounts = Integer.parseInt(args[1]);
         CommandGateway gateway = gateway();
         IntStream.range(0, accounts).forEach(number -> gateway.sendAndWait(new Open("k" + number)));
-        send(gateway, WARM, accounts);
+        send(gateway, WARM_UP_COMMANDS, accounts);
         System.out.println("first");
         send(gateway, commands, accounts);
         System.out.println("done");
@@ -89,13 +91,13 @@ public class Accounts {
     static CommandGateway gateway() {
         var events = EmbeddedEventStore.builder().storageEngine(new InMemoryEventStorageEngine()).build();
         EventSourcingRepository<Account> repository =
-                EventSourcingRepository.builder(Account.class).eventStore(events).cache(new Everything()).build();
+                EventSourcingRepository.builder(Account.class).eventStore(events).cache(new UnboundedCache()).build();
         var bus = SimpleCommandBus.builder().build();
         AggregateAnnotationCommandHandler.<Account>builder().aggregateType(Account.class).repository(repository).build().subscribe(bus);
         return DefaultCommandGateway.builder().commandBus(bus).build();
     }
 
-    /** On all cores. */
+    /** Sends the commands in parallel on all cores. */
     static void send(CommandGateway gateway, int commands, int accounts) {
         IntStream.range(0, commands).parallel().forEach(number -> {
             gateway.sendAndWait(new Change("k" + number * 7919L % accounts, number % 1000));

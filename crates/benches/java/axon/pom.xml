@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What `Accounts.java` needs: Axon without its server. -->
+<!-- The dependencies of `Accounts.java`: Axon without Axon Server. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>topology</groupId>

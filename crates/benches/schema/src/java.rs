@@ -1,4 +1,4 @@
-//! Java Avro's figures: the same texts in a JVM that has been warmed up.
+//! Times Java's Avro on the same schemas, in a warmed-up JVM.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use topology_tests::jars;
 
 use crate::timing::Timing;
 
-/// The figures of `tests/peers/java/AvroSpeed.java` by their names. The versions are given oldest first.
+/// Runs `tests/peers/java/AvroSpeed.java` and returns its named timings. `versions` are the schemas, oldest first.
 pub(crate) fn figures(versions: &[String]) -> Vec<(String, Timing)> {
     let mut process = Command::new("java")
         .args(["-Xmx512m", "-XX:+UseSerialGC", "-cp"])
@@ -19,11 +19,11 @@ pub(crate) fn figures(versions: &[String]) -> Vec<(String, Timing)> {
         .stderr(Stdio::null())
         .spawn()
         .expect("Java 17 or later is needed to compare with Apache Avro");
-    let mut input = process.stdin.take().expect("it was asked for");
-    input.write_all(versions.join("\n").as_bytes()).expect("the program reads");
+    let mut input = process.stdin.take().expect("stdin is piped");
+    input.write_all(versions.join("\n").as_bytes()).expect("Java reads its input");
     drop(input);
-    let output = process.wait_with_output().expect("the program ends");
-    assert!(output.status.success(), "Java ended with {}", output.status);
+    let output = process.wait_with_output().expect("Java exits");
+    assert!(output.status.success(), "Java failed ({})", output.status);
     String::from_utf8_lossy(&output.stdout).lines().filter_map(figure).collect()
 }
 

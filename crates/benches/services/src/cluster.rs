@@ -1,6 +1,6 @@
-//! A cluster with a registry, the shop's topics and schemas, and what the benchmark asks of it.
+//! A cluster with a schema registry and the shop's topics and schemas, and the admin operations that the benchmark
+//! needs.
 
-use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use codec::{Event, Record};
@@ -10,38 +10,31 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::metadata::MetadataTopic;
 use serde_json::json;
 use shop_events::{Order, Payment};
-use topology_bench::cli;
-use topology_bench::contender::Contender;
-use topology_tests::{poll, ports};
+use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::registry::Registry;
+use topology_tests::poll;
 
-/// How long one question may take.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout of one request.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Where the services run.
+/// The brokers and the registry that the services use.
 pub(crate) struct Cluster {
-    contender: Contender,
-    registry: Child,
-    registry_url: String,
+    registry: Registry,
+    brokers: ClusterUnderTest,
     client: BaseConsumer,
 }
 
 impl Cluster {
-    pub(crate) fn new(contender: Contender) -> Self {
-        let address = ports::free_address();
-        // A debug build suffices: a service looks up each schema once.
-        let registry = cli::command()
-            .args(["registry", "serve", "--bootstrap-servers", &contender.servers, "--listen", &address.to_string()])
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("the binary starts");
-        let client = contender.client().create().expect("a client can be made");
-        let cluster = Self { contender, registry, registry_url: format!("http://{address}"), client };
+    pub(crate) fn new(brokers: ClusterUnderTest) -> Self {
+        // A debug build of the registry is enough, because a service looks up each schema only once.
+        let registry = Registry::start(&brokers.servers);
+        let client = brokers.client().create().expect("a client can be created");
+        let cluster = Self { registry, brokers, client };
         cluster.create("orders", 12);
         cluster.create("payments", 6);
-        // `billing` does not begin without them.
-        for set_aside in ["retry", "retry-1m", "retry-10m", "dead-letters"] {
-            cluster.create(&format!("shop-billing-{set_aside}"), 6);
+        // `billing` does not start without its retry and dead-letter topics.
+        for suffix in ["retry", "retry-1m", "retry-10m", "dead-letters"] {
+            cluster.create(&format!("shop-billing-{suffix}"), 6);
         }
         cluster.register("orders-value", Order::CONTRACTS[0].text, Order::NAME);
         cluster.register("payments-value", Payment::CONTRACTS[0].text, Payment::NAME);
@@ -49,30 +42,30 @@ impl Cluster {
     }
 
     pub(crate) fn name(&self) -> &'static str {
-        self.contender.name
+        self.brokers.name
     }
 
-    /// What a service is told by its environment.
+    /// The environment variables that connect a service to this cluster.
     pub(crate) fn environment(&self) -> [(&'static str, &str); 2] {
-        [("TOPOLOGY_BOOTSTRAP_SERVERS", &self.contender.servers), ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry_url)]
+        [("TOPOLOGY_BOOTSTRAP_SERVERS", &self.brokers.servers), ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry.url)]
     }
 
-    /// How many records a topic has.
+    /// The number of records in a topic.
     pub(crate) fn records(&self, topic: &str) -> i64 {
-        let metadata = self.client.fetch_metadata(Some(topic), PATIENCE).expect("the cluster answers");
+        let metadata = self.client.fetch_metadata(Some(topic), TIMEOUT).expect("the cluster responds");
         let partitions = metadata.topics().iter().flat_map(MetadataTopic::partitions);
         let ends = partitions.map(|partition| {
-            self.client.fetch_watermarks(topic, partition.id(), PATIENCE).expect("the cluster answers").1
+            self.client.fetch_watermarks(topic, partition.id(), TIMEOUT).expect("the cluster responds").1
         });
         ends.sum()
     }
 
-    /// Lets a group begin anew.
-    pub(crate) fn forget(&self, group: &str) {
+    /// Deletes a consumer group, so that the next run reads from the beginning.
+    pub(crate) fn delete_group(&self, group: &str) {
         poll::until(&format!("`{group}` is empty"), 60, || {
             self.administer(async |admin, options| {
-                let forgotten = admin.delete_groups(&[group], &options).await.map_err(|error| error.to_string())?;
-                match forgotten.into_iter().next() {
+                let deleted = admin.delete_groups(&[group], &options).await.map_err(|error| error.to_string())?;
+                match deleted.into_iter().next() {
                     Some(Err((_, code))) if code != rdkafka::error::RDKafkaErrorCode::GroupIdNotFound => {
                         Err(code.to_string())
                     }
@@ -85,30 +78,23 @@ impl Cluster {
     fn create(&self, topic: &str, partitions: i32) {
         self.administer(async |admin, options| {
             let topic = NewTopic::new(topic, partitions, TopicReplication::Fixed(3));
-            let created = admin.create_topics([&topic], &options).await.expect("the cluster answers");
+            let created = admin.create_topics([&topic], &options).await.expect("the cluster responds");
             assert!(created.iter().all(Result::is_ok), "{created:?}");
         });
     }
 
     fn register(&self, subject: &str, schema: &str, name: &str) {
-        let url = format!("{}/subjects/{subject}/versions", self.registry_url);
-        poll::until(&format!("the registry takes {name}"), 60, || {
+        let url = format!("{}/subjects/{subject}/versions", self.registry.url);
+        poll::until(&format!("the registry accepts {name}"), 60, || {
             let body = json!({ "schema": schema });
             ureq::post(&url).send_json(&body).map(drop).map_err(|error| error.to_string())
         });
     }
 
     fn administer<T>(&self, work: impl AsyncFnOnce(AdminClient<DefaultClientContext>, AdminOptions) -> T) -> T {
-        let admin = self.contender.client().create().expect("a client can be made");
-        let options = AdminOptions::new().operation_timeout(Some(PATIENCE));
+        let admin = self.brokers.client().create().expect("a client can be created");
+        let options = AdminOptions::new().operation_timeout(Some(TIMEOUT));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        runtime.expect("a runtime can be made").block_on(work(admin, options))
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        drop(self.registry.kill());
-        drop(self.registry.wait());
+        runtime.expect("a runtime can be created").block_on(work(admin, options))
     }
 }

@@ -6,9 +6,9 @@
 use broker::Cluster;
 
 fn main() -> Result<(), broker::Error> {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let ["--ports", ports, "--data", directory] = words[..] else {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let ["--ports", ports, "--data", directory] = args[..] else {
         panic!("usage: embedded-cluster --ports PORT,... --data DIR");
     };
     let builder = Cluster::builder()

@@ -1,13 +1,13 @@
-//! The records that both sides write, read and make of each other.
+//! The records that both sides produce and consume.
 
 use std::time::SystemTime;
 
 use shop_events::{Line, Order, Payment, Region, Status, TimestampMillis};
 
-/// How many records each run has.
+/// The number of records in each run.
 pub(crate) const COUNT: u32 = 1_000_000;
 
-/// The order of this number: 127 bytes; six of ten are paid.
+/// The order with this number, which encodes to 127 bytes. Six of ten orders are paid.
 pub(crate) fn order(number: u32) -> Order {
     let line = |sku: &str, quantity, price| Line { sku: sku.to_owned(), quantity, price };
     Order {
@@ -22,7 +22,7 @@ pub(crate) fn order(number: u32) -> Order {
     }
 }
 
-/// What the flow of `revenue` makes of an order.
+/// The filter and map that the processor `revenue` applies to an order.
 pub(crate) fn payment(order: Order) -> Option<Payment> {
     let Order { id, customer, region, status, amount, created_at, .. } = order;
     (status == Status::Paid && amount > 0.0).then(|| Payment {

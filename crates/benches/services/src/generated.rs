@@ -1,4 +1,4 @@
-//! The services of `examples/shop`, as a person would write them.
+//! The workloads, written on the generated code of `examples/shop`.
 
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
@@ -16,12 +16,12 @@ use topology_runtime::{BatchHandler, Consumer, Output, ServiceInfo};
 use crate::events::{COUNT, order};
 use crate::senders;
 
-pub(crate) fn run(work: &str) -> ExitCode {
-    match work {
+pub(crate) fn run(workload: &str) -> ExitCode {
+    match workload {
         "produce" => shop_checkout::run(produce),
         "send" => senders::runtime().block_on(send()),
         "process" => shop_revenue::run(),
-        "batch" => together(),
+        "batch" => consume_batches(),
         _ => shop_billing::run(Counting::default()),
     }
 }
@@ -39,7 +39,7 @@ async fn produce(checkout: Checkout, context: Context) -> Result<(), HandlerErro
 }
 
 async fn send() -> ExitCode {
-    let checkout = Checkout::connect(Config::from_env()).await.expect("the cluster answers");
+    let checkout = Checkout::connect(Config::from_env()).await.expect("the cluster responds");
     let sender = |numbers: std::ops::Range<u32>| {
         let checkout = checkout.clone();
         async move {
@@ -52,11 +52,11 @@ async fn send() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// What is generated for `billing` with `batch: 256`.
-fn together() -> ExitCode {
-    let most = NonZeroUsize::new(256).expect("it is not 0");
+/// Runs the equivalent of the code that is generated for `billing` with `batch: 256`.
+fn consume_batches() -> ExitCode {
+    let max_batch_size = NonZeroUsize::new(256).expect("256 is not 0");
     Consumer::new(ServiceInfo { topology: "shop", name: "billing" }, "shop-billing")
-        .batch_handler(shop_billing::topics::PAYMENTS, most, Counting::default())
+        .batch_handler(shop_billing::topics::PAYMENTS, max_batch_size, Counting::default())
         .run()
 }
 
@@ -68,14 +68,14 @@ struct Counting {
 }
 
 impl Counting {
-    /// Takes note of `count` payments more, and tells the benchmark when all have come.
+    /// Counts `count` more payments, and reports the cost to the driver once all have arrived.
     fn add(&self, count: u32) {
         let before = self.count.fetch_add(count, Ordering::Relaxed);
         if before == 0 && count > 0 {
             drop(self.meter.set(Meter::begin(std::process::id())));
         }
         if before < COUNT && before + count >= COUNT {
-            self.meter.get().expect("it began with the first record").report();
+            self.meter.get().expect("the first record started the meter").report();
         }
     }
 }

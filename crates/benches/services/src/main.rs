@@ -1,58 +1,60 @@
-//! Generated services beside the same work by hand on rdkafka: the same librdkafka, events, codec, framing and settings, on
-//! the embedded cluster and on Apache Kafka, in turns.
+//! Compares generated services with the same workloads on plain `rdkafka`, on the embedded cluster and on Apache Kafka.
+//! Both sides use the same librdkafka, events, codec, wire format and settings, and their runs alternate.
 //!
-//! With a role in its environment, this binary is a service or its peer. Otherwise it starts the clusters and runs both sides.
-//! Arguments name the workloads and the clusters (`embedded`, `kafka`); the default is all of each.
+//! If [`ROLE`] is set, this binary runs one side of a workload. Otherwise it is the driver, which starts the clusters
+//! and runs both sides. Arguments name the workloads and the clusters (`embedded`, `kafka`); the default is all of
+//! each.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
-mod by_hand;
+mod baseline;
 mod cluster;
 mod events;
 mod generated;
-mod race;
+mod comparison;
 mod senders;
 
 use std::process::{Command, ExitCode};
 
-use topology_bench::contender::{Contender, Start};
+use topology_bench::cluster::{ClusterUnderTest, Start};
 
 use cluster::Cluster;
-use race::Work;
+use comparison::Workload;
 
-/// Names what this process does, where it is not the benchmark.
+/// The environment variable that selects the side and the workload of a child process.
 const ROLE: &str = "BENCH_ROLE";
 
 fn main() -> ExitCode {
     if let Ok(role) = std::env::var(ROLE) {
         return match role.split_once(' ') {
-            Some(("generated", work)) => generated::run(work),
-            Some((_, work)) => by_hand::run(work),
+            Some(("generated", workload)) => generated::run(workload),
+            Some((_, workload)) => baseline::run(workload),
             None => ExitCode::FAILURE,
         };
     }
-    let words: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<String> = std::env::args().skip(1).collect();
     let is_wanted = |name: &str| {
-        !Work::ALL.iter().any(|work| words.contains(&work.name().to_owned())) || words.contains(&name.to_owned())
+        !Workload::ALL.iter().any(|workload| args.contains(&workload.name().to_owned()))
+            || args.contains(&name.to_owned())
     };
-    let clusters: [(&str, Start); 2] = [("embedded", embedded), ("kafka", Contender::kafka)];
-    let is_named = |name: &str| words.iter().any(|word| word == name);
+    let clusters: [(&str, Start); 2] = [("embedded", embedded), ("kafka", ClusterUnderTest::kafka)];
+    let is_named = |name: &str| args.iter().any(|arg| arg == name);
     let has_selection = clusters.iter().any(|(name, _)| is_named(name));
     for (name, start) in clusters {
         if has_selection && !is_named(name) {
             continue;
         }
         let cluster = Cluster::new(start().0);
-        println!("\n{}: {} records each, medians of {} pairs", cluster.name(), events::COUNT, race::PAIRS);
-        println!("{}", race::HEADER);
-        for work in Work::ALL.into_iter().filter(|work| is_wanted(work.name())) {
-            println!("{}", race::run(&cluster, work));
+        println!("\n{}: {} records each, medians of {} pairs", cluster.name(), events::COUNT, comparison::PAIRS);
+        println!("{}", comparison::HEADER);
+        for workload in Workload::ALL.into_iter().filter(|workload| is_wanted(workload.name())) {
+            println!("{}", comparison::run(&cluster, workload));
         }
     }
     ExitCode::SUCCESS
 }
 
 /// Starts the optimised embedded cluster that is built beside this binary.
-fn embedded() -> (Contender, f64) {
+fn embedded() -> (ClusterUnderTest, f64) {
     let server = std::env::current_exe().expect("this binary has a path").with_file_name("embedded-cluster");
-    Contender::served_by(&mut Command::new(server))
+    ClusterUnderTest::served_by(&mut Command::new(server))
 }

@@ -1,8 +1,8 @@
-//! The embedded cluster beside Apache Kafka 4.3.1: three brokers each, the same client, the same topic settings, the
-//! same machine, one after the other in one run.
+//! Compares the embedded cluster with Apache Kafka 4.3.1. Each has three brokers, and they run one after the other with
+//! the same client and topic settings.
 //!
-//! Processor time is that of the brokers' processes. Each figure is printed for both, with the ratio. The argument `embedded`
-//! or `kafka` runs only that side.
+//! CPU time is that of the broker processes. Each figure is printed for both sides, with the ratio. The argument
+//! `embedded` or `kafka` runs only that side.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 #![expect(clippy::cast_precision_loss, reason = "figures are printed with three digits")]
 
@@ -10,21 +10,21 @@ mod load;
 mod report;
 
 use report::Report;
-use topology_bench::contender::{Contender, Start};
+use topology_bench::cluster::{ClusterUnderTest, Start};
 
 fn main() {
     let mut report = Report::default();
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let sides: [(&str, Start); 2] = [("embedded", Contender::embedded), ("kafka", Contender::kafka)];
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let sides: [(&str, Start); 2] = [("embedded", ClusterUnderTest::embedded), ("kafka", ClusterUnderTest::kafka)];
     for (name, start) in sides {
-        if !words.is_empty() && !words.iter().any(|word| word == name) {
+        if !args.is_empty() && !args.iter().any(|arg| arg == name) {
             continue;
         }
-        let (contender, seconds) = start();
-        println!("{}: {} brokers after {seconds:.3} s", contender.name, 3);
+        let (cluster, seconds) = start();
+        println!("{}: {} brokers after {seconds:.3} s", cluster.name, 3);
         report.add("process start to 3 brokers answering Metadata, s", seconds);
-        report.add("memory when idle, MB", contender.resident_megabytes());
-        load::run(&contender, &mut report);
+        report.add("memory when idle, MB", cluster.resident_megabytes());
+        load::run(&cluster, &mut report);
         report.next();
     }
     report.print();

@@ -1,14 +1,14 @@
-//! The figures of both, side by side.
+//! Collects the figures of both clusters, and prints them as a table.
 
-/// Figures by name, first ours, then the peer's.
+/// Named rows of figures, each with the embedded cluster's value first and Apache Kafka's second.
 #[derive(Debug, Default)]
 pub(crate) struct Report {
     rows: Vec<(String, Vec<f64>)>,
-    contender: usize,
+    cluster_index: usize,
 }
 
 impl Report {
-    /// Notes a figure of the contender whose turn it is.
+    /// Prints and records a figure of the current cluster.
     pub(crate) fn add(&mut self, name: &str, figure: f64) {
         println!("  {name}: {figure:.3}");
         match self.rows.iter_mut().find(|(known, _)| known == name) {
@@ -17,14 +17,15 @@ impl Report {
         }
     }
 
-    /// The next contender's turn.
+    /// Moves on to the next cluster.
     pub(crate) fn next(&mut self) {
-        self.contender += 1;
+        self.cluster_index += 1;
     }
 
-    /// Prints a row a figure: ours, Kafka's, and Kafka's over ours. Prints nothing if only one side has run.
+    /// Prints each row with both values and their ratio, Apache Kafka to embedded. Prints nothing if only one side has
+    /// run.
     pub(crate) fn print(&self) {
-        if self.contender < 2 {
+        if self.cluster_index < 2 {
             return;
         }
         println!("\n{:<64} {:>12} {:>12} {:>8}", "", "embedded", "Kafka 4.3.1", "ratio");

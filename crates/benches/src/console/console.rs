@@ -1,31 +1,32 @@
-//! The console as a process, with a day of saved history.
+//! Runs the console as a process, with a day of saved history.
 
 use std::fs::{self, OpenOptions};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 use std::time::{Instant, SystemTime};
 
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 use topology_bench::cli;
-use topology_bench::contender::Contender;
+use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::process::Process;
 
 use crate::groups;
 
-/// What a browser loads with every page.
+/// The assets that a browser loads with every page.
 pub(crate) const ASSETS: [&str; 6] =
     ["/console.css", "/graph.css", "/theme.js", "/uplot.js", "/console.js", "/graph.js"];
 
-/// The interval and the span of the saved history, in milliseconds.
-const MOMENT: u64 = 180_000;
+/// The sampling interval and the length of the saved history, in milliseconds.
+const SAMPLE_INTERVAL: u64 = 180_000;
 const DAY: u64 = 86_400_000;
 
 /// The number of topics and consumers in the manifest.
 pub(crate) const GRAPH_NODES: usize = 200;
 
 pub(crate) struct Console {
-    process: Child,
+    process: Process,
     pub(crate) address: String,
     /// When the process was started.
     pub(crate) started: Instant,
@@ -33,8 +34,8 @@ pub(crate) struct Console {
 }
 
 impl Console {
-    pub(crate) fn start(cluster: &Contender) -> Self {
-        let project = tempfile::tempdir().expect("a temporary folder can be made");
+    pub(crate) fn start(cluster: &ClusterUnderTest) -> Self {
+        let project = tempfile::tempdir().expect("a temporary directory can be created");
         let servers: Vec<&str> = cluster.servers.split(',').collect();
         let each = |entry: fn(usize) -> (String, Value)| (0..GRAPH_NODES / 2).map(entry).collect::<Map<_, _>>();
         let manifest = json!({
@@ -45,18 +46,14 @@ impl Console {
             "environments": { "bench": { "cluster": { "provider": "external", "bootstrap_servers": servers } } },
         });
         fs::write(project.path().join("topology.yaml"), format!("{manifest:#}"))
-            .expect("a temporary folder is writable");
+            .expect("a temporary directory is writable");
         write_day(&project.path().join(".topology/bench/lag"));
         let started = Instant::now();
-        let mut process = cli::command()
-            .args(["console", "--env", "bench", "--port", "0"])
-            .current_dir(project.path())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("the binary starts");
+        let mut command = cli::command();
+        command.args(["console", "--env", "bench", "--port", "0"]).current_dir(project.path());
+        let mut process = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
         let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
-        let address = lines.next().and_then(Result::ok).expect("it prints its address");
+        let address = lines.next().and_then(Result::ok).expect("the console prints its address");
         Self { process, address, started, _project: project }
     }
 
@@ -64,45 +61,41 @@ impl Console {
         self.process.id()
     }
 
-    /// The status and the bytes of an answer.
+    /// Requests a path, and returns the status and the body length of the response.
     pub(crate) fn get(&self, path: &str) -> (u16, usize) {
-        let mut answer = ureq::get(format!("{}{path}", self.address)).call().expect("the console answers");
-        let body = answer.body_mut().with_config().limit(1 << 30).read_to_vec().expect("the answer is whole");
-        (answer.status().as_u16(), body.len())
+        let mut response = ureq::get(format!("{}{path}", self.address)).call().expect("the console responds");
+        let body = response.body_mut().with_config().limit(1 << 30).read_to_vec().expect("the response is complete");
+        (response.status().as_u16(), body.len())
     }
 }
 
-impl Drop for Console {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
-    }
-}
-
-/// The offsets of a group that consumes about a thousand records per second.
-fn position(at: u64, group: usize) -> Value {
+/// The committed offset and the end offset of a group that consumes about 1,000 records per second.
+fn offsets(at: u64, group: usize) -> Value {
     let (end, group) = (at % (1000 * DAY), u64::try_from(group).expect("there are few groups"));
-    json!([end - (at / MOMENT + group) * 7919 % 5_000, end])
+    json!([end - (at / SAMPLE_INTERVAL + group) * 7919 % 5_000, end])
 }
 
-/// One varying sample for each of these subjects. A flat line would take no memory.
+/// One sample for each of these topics or groups. The values vary, because a constant series would take no memory.
 fn samples(at: u64, subjects: impl Iterator<Item = String>) -> Map<String, Value> {
-    subjects.zip(0..).map(|(subject, number)| (subject, json!((at / MOMENT + number) * 7919 % 5_000))).collect()
+    subjects
+        .zip(0..)
+        .map(|(subject, number)| (subject, json!((at / SAMPLE_INTERVAL + number) * 7919 % 5_000)))
+        .collect()
 }
 
 /// Writes a day of history for every group and every active topic, in the console's format.
 fn write_day(folder: &Path) {
-    fs::create_dir_all(folder).expect("a temporary folder is writable");
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("it is later than 1970");
-    let now = u64::try_from(now.as_millis()).expect("it is earlier than the year 584,556,019");
-    for at in (now - DAY..now).step_by(usize::try_from(MOMENT).expect("it is small")) {
+    fs::create_dir_all(folder).expect("a temporary directory is writable");
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("the clock is after 1970");
+    let now = u64::try_from(now.as_millis()).expect("the timestamp fits in a u64");
+    for at in (now - DAY..now).step_by(usize::try_from(SAMPLE_INTERVAL).expect("the interval fits in a usize")) {
         let groups: Map<String, Value> =
-            (0..groups::GROUPS).map(|number| (groups::group(number), position(at, number))).collect();
+            (0..groups::GROUPS).map(|number| (groups::group(number), offsets(at, number))).collect();
         let file = OpenOptions::new().create(true).append(true).open(folder.join(format!("{}.jsonl", at / DAY)));
         let (topics, time_lag) =
             (samples(at, groups::active_topics()), samples(at, (0..groups::GROUPS).map(groups::group)));
         let series = json!({ "records_in": topics, "bytes_in": topics, "time_lag": time_lag });
         let line = json!({ "version": 1, "at": at, "groups": groups, "series": series });
-        writeln!(file.expect("a temporary folder is writable"), "{line}").expect("the disk has room");
+        writeln!(file.expect("a temporary directory is writable"), "{line}").expect("the disk has room");
     }
 }

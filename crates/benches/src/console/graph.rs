@@ -1,4 +1,4 @@
-//! The frame rate of a large data-flow graph in Chromium, while it pans and zooms.
+//! Measures the frame times of a large data-flow graph in Chromium, while it pans and zooms.
 
 use serde_json::json;
 use topology_tests::browser::Browser;
@@ -24,7 +24,7 @@ pub(crate) fn measure(console: &Console) {
     browser.open(&format!("{}/graph", console.address));
     let nodes = browser.evaluate("document.querySelectorAll('[data-node]').length");
     assert!(nodes.as_u64() >= u64::try_from(GRAPH_NODES).ok(), "the graph has only {nodes} nodes");
-    let times: Vec<f64> = serde_json::from_value(browser.evaluate(PAN_AND_ZOOM)).expect("they are numbers");
+    let times: Vec<f64> = serde_json::from_value(browser.evaluate(PAN_AND_ZOOM)).expect("the script returns numbers");
     let (median, p95) = (times[times.len() / 2], times[times.len() * 95 / 100]);
     println!("  a frame while a graph of {nodes} nodes pans and zooms, without a GPU: {median:.1} ms, p95 {p95:.1} ms");
 }

@@ -1,9 +1,11 @@
-//! The console on a large cluster: 10,000 topics, with a day of history for 1,000 consumer groups and 1,000 active topics.
+//! Measures the console on a large cluster: 10,000 topics, with a day of history for 1,000 consumer groups and 1,000
+//! active topics.
 //!
-//! It runs the released program for an environment of a manifest, and writes the history where a previous console would have
-//! saved it. There is no peer to run beside it: neither Kafbat UI nor AKHQ is on Maven Central.
+//! The driver runs the release binary on a generated manifest, and writes the history files that an earlier console
+//! would have saved. There is no comparison, because neither Kafbat UI nor AKHQ is on Maven Central.
 //!
-//! The argument `kafka` uses Apache Kafka instead of the embedded cluster. `memory` skips the CPU measurement and the browser.
+//! The argument `kafka` uses Apache Kafka instead of the embedded cluster. `memory` skips the CPU measurement and the
+//! browser.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod console;
@@ -15,24 +17,25 @@ use std::time::{Duration, Instant};
 
 use console::Console;
 use rdkafka::producer::BaseProducer;
-use topology_bench::contender::{Contender, peak_megabytes, processor_seconds, resident_megabytes};
+use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::meter::{cpu_seconds, peak_megabytes, resident_megabytes};
 
 /// The number of requests for each page.
 const RUNS: usize = 21;
 
 /// How long a live page stays open while its cost is measured.
-const WATCHED: Duration = Duration::from_mins(1);
+const OBSERVATION_TIME: Duration = Duration::from_mins(1);
 
 /// The refresh interval of such a page.
-const RENEWAL: Duration = Duration::from_secs(3);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
 
 fn main() {
     let on_kafka = std::env::args().any(|argument| argument == "kafka");
     let is_complete = !std::env::args().any(|argument| argument == "memory");
-    let (cluster, _) = if on_kafka { Contender::kafka() } else { Contender::embedded() };
+    let (cluster, _) = if on_kafka { ClusterUnderTest::kafka() } else { ClusterUnderTest::embedded() };
     groups::fill(&cluster);
     println!("\n{} topics and {} groups on {}", groups::TOPICS, groups::GROUPS, cluster.name);
-    let idle = is_complete.then(|| share(&cluster, || sleep(WATCHED / 2)));
+    let idle = is_complete.then(|| broker_cpu_share(&cluster, || sleep(OBSERVATION_TIME / 2)));
     let console = Console::start(&cluster);
     let (_, bytes) = console.get("/");
     println!("  start to first page: {:.2} s", console.started.elapsed().as_secs_f64());
@@ -40,64 +43,64 @@ fn main() {
         measure_polling(&cluster, &console, idle);
     }
     // Records are written only now, so that the brokers' CPU time above is that of the polling alone.
-    let (producer, began): (BaseProducer, _) =
-        (cluster.client().create().expect("a client can be made"), Instant::now());
-    while began.elapsed() < WATCHED {
-        groups::touch(&producer);
+    let (producer, started): (BaseProducer, _) =
+        (cluster.client().create().expect("a client can be created"), Instant::now());
+    while started.elapsed() < OBSERVATION_TIME {
+        groups::produce_to_active_topics(&producer);
         console.get("/");
-        sleep(RENEWAL);
+        sleep(REFRESH_INTERVAL);
     }
     let assets: usize = console::ASSETS.iter().map(|path| console.get(path).1).sum();
-    println!("  first page: {} kB, and {} kB of assets (goal: 200 kB)", bytes / 1000, assets / 1000);
-    for (what, paths, goal) in [
-        ("first page with its assets", &[&["/"], &console::ASSETS[..]].concat()[..], "100 ms"),
-        ("topics", &["/topics"], "300 ms"),
-        ("topics, searched", &["/topics?search=999"], "300 ms"),
-        ("a day of charts", &["/?range=24h"], "none"),
-        ("graph", &["/graph"], "none"),
-        ("groups", &["/groups"], "none"),
-        ("metrics", &["/metrics"], "none"),
-        ("everything as JSON", &["/api/system"], "none"),
+    println!("  first page: {} kB, and {} kB of assets", bytes / 1000, assets / 1000);
+    for (name, paths) in [
+        ("first page with its assets", &[&["/"], &console::ASSETS[..]].concat()[..]),
+        ("topics", &["/topics"]),
+        ("topics, searched", &["/topics?search=999"]),
+        ("a day of charts", &["/?range=24h"]),
+        ("graph", &["/graph"]),
+        ("groups", &["/groups"]),
+        ("metrics", &["/metrics"]),
+        ("everything as JSON", &["/api/system"]),
     ] {
         let (milliseconds, bytes) = median(&console, paths);
-        println!("  {what}: {milliseconds:.1} ms, {} kB (goal: {goal})", bytes / 1000);
+        println!("  {name}: {milliseconds:.1} ms, {} kB", bytes / 1000);
     }
     let (resident, peak) = (resident_megabytes(console.pid()), peak_megabytes(console.pid()));
-    println!("  memory: {resident:.1} MB, at most {peak:.1} MB (goal: 100 MB)");
+    println!("  memory: {resident:.1} MB, peak {peak:.1} MB");
     if is_complete {
         graph::measure(&console);
     }
 }
 
 /// Prints the CPU usage while a page is open. `idle` is the share of a core that the brokers use without a console.
-fn measure_polling(cluster: &Contender, console: &Console, idle: f64) {
+fn measure_polling(cluster: &ClusterUnderTest, console: &Console, idle: f64) {
     let watched = || {
-        let began = Instant::now();
-        while began.elapsed() < WATCHED {
+        let started = Instant::now();
+        while started.elapsed() < OBSERVATION_TIME {
             console.get("/");
-            sleep(RENEWAL);
+            sleep(REFRESH_INTERVAL);
         }
     };
-    let before = processor_seconds(console.pid());
-    let busy = share(cluster, watched);
-    let own = (processor_seconds(console.pid()) - before) / WATCHED.as_secs_f64();
-    println!("  CPU of the brokers: {:.2} % of a core for its polling (goal: 1 %)", (busy - idle) * 100.0);
-    println!("  its own CPU: {:.2} % of a core", own * 100.0);
+    let before = cpu_seconds(console.pid());
+    let busy = broker_cpu_share(cluster, watched);
+    let own = (cpu_seconds(console.pid()) - before) / OBSERVATION_TIME.as_secs_f64();
+    println!("  CPU of the brokers: {:.2} % of a core for the console's polling", (busy - idle) * 100.0);
+    println!("  CPU of the console: {:.2} % of a core", own * 100.0);
 }
 
-/// The share of a core that the brokers use during `work`.
-fn share(cluster: &Contender, work: impl FnOnce()) -> f64 {
-    let (began, before) = (Instant::now(), cluster.processor_seconds());
+/// The fraction of one core that the brokers use during `work`.
+fn broker_cpu_share(cluster: &ClusterUnderTest, work: impl FnOnce()) -> f64 {
+    let (started, before) = (Instant::now(), cluster.cpu_seconds());
     work();
-    (cluster.processor_seconds() - before) / began.elapsed().as_secs_f64()
+    (cluster.cpu_seconds() - before) / started.elapsed().as_secs_f64()
 }
 
-/// The median time in which all of these were answered, and their bytes.
+/// Requests all `paths` [`RUNS`] times. Returns the median total time in milliseconds, and the total response size.
 fn median(console: &Console, paths: &[&str]) -> (f64, usize) {
     let run = |_| {
-        let began = Instant::now();
+        let started = Instant::now();
         let bytes = paths.iter().map(|path| console.get(path).1).sum();
-        (began.elapsed().as_secs_f64() * 1e3, bytes)
+        (started.elapsed().as_secs_f64() * 1e3, bytes)
     };
     let mut runs: Vec<(f64, usize)> = (0..RUNS).map(run).collect();
     runs.sort_by(|one, other| one.0.total_cmp(&other.0));

@@ -1,6 +1,7 @@
 //! Generates the events with Nexmark's proportions, sizes and skew, in Avro with a schema id.
 //!
-//! One event per millisecond gives each a time of its own, so that every ranking has one correct answer.
+//! There is one event per millisecond. Every timestamp is therefore unique, and every ranking has exactly one correct
+//! result.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use topology_bench::node::Node;
 
 use crate::service::Project;
 
-/// The time of the first event, which starts a day.
+/// The timestamp of the first event, at midnight UTC.
 pub(crate) const START: i64 = 1_767_225_600_000;
 pub(crate) const PARTITIONS: i32 = 4;
 const TOPICS: [&str; 3] = ["persons", "auctions", "bids"];
@@ -33,7 +34,7 @@ const CHANNELS: [&str; 4] = ["Google", "Facebook", "Baidu", "Apple"];
 struct Generator {
     random: Rng,
     producer: BaseProducer,
-    /// The framing of each topic.
+    /// The wire format header of each topic.
     frames: [Vec<u8>; 3],
     value: Vec<u8>,
 }
@@ -44,7 +45,7 @@ pub(crate) fn write(node: &Node, project: &Project, count: u32) {
     generator.flush();
 }
 
-/// Writes an event of two days later to every partition.
+/// Closes all windows, by writing an event that is two days later to every partition.
 pub(crate) fn close_windows(node: &Node, project: &Project) {
     let mut generator = Generator::new(node, project);
     for partition in 0..PARTITIONS {
@@ -88,7 +89,7 @@ impl Generator {
         }
     }
 
-    /// About 200 bytes. Like the other kinds, it returns its key.
+    /// Encodes a person of about 200 bytes. Like `auction` and `bid`, it returns the record's key.
     fn person(&mut self, person: i64, time: i64) -> i64 {
         self.numbers([FIRST_ID + person]);
         self.one_of(&NAMES);
@@ -102,7 +103,7 @@ impl Generator {
         FIRST_ID + person
     }
 
-    /// About 500 bytes.
+    /// Encodes an auction of about 500 bytes.
     fn auction(&mut self, auction: i64, person: i64, time: i64) -> i64 {
         self.numbers([FIRST_ID + auction]);
         for length in [20, 100] {
@@ -116,7 +117,7 @@ impl Generator {
         FIRST_ID + auction
     }
 
-    /// About 100 bytes, beside its channel and URL.
+    /// Encodes a bid of about 100 bytes, plus its channel and URL.
     fn bid(&mut self, auction: i64, person: i64, time: i64) -> i64 {
         let (auction, bidder, price) =
             (self.choose(auction, OPEN_AUCTIONS, 2), self.choose(person, ACTIVE_PERSONS, 4), self.price());
@@ -131,7 +132,8 @@ impl Generator {
         auction
     }
 
-    /// One of the latest `active` ids in one of `hot_ratio` cases, and otherwise the hot one, which changes every 100 ids.
+    /// Picks a skewed id. With probability `1 / hot_ratio`, it is one of the latest `active` ids. Otherwise it is the
+    /// hot id, which changes every 100 ids.
     fn choose(&mut self, latest: i64, active: i64, hot_ratio: u8) -> i64 {
         let is_hot = self.random.u8(..hot_ratio) > 0;
         FIRST_ID + if is_hot { latest / 100 * 100 } else { self.random.i64((latest - active).max(0)..=latest + LEAD) }

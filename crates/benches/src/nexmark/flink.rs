@@ -3,23 +3,24 @@
 //! To exclude its startup, the query runs once to warm up the JVM, and each job is measured from when it is planned and running.
 
 use std::io::{BufRead as _, BufReader, Lines, Write as _};
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{ChildStdout, Command, Stdio};
 
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
+use topology_bench::process::Process;
 use topology_tests::binary::repository;
 use topology_tests::jars;
 
 use crate::events::{PARTITIONS, START};
 use crate::results::{self, Digest, Outcome};
-use crate::{Medium, Query};
+use crate::{Query, StateStorage};
 
 const SQL: &str = include_str!("../../java/flink/nexmark.sql");
-/// Reads the five bytes of a record's framing.
+/// Columns that consume the five bytes of the wire format header.
 const FRAME: &str = "magic INT, id0 INT, id1 INT, id2 INT, id3 INT";
 
 pub(crate) struct Flink {
-    process: Child,
+    process: Process,
     replies: Lines<BufReader<ChildStdout>>,
     query: Query,
     server: String,
@@ -36,14 +37,14 @@ struct Section {
 }
 
 impl Flink {
-    pub(crate) fn start(node: &Node, query: Query, (events, medium): (u32, Medium)) -> Self {
+    pub(crate) fn start(node: &Node, query: Query, (events, storage): (u32, StateStorage)) -> Self {
         let mut java = Command::new("java");
         java.arg(format!("-Djava.io.tmpdir={}", node.folder().display()));
         java.args(["-Xmx2g", "-cp"]).arg(jars::fetch("crates/benches/java/flink/pom.xml", "flink-libraries").join("*"));
         java.arg(repository().join("crates/benches/java/flink/Sql.java")).arg(node.folder().join("checkpoints"));
-        java.arg(if medium == Medium::Disk { "rocksdb" } else { "hashmap" });
-        let mut process = java.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a JDK is needed");
-        let replies = BufReader::new(process.stdout.take().expect("it is piped")).lines();
+        java.arg(if storage == StateStorage::Disk { "rocksdb" } else { "hashmap" });
+        let mut process = Process::spawn(java.stdin(Stdio::piped()).stdout(Stdio::piped()));
+        let replies = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
         let (server, end) = (node.server.clone(), START + i64::from(events));
         let mut flink = Self { process, replies, query, server, end, jobs: 0 };
         for topic in ["results", "scratch"] {
@@ -102,7 +103,7 @@ impl Flink {
 
     /// Returns when the statement is executed, or its job is running.
     fn execute(&mut self, statement: &str) {
-        writeln!(self.process.stdin.as_mut().expect("it is piped"), "{statement}").expect("Flink runs");
+        writeln!(self.process.stdin.as_mut().expect("stdin is piped"), "{statement}").expect("Flink runs");
         self.wait_for("running");
     }
 
@@ -128,11 +129,4 @@ impl Section {
 /// A nullable column would be an Avro union.
 fn not_null(columns: &str) -> String {
     columns.replace(',', " NOT NULL,") + " NOT NULL"
-}
-
-impl Drop for Flink {
-    fn drop(&mut self) {
-        self.process.kill().ok();
-        self.process.wait().ok();
-    }
 }

@@ -1,9 +1,11 @@
-//! The Nexmark queries of `examples/nexmark` beside Flink SQL, exactly once, on the same topics of one Apache Kafka broker.
+//! Compares the Nexmark queries of `examples/nexmark` with Flink SQL. Both run exactly-once on the same topics of one
+//! Apache Kafka broker.
 //!
-//! Arguments name the queries to run; without any, all run. `NEXMARK_EVENTS` sets the number of events. A query counts only if both
-//! sides have the same final results. `--disk` runs the queries with the most state with `store: disk`, and Flink with `RocksDB`.
+//! Arguments name the queries to run; without any, all run. `NEXMARK_EVENTS` sets the number of events. A query counts
+//! only if both sides have the same final results. `--disk` runs the queries that have the most state, with `store:
+//! disk` and with Flink on `RocksDB`.
 //!
-//! * `events`: the input. `results`: what is compared.
+//! * `events`: generates the input. `results`: reduces the output to a comparable digest.
 //! * `service`, `flink`: the two sides.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
@@ -26,14 +28,14 @@ const DISK: &str = "--disk";
 /// The queries with the most state of each kind: sessions, distinct counts, a table, top N and a join.
 const ON_DISK: [&str; 5] = ["q11", "q16", "q18", "q19", "q20"];
 
-/// Where both sides have their state.
+/// Where both sides store their state.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Medium {
+enum StateStorage {
     Memory,
     Disk,
 }
 
-/// A query, the topics that it reads, and how its output becomes its results.
+/// A query, its input topics, and which of its output records are final results.
 #[derive(Clone, Copy)]
 struct Query {
     name: &'static str,
@@ -74,16 +76,17 @@ const WITH_WINDOWS: [Query; 5] = [
 ];
 
 fn main() {
-    let (flags, mut words): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|word| word == DISK);
-    let medium = if flags.is_empty() { Medium::Memory } else { Medium::Disk };
-    if medium == Medium::Disk && words.is_empty() {
-        words = ON_DISK.map(str::to_owned).into();
+    let (flags, mut args): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|arg| arg == DISK);
+    let storage = if flags.is_empty() { StateStorage::Memory } else { StateStorage::Disk };
+    if storage == StateStorage::Disk && args.is_empty() {
+        args = ON_DISK.map(str::to_owned).into();
     }
-    let is_wanted = |query: &&Query| words.is_empty() || words.iter().any(|word| word == query.name);
-    let count = std::env::var("NEXMARK_EVENTS").map_or(DEFAULT_EVENTS, |count| count.parse().expect("it is a number"));
+    let is_wanted = |query: &&Query| args.is_empty() || args.iter().any(|arg| arg == query.name);
+    let count = std::env::var("NEXMARK_EVENTS")
+        .map_or(DEFAULT_EVENTS, |count| count.parse().expect("NEXMARK_EVENTS is a number"));
     let wanted: Vec<&str> =
         WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).filter(is_wanted).map(|query| query.name).collect();
-    Project::build(&wanted, medium);
+    Project::build(&wanted, storage);
     let node = Node::start();
     let project = Project::apply(&node);
     events::write(&node, &project, count);
@@ -92,13 +95,13 @@ fn main() {
     let mut ratios: Vec<f64> = WITHOUT_WINDOWS
         .iter()
         .filter(is_wanted)
-        .filter_map(|query| run(&node, &project, *query, (count, medium)))
+        .filter_map(|query| run(&node, &project, *query, (count, storage)))
         .collect();
     events::close_windows(&node, &project);
     ratios.extend(
-        WITH_WINDOWS.iter().filter(is_wanted).filter_map(|query| run(&node, &project, *query, (count, medium))),
+        WITH_WINDOWS.iter().filter(is_wanted).filter_map(|query| run(&node, &project, *query, (count, storage))),
     );
-    let queries = f64::from(u32::try_from(ratios.len()).expect("there are few"));
+    let queries = f64::from(u32::try_from(ratios.len()).expect("there are few queries"));
     let mean = (ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / queries).exp();
     println!(
         "geometric mean of {queries} queries {mean:.1} x, worst {:.1} x",
@@ -106,12 +109,13 @@ fn main() {
     );
 }
 
-/// Prints the row of a query. Returns how many times more CPU Flink needs, if the results are the same.
-fn run(node: &Node, project: &Project, query: Query, (events, medium): (u32, Medium)) -> Option<f64> {
-    let mut flink = Flink::start(node, query, (events, medium));
+/// Runs a query on both sides and prints its row. Returns the ratio of Flink's CPU time to ours, or `None` if the
+/// results differ.
+fn run(node: &Node, project: &Project, query: Query, (events, storage): (u32, StateStorage)) -> Option<f64> {
+    let mut flink = Flink::start(node, query, (events, storage));
     let (mut ours, mut theirs, mut results) = (Vec::new(), Vec::new(), 0);
     for round in 0..ROUNDS {
-        ours.push(project.run(node, query, medium));
+        ours.push(project.run(node, query, storage));
         theirs.push(flink.run(round));
         if round == 0 {
             let [own, peer] = [results::of_service(node, query), flink.results(node)];
@@ -126,16 +130,16 @@ fn run(node: &Node, project: &Project, query: Query, (events, medium): (u32, Med
         }
     }
     let [ours, theirs] = [ours, theirs].map(|costs| Summary::of(&costs, events));
-    let (processor, memory) = (ours.rates[1] / theirs.rates[1], theirs.megabytes / ours.megabytes);
-    println!("{:<5} {ours} {theirs} | {processor:>5.1} {memory:>9.1} {results:>8}", query.name);
-    Some(processor)
+    let (cpu, memory) = (ours.rates[1] / theirs.rates[1], theirs.megabytes / ours.megabytes);
+    println!("{:<5} {ours} {theirs} | {cpu:>5.1} {memory:>9.1} {results:>8}", query.name);
+    Some(cpu)
 }
 
-/// The rounds of one side.
+/// The statistics of one side over all rounds.
 struct Summary {
     /// The lowest, the median and the highest number of events per CPU second, in thousands.
     rates: [f64; 3],
-    /// The median of the peaks.
+    /// The median peak memory.
     megabytes: f64,
 }
 
@@ -146,7 +150,7 @@ impl Summary {
             figures.sort_by(f64::total_cmp);
             [0, costs.len() / 2, costs.len() - 1].map(|index| figures[index])
         };
-        let rates = sorted(&|cost| f64::from(events) / cost.processor_seconds / 1e3);
+        let rates = sorted(&|cost| f64::from(events) / cost.cpu_seconds / 1e3);
         Self { rates, megabytes: sorted(&|cost| cost.peak_megabytes)[1] }
     }
 }

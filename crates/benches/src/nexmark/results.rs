@@ -13,21 +13,21 @@ use topology_bench::node::Node;
 use crate::Query;
 use crate::events::PARTITIONS;
 
-/// The bytes before the Avro record in the output of a service.
+/// The length of the wire format header in a service's output.
 const FRAME: usize = 5;
 
 /// Which records of an output topic are its results.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// All of them.
+    /// Every record.
     Records,
-    /// The last one of each key.
+    /// The last record of each key.
     Rows,
-    /// The same, where each is a list of bids. SQL has a row for each bid, with its rank.
+    /// The last record of each key, whose value is a list of bids. In SQL, each bid is a separate row with its rank.
     Rankings,
 }
 
-/// A multiset of rows.
+/// An order-independent digest of a multiset of rows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Digest {
     pub(crate) count: u64,
@@ -38,7 +38,7 @@ pub(crate) fn of_service(node: &Node, query: Query) -> Digest {
     read(node, query.name, (query.outcome, FRAME))
 }
 
-/// `frame` is how many bytes precede each record.
+/// Reads a topic and returns its digest. `frame` is the length of the header to skip in each value.
 pub(crate) fn read(node: &Node, topic: &str, (outcome, frame): (Outcome, usize)) -> Digest {
     let mut config = node.client();
     config.set("group.id", "results").set("enable.partition.eof", "true").set("enable.auto.commit", "false");
@@ -70,7 +70,7 @@ pub(crate) fn read(node: &Node, topic: &str, (outcome, frame): (Outcome, usize))
 impl Digest {
     fn of(value: &[u8], outcome: Outcome) -> Self {
         if outcome == Outcome::Rankings {
-            let ranked = Cursor::new(value).array(bid).expect("it is a list of bids").into_iter().zip(1_i64..);
+            let ranked = Cursor::new(value).array(bid).expect("the value is a list of bids").into_iter().zip(1_i64..);
             return ranked.fold(Self::default(), |all, (bid, rank)| {
                 let mut row = bid.to_vec();
                 rank.encode(&mut row);

@@ -2,39 +2,37 @@
 
 use std::fs::{self, File};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::{Offset, TopicPartitionList};
-use rustix::process::{Pid, Signal, kill_process};
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
+use topology_bench::process::Process;
+use topology_bench::registry::Registry;
 use topology_bench::{cli, generated};
 use topology_tests::binary::repository;
-use topology_tests::{poll, ports, project};
+use topology_tests::{poll, project};
 
 use crate::events::PARTITIONS;
-use crate::{Medium, ON_DISK, Query};
+use crate::{ON_DISK, Query, StateStorage};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_mins(1);
 /// The memory budget of stores on disk.
 const STATE_MEMORY: &str = "16MiB";
 
 /// The example on a broker, with a schema registry.
 pub(crate) struct Project {
-    registry_url: String,
-    _registry: Process,
+    registry: Registry,
 }
-
-/// Dropping it asks it to end, and waits for that.
-struct Process(Child);
 
 impl Project {
     /// Generates the code of the example, and builds the services of these queries.
-    pub(crate) fn build(queries: &[&str], medium: Medium) {
+    pub(crate) fn build(queries: &[&str], storage: StateStorage) {
         project::copy(&repository().join("examples/nexmark"), &folder());
-        for name in ON_DISK.iter().filter(|_| medium == Medium::Disk) {
+        for name in ON_DISK.iter().filter(|_| storage == StateStorage::Disk) {
             project::edit(
                 &folder().join("topology.yaml"),
                 &format!("  {name}:\n"),
@@ -46,18 +44,13 @@ impl Project {
     }
 
     pub(crate) fn apply(node: &Node) -> Self {
-        let address = ports::free_address().to_string();
-        let mut serve = topology();
-        serve
-            .args(["registry", "serve", "--bootstrap-servers", &node.server, "--listen", &address])
-            .stderr(Stdio::null());
-        let project = Self { registry_url: format!("http://{address}"), _registry: Process::start(&mut serve) };
-        poll::until("the registry is ready", 60, || project.get("/subjects"));
+        let project = Self { registry: Registry::start(&node.server) };
         succeed(project.connect(topology().args(["apply", "--yes"]), node));
         project
     }
 
-    /// The id of a topic's value schema. Below 128, Flink can skip the framing as five Avro integers.
+    /// The id of a topic's value schema. It must be below 128, so that Flink can read the header as five one-byte Avro
+    /// integers.
     pub(crate) fn schema_id(&self, topic: &str) -> u8 {
         let version = self.get(&format!("/subjects/{topic}-value/versions/latest")).expect("the subject is registered");
         let id = serde_json::from_str::<serde_json::Value>(&version).ok().and_then(|version| version["id"].as_u64());
@@ -65,7 +58,7 @@ impl Project {
     }
 
     /// Processes all events from empty state, until everything is committed.
-    pub(crate) fn run(&self, node: &Node, query: Query, medium: Medium) -> Cost {
+    pub(crate) fn run(&self, node: &Node, query: Query, storage: StateStorage) -> Cost {
         succeed(self.connect(topology().args(["processors", "reset", query.name, "--yes"]), node));
         let group = format!("nexmark-{}", query.name);
         let client: BaseConsumer = node
@@ -80,13 +73,16 @@ impl Project {
             topics.filter(|name| name.starts_with(&format!("{group}-")) && name.ends_with("-repartition")).collect();
 
         let (log, mut command) = (node.folder().join(query.name), Command::new(generated::executable(query.name)));
-        command.env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0").stderr(File::create(&log).expect("the folder is writable"));
-        let state = tempfile::tempdir_in(node.folder()).expect("the folder is writable");
-        if medium == Medium::Disk {
+        command
+            .env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0")
+            .stderr(File::create(&log).expect("the directory is writable"));
+        let state = tempfile::tempdir_in(node.folder()).expect("the directory is writable");
+        if storage == StateStorage::Disk {
             command.env("TOPOLOGY_STATE_DIR", state.path()).env("TOPOLOGY_STATE_MEMORY", STATE_MEMORY);
         }
-        let service = Process::start(self.connect(&mut command, node));
-        let meter = Meter::begin(service.0.id());
+        let service =
+            Process::spawn(self.connect(&mut command, node).stdin(Stdio::null())).with_grace(SHUTDOWN_TIMEOUT);
+        let meter = Meter::begin(service.id());
         poll::until("all events are processed", 600, || {
             // The last offset of an internal topic is a transaction marker.
             let is_done = query.inputs.iter().all(|topic| lag(&client, topic) == 0)
@@ -99,11 +95,11 @@ impl Project {
     fn connect<'c>(&self, command: &'c mut Command, node: &Node) -> &'c mut Command {
         // The input is complete, so there are no producers to wait for.
         command.env("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms");
-        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry_url)
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry.url)
     }
 
     fn get(&self, path: &str) -> Result<String, String> {
-        let response = ureq::get(format!("{}{path}", self.registry_url)).call();
+        let response = ureq::get(format!("{}{path}", self.registry.url)).call();
         response.and_then(|mut response| response.body_mut().read_to_string()).map_err(|error| error.to_string())
     }
 }
@@ -134,17 +130,4 @@ fn topology() -> Command {
 fn succeed(command: &mut Command) {
     let output = command.output().expect("the binary starts");
     assert!(output.status.success(), "{command:?} has failed: {}", String::from_utf8_lossy(&output.stderr));
-}
-
-impl Process {
-    fn start(command: &mut Command) -> Self {
-        Self(command.stdin(Stdio::null()).spawn().expect("the program is built"))
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        kill_process(Pid::from_child(&self.0), Signal::TERM).ok();
-        self.0.wait().ok();
-    }
 }

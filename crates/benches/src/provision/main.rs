@@ -1,76 +1,75 @@
-//! A large cluster planned, applied and imported by `topology`, beside the same work one resource at a time.
+//! Measures `apply`, `plan` and `import` on a large system, and compares `apply` with creating one resource per
+//! request.
 //!
-//! It is the program as people run it: whole processes, for a manifest that a large company could have.
+//! Each measurement is a whole `topology` process, as a user would run it.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod one_by_one;
 mod process;
-mod registry;
 mod system;
 
-use topology_bench::contender::Contender;
+use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::registry::Registry;
 
 use process::{Cost, median, topology};
-use registry::Registry;
-use system::System;
+use system::{LARGE, System};
 
-const LARGE: System = System { topics: 10_000, rights: 20_000, subjects: 5_000 };
-const SMALL: System = System { topics: 1_000, rights: 5_000, subjects: 0 };
+const SMALL: System = System { topics: 1_000, acls: 5_000, subjects: 0 };
 
-/// How often something is done that changes nothing; and how often a new cluster is filled.
-const LOOKS: usize = 5;
-const FILLS: usize = 3;
+/// The number of runs of a read-only command, and the number of runs of `apply` on a new cluster.
+const READ_ONLY_RUNS: usize = 5;
+const APPLY_RUNS: usize = 3;
 
 fn main() {
     let on_kafka = std::env::args().any(|argument| argument == "kafka");
-    let start = if on_kafka { Contender::kafka } else { Contender::embedded };
-    look(&start().0);
-    fill(|| start().0);
+    let start = if on_kafka { ClusterUnderTest::kafka } else { ClusterUnderTest::embedded };
+    measure_large_system(&start().0);
+    compare_apply(|| start().0);
 }
 
-/// Plans and imports a large cluster, which stays as it is.
-fn look(cluster: &Contender) {
-    let System { topics, rights, subjects } = LARGE;
-    println!("\n{topics} topics, {rights} rights and {subjects} subjects on {}", cluster.name);
-    let registry = Registry::start(cluster);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+/// Applies the large system once, and then measures `plan` and `import`, which change nothing.
+fn measure_large_system(cluster: &ClusterUnderTest) {
+    let System { topics, acls, subjects } = LARGE;
+    println!("\n{topics} topics, {acls} ACLs and {subjects} subjects on {}", cluster.name);
+    let registry = Registry::start(&cluster.servers);
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     LARGE.write(folder.path(), &cluster.servers, Some(&registry.url));
-    tell("apply all of it", topology(folder.path(), &["apply", "--yes", "--quiet"]), "none");
-    // It ends with another status if there is something to do.
-    let plan = median(LOOKS, |_| topology(folder.path(), &["plan", "--detailed-exitcode"]));
-    tell("plan, nothing to change", plan, "2 s, 50 MB");
-    let place = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
-    let import = median(LOOKS, |number| {
-        topology(folder.path(), &[&["import", &format!("imported-{number}")], &place[..]].concat())
+    print("apply to an empty cluster", topology(folder.path(), &["apply", "--yes", "--quiet"]));
+    // With `--detailed-exitcode`, the run fails if the plan is not empty.
+    let plan = median(READ_ONLY_RUNS, |_| topology(folder.path(), &["plan", "--detailed-exitcode"]));
+    print("plan, nothing to change", plan);
+    let connection_args = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
+    let import = median(READ_ONLY_RUNS, |number| {
+        topology(folder.path(), &[&["import", &format!("imported-{number}")], &connection_args[..]].concat())
     });
-    tell("import, its plan is empty", import, "5 s");
+    print("import, with an empty plan afterwards", import);
 }
 
-/// Fills new clusters, the others one resource at a time.
-fn fill(start: impl Fn() -> Contender) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+/// Compares `apply` with one request per resource. Each run gets a new cluster.
+fn compare_apply(start: impl Fn() -> ClusterUnderTest) {
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let new = || {
         let cluster = start();
         SMALL.write(folder.path(), &cluster.servers, None);
         cluster
     };
-    let ours = median(FILLS, |_| {
+    let ours = median(APPLY_RUNS, |_| {
         let _cluster = new();
         topology(folder.path(), &["apply", "--yes", "--quiet"])
     });
-    let mut theirs: Vec<f64> = (0..FILLS)
+    let mut theirs: Vec<f64> = (0..APPLY_RUNS)
         .map(|_| {
             let cluster = new();
             one_by_one::apply(&one_by_one::work(folder.path()), &cluster)
         })
         .collect();
     theirs.sort_by(f64::total_cmp);
-    let theirs = theirs[FILLS / 2];
-    println!("\n{} topics and {} rights on new clusters", SMALL.topics, SMALL.rights);
-    tell("apply", ours, "a tenth of the next");
-    println!("  a request for each, ten at a time: {theirs:.2} s, {:.1} times as long", theirs / ours.seconds);
+    let theirs = theirs[APPLY_RUNS / 2];
+    println!("\n{} topics and {} ACLs on new clusters", SMALL.topics, SMALL.acls);
+    print("apply", ours);
+    println!("  one request per resource, ten in flight: {theirs:.2} s, {:.1} times as long", theirs / ours.seconds);
 }
 
-fn tell(what: &str, Cost { seconds, megabytes }: Cost, goal: &str) {
-    println!("  {what}: {seconds:.2} s, {megabytes:.0} MB at the peak (goal: {goal})");
+fn print(what: &str, Cost { seconds, megabytes }: Cost) {
+    println!("  {what}: {seconds:.2} s, {megabytes:.0} MB peak");
 }

@@ -1,4 +1,4 @@
-//! One run of `topology` as people start it: how long it took, and the most memory that it had.
+//! Measures the wall time and peak memory of one `topology` process.
 
 use std::fs;
 use std::path::Path;
@@ -6,48 +6,41 @@ use std::process::Stdio;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use topology_bench::cli;
+use topology_bench::{cli, meter};
 
-/// How often a process is looked at: the system forgets its memory when it ends.
-const LOOK: Duration = Duration::from_millis(2);
+/// How often to sample the peak memory, which `/proc` no longer reports once the process has exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// What a run cost.
+/// The cost of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     pub(crate) seconds: f64,
     pub(crate) megabytes: f64,
 }
 
-/// Runs the binary in a folder.
+/// Runs `topology` in a directory.
 ///
 /// # Panics
 ///
-/// If it does not end well, with what it said.
-pub(crate) fn topology(folder: &Path, words: &[&str]) -> Cost {
-    let log = folder.join("said.log");
-    let said = fs::File::create(&log).expect("the folder is writable");
+/// If the command fails. The message includes its stderr.
+pub(crate) fn topology(folder: &Path, args: &[&str]) -> Cost {
+    let log = folder.join("stderr.log");
+    let stderr = fs::File::create(&log).expect("the directory is writable");
     let mut command = cli::command();
-    command.args(words).current_dir(folder).stdin(Stdio::null()).stdout(Stdio::null()).stderr(said);
-    let began = Instant::now();
+    command.args(args).current_dir(folder).stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
+    let started = Instant::now();
     let mut process = command.spawn().expect("the binary starts");
     let mut megabytes = 0.0;
     let status = loop {
-        if let Some(status) = process.try_wait().expect("it is a child") {
+        if let Some(status) = process.try_wait().expect("the child can be polled") {
             break status;
         }
-        megabytes = peak(process.id()).unwrap_or(megabytes);
-        sleep(LOOK);
+        megabytes = meter::try_peak_megabytes(process.id()).unwrap_or(megabytes);
+        sleep(POLL_INTERVAL);
     };
-    let seconds = began.elapsed().as_secs_f64();
-    assert!(status.success(), "{words:?}: {status}: {}", fs::read_to_string(log).unwrap_or_default());
+    let seconds = started.elapsed().as_secs_f64();
+    assert!(status.success(), "{args:?}: {status}: {}", fs::read_to_string(log).unwrap_or_default());
     Cost { seconds, megabytes }
-}
-
-/// The most memory that a process has had, in megabytes; none once it has ended.
-fn peak(pid: u32) -> Option<f64> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find(|line| line.starts_with("VmHWM:"))?;
-    line.split_whitespace().nth(1)?.parse::<f64>().ok().map(|kilobytes| kilobytes / 1024.0)
 }
 
 /// The median run of several, by time.

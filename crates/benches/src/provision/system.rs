@@ -1,4 +1,6 @@
-//! A system as a large company has it: topics with their settings and schemas, and services that may do what they need.
+//! Generates the manifest of a large system: topics, schemas, and services whose access needs a given number of ACLs.
+//!
+//! xtask includes this file too, for its `plan` benchmark, so it may use only `std` and `serde_json`.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -6,26 +8,29 @@ use std::path::Path;
 
 use serde_json::json;
 
-/// Each producer writes so many topics.
-const WRITTEN: usize = 10;
+/// The number of topics that each producer writes, with one ACL each.
+const TOPICS_PER_PRODUCER: usize = 10;
 
-/// Each consumer reads so many; with its group, that is one right more.
-const READ: usize = 19;
+/// The number of topics that each consumer reads, with one ACL each. A consumer has one more ACL for its group.
+const TOPICS_PER_CONSUMER: usize = 19;
 
-/// How large it is.
+/// The size of a generated system.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct System {
     pub(crate) topics: usize,
-    pub(crate) rights: usize,
-    /// So many of the topics have a schema, each another one.
+    pub(crate) acls: usize,
+    /// How many topics have a schema. All schemas are different.
     pub(crate) subjects: usize,
 }
+
+/// The large system of the published results.
+pub(crate) const LARGE: System = System { topics: 10_000, acls: 20_000, subjects: 5_000 };
 
 impl System {
     /// Writes a manifest with its schemas, for a cluster and a registry.
     pub(crate) fn write(self, folder: &Path, servers: &str, registry: Option<&str>) {
-        let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("the folder is writable");
-        fs::create_dir_all(folder.join("schemas")).expect("the folder is writable");
+        let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("the directory is writable");
+        fs::create_dir_all(folder.join("schemas")).expect("the directory is writable");
         for number in 0..self.subjects {
             write(&format!("schemas/event-{number}.avsc"), &schema(number));
         }
@@ -37,7 +42,7 @@ impl System {
         let cluster = json!({ "provider": "external", "bootstrap_servers": servers, "brokers": servers.len() });
         let registry = registry.map_or(json!("none"), |url| json!({ "url": url }));
         let mut text = String::from("topology: large\nversion: 1\naccess: {}\n");
-        let mut line = |line: String| writeln!(text, "{line}").expect("a String takes every write");
+        let mut line = |line: String| writeln!(text, "{line}").expect("writing to a String cannot fail");
         line(format!("environments: {{ bench: {{ cluster: {cluster}, registry: {registry} }} }}"));
         line("defaults: { topics: { partitions: 3, replication_factor: 3, retention: 3d } }".to_owned());
         if self.subjects > 0 {
@@ -51,12 +56,18 @@ impl System {
             let value = if number < self.subjects { format!("event-{number}") } else { "string".to_owned() };
             line(format!("  {}: {{ key: string, value: {value} }}", topic(number)));
         }
-        self.services("producers", "writer", self.topics / WRITTEN, WRITTEN, &mut line);
-        self.services("consumers", "reader", (self.rights - self.topics) / (READ + 1), READ, &mut line);
+        self.services("producers", "writer", self.topics / TOPICS_PER_PRODUCER, TOPICS_PER_PRODUCER, &mut line);
+        self.services(
+            "consumers",
+            "reader",
+            (self.acls - self.topics) / (TOPICS_PER_CONSUMER + 1),
+            TOPICS_PER_CONSUMER,
+            &mut line,
+        );
         text
     }
 
-    /// Services that take turns with the topics.
+    /// Writes `count` services with `each` topics. The topics are assigned round-robin.
     fn services(self, section: &str, name: &str, count: usize, each: usize, line: &mut impl FnMut(String)) {
         line(format!("{section}:"));
         for service in 0..count {
@@ -66,7 +77,7 @@ impl System {
     }
 }
 
-pub(crate) fn topic(number: usize) -> String {
+fn topic(number: usize) -> String {
     format!("team-{}.orders-{number}", number % 97)
 }
 

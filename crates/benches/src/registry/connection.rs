@@ -1,9 +1,9 @@
-//! One kept-alive connection to a registry, with as little work as HTTP allows: it must cost less than what it measures.
+//! A minimal HTTP client with one keep-alive connection. It must use less CPU than the registry that it measures.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-/// A connection.
+/// A connection to a registry.
 #[derive(Debug)]
 pub(crate) struct Connection {
     stream: BufReader<TcpStream>,
@@ -11,19 +11,19 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Connects; `None` while nobody listens.
+    /// Connects. Returns `None` if the registry is not listening.
     pub(crate) fn open(address: SocketAddr) -> Option<Self> {
         let stream = TcpStream::connect(address).ok()?;
         stream.set_nodelay(true).ok()?;
         Some(Self { stream: BufReader::new(stream), body: Vec::new() })
     }
 
-    /// The status of a GET.
+    /// Sends a GET request, and returns the status.
     pub(crate) fn get(&mut self, path: &str) -> Option<u16> {
         self.exchange(&format!("GET {path} HTTP/1.1\r\nHost: registry\r\n\r\n"))
     }
 
-    /// The status of a POST of JSON.
+    /// Sends a POST request with a JSON body, and returns the status.
     pub(crate) fn post(&mut self, path: &str, body: &str) -> Option<u16> {
         let kind = "application/vnd.schemaregistry.v1+json";
         let length = body.len();
@@ -32,7 +32,7 @@ impl Connection {
         ))
     }
 
-    /// The body of the last answer.
+    /// The body of the last response.
     pub(crate) fn body(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
     }

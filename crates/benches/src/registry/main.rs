@@ -1,8 +1,8 @@
-//! Times the registry on the embedded cluster: starting, memory, lookups, registrations, and a leader that is killed.
+//! Measures the registry on the embedded cluster: startup, memory, lookups, registrations and leader failover.
 //!
-//! There is no peer to run beside it: Confluent's registry is not to be had from Maven Central as a whole, and its
-//! sizing guide names no throughput. The goals are printed with the figures, and with the load of the machine: where
-//! that is more than one or two, times are of a machine that does something else, and the processor time counts.
+//! There is no comparison: Confluent's registry is not completely available from Maven Central, and its sizing guide
+//! states no throughput. The figures are printed with the machine's load average. If that is above 1 or 2, other
+//! processes have distorted the wall times, and the CPU time is the figure to use.
 //!
 //! Arguments name the jobs to run: `start`, `failover`, `lookups` and `registrations`. Without any, all run.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
@@ -12,7 +12,7 @@ mod connection;
 mod load;
 mod log;
 mod process;
-mod takeover;
+mod failover;
 
 use serde_json::json;
 
@@ -23,25 +23,25 @@ use process::{Cluster, Cores, Registry, load_average};
 /// How many schemas are in the log for lookups and registrations.
 const LARGE: usize = 100_000;
 
-/// How often something that is over in seconds is done.
+/// The number of measured startups.
 const RUNS: usize = 5;
 
 fn main() {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let is_wanted = |job: &str| words.is_empty() || words.iter().any(|word| word == job);
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let is_wanted = |job: &str| args.is_empty() || args.iter().any(|arg| arg == job);
     if is_wanted("start") || is_wanted("failover") {
         let cluster = filled(10_000);
         if is_wanted("start") {
-            start(&cluster, 0.4, 30);
+            start(&cluster);
         }
         if is_wanted("failover") {
-            takeover::measure(&cluster);
+            failover::measure(&cluster);
         }
     }
     if is_wanted("start") || is_wanted("lookups") || is_wanted("registrations") {
         let cluster = filled(LARGE);
         if is_wanted("start") {
-            start(&cluster, 2.0, 150);
+            start(&cluster);
         }
         if is_wanted("lookups") {
             lookups(&cluster);
@@ -60,8 +60,8 @@ fn filled(count: usize) -> Cluster {
     cluster
 }
 
-fn start(cluster: &Cluster, seconds: f64, megabytes: u32) {
-    // The first start writes nothing that the others would not, but the system may not have the program in memory.
+fn start(cluster: &Cluster) {
+    // An unmeasured start loads the binary into the page cache. It writes nothing that later starts would not.
     drop(Registry::start(cluster, Cores::All));
     let mut starts: Vec<_> = (0..RUNS)
         .map(|_| {
@@ -70,16 +70,16 @@ fn start(cluster: &Cluster, seconds: f64, megabytes: u32) {
         })
         .collect();
     starts.sort_by(|one, other| one.0.total_cmp(&other.0));
-    let [(fastest, cpu, _), .., (slowest, ..)] = starts[..] else { unreachable!("it starts several times") };
+    let [(fastest, cpu, _), .., (slowest, ..)] = starts[..] else { unreachable!("there are several runs") };
     let (median, _, [resident, peak]) = starts[RUNS / 2];
     println!(
         "  start to ready: {fastest:.3} s, median {median:.3} s, slowest {slowest:.3} s of {RUNS}; \
-         {cpu:.2} s of processor time (goal: {seconds} s)"
+         {cpu:.2} s of CPU time"
     );
-    println!("  memory then: {resident:.1} MB, at most {peak:.1} MB (goal: {megabytes} MB)");
+    println!("  memory when ready: {resident:.1} MB, peak {peak:.1} MB");
 }
 
-/// `GET /schemas/ids/{id}` of all ids, the registry on one core and the clients on another.
+/// Measures `GET /schemas/ids/{id}` across all ids, with the registry on one core and the clients on another.
 fn lookups(cluster: &Cluster) {
     let registry = Registry::start(cluster, Cores::One(0));
     process::pin_to(Cores::One(1));
@@ -88,14 +88,15 @@ fn lookups(cluster: &Cluster) {
             let id = (worker * 7919 + number * 104_729) % LARGE + 1;
             connection.get(&format!("/schemas/ids/{id}"))
         });
-        figures.print(&format!("GET /schemas/ids/{{id}}, {connections} connections"), "goal: 30000/s, p99 2 ms");
+        figures.print(&format!("GET /schemas/ids/{{id}}, {connections} connections"));
     }
     process::pin_to(Cores::All);
 }
 
 fn registrations(cluster: &Cluster) {
     let registry = Registry::start(cluster, Cores::All);
-    // Twenty subjects take turns, so that there is a version before almost every one.
+    // Each client cycles through twenty subjects, so almost every registration has an earlier version to be checked
+    // against.
     let new = |worker: usize, number: usize| {
         let field = |position: usize| json!({"name": format!("f{position}"), "type": "string", "default": ""});
         let fields: Vec<_> = (0..=number / 20).map(field).collect();
@@ -109,15 +110,15 @@ fn registrations(cluster: &Cluster) {
         connection.post(&path, &body)
     };
     concurrently(&registry, 1, 400, move |connection, _, number| register(connection, 1_000, number))
-        .print("register new (BACKWARD), alone", "goal: p50 8 ms");
+        .print("register new (BACKWARD), 1 connection");
     for (connections, first) in [(8, 0), (32, 100), (64, 200)] {
         concurrently(&registry, connections, 12_800 / connections, move |connection, worker, number| {
             register(connection, first + worker, number)
         })
-        .print(&format!("register new (BACKWARD), {connections} connections"), "goal: 1500/s");
+        .print(&format!("register new (BACKWARD), {connections} connections"));
     }
     concurrently(&registry, 32, 1_000, move |connection, worker, number| {
         register(connection, 100 + worker, number % 200)
     })
-    .print("register again, 32 connections", "no goal");
+    .print("register existing, 32 connections");
 }

@@ -1,26 +1,27 @@
-//! What both sides are given to do.
+//! The jobs that both sides run.
 
-/// A flow of `streams/topology.yaml`, and what Kafka Streams does instead.
+/// A flow of `streams/topology.yaml`, and its equivalent in Kafka Streams.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Job {
-    /// The service.
+    /// The name of the service.
     pub(crate) name: &'static str,
-    /// What `Jobs.java` calls it.
+    /// The name of the job in `Jobs.java`.
     pub(crate) peer: &'static str,
-    /// What Kafka Streams promises: the same as the service, and where that is more than it is asked for, less as well.
+    /// The `processing.guarantee` values for Kafka Streams: that of the service, and for stateful jobs also the cheaper
+    /// `at_least_once`.
     pub(crate) guarantees: &'static [&'static str],
     pub(crate) inputs: &'static [&'static str],
     pub(crate) output: &'static str,
-    /// How many records are counted: those of the first input.
+    /// The number of records that throughput is based on, which are those of the first input.
     pub(crate) records: u32,
-    /// How many records the inputs have.
-    pub(crate) given: u32,
-    /// How many records Kafka Streams reads in all, those of the topics in between too.
-    pub(crate) read: u32,
+    /// The total number of records in all inputs.
+    pub(crate) input_records: u32,
+    /// The total number of records that Kafka Streams processes, including those of repartition topics.
+    pub(crate) peer_records: u32,
     pub(crate) outcome: Outcome,
 }
 
-/// What has to be equal at the end.
+/// Which part of the output must be equal on both sides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     /// Every record of the output.
@@ -45,76 +46,76 @@ pub(crate) const HISTORY: u32 = 10_000_000;
 /// The job with a window downstream of `key_by`.
 pub(crate) const REKEYED: &str = "rekeyed";
 
-const ONCE: &str = "exactly_once_v2";
+const EXACTLY_ONCE: &str = "exactly_once_v2";
 const AT_LEAST_ONCE: &str = "at_least_once";
 
 impl Job {
-    /// The heaviest come last: a broker is slow until it has compiled what it does.
+    /// The heaviest jobs come last, because the broker is slow until its JIT compiler has warmed up.
     pub(crate) const ALL: [Self; 6] = [
         Self {
             name: "filter",
             peer: "filter",
             guarantees: &[AT_LEAST_ONCE],
             inputs: &["events"],
-            output: "chosen",
+            output: "filtered",
             records: EVENTS,
-            given: EVENTS,
-            read: EVENTS,
+            input_records: EVENTS,
+            peer_records: EVENTS,
             outcome: Outcome::Records,
         },
         Self {
             name: "filter-exactly",
             peer: "filter",
-            guarantees: &[ONCE],
+            guarantees: &[EXACTLY_ONCE],
             inputs: &["events"],
-            output: "exact",
+            output: "filtered-exactly",
             records: EVENTS,
-            given: EVENTS,
-            read: EVENTS,
+            input_records: EVENTS,
+            peer_records: EVENTS,
             outcome: Outcome::Records,
         },
         Self {
             name: "join",
             peer: "join",
-            guarantees: &[ONCE, AT_LEAST_ONCE],
+            guarantees: &[EXACTLY_ONCE, AT_LEAST_ONCE],
             inputs: &["orders", "users"],
             output: "sold",
             records: ORDERS,
-            given: ORDERS + USERS,
-            read: ORDERS + USERS,
+            input_records: ORDERS + USERS,
+            peer_records: ORDERS + USERS,
             outcome: Outcome::Records,
         },
         Self {
             name: "tumbling",
             peer: "tumbling",
-            guarantees: &[ONCE, AT_LEAST_ONCE],
+            guarantees: &[EXACTLY_ONCE, AT_LEAST_ONCE],
             inputs: &["readings"],
             output: "sums",
             records: READINGS,
-            given: READINGS,
-            read: READINGS,
+            input_records: READINGS,
+            peer_records: READINGS,
             outcome: Outcome::LastOfMinute,
         },
         Self {
             name: REKEYED,
             peer: "rekeyed",
-            guarantees: &[ONCE, AT_LEAST_ONCE],
+            guarantees: &[EXACTLY_ONCE, AT_LEAST_ONCE],
             inputs: &["readings"],
             output: "regrouped",
             records: READINGS,
-            given: READINGS,
-            read: 2 * READINGS,
+            input_records: READINGS,
+            peer_records: 2 * READINGS,
             outcome: Outcome::LastOfMinute,
         },
         Self {
             name: "wordcount",
             peer: "wordcount",
-            guarantees: &[ONCE, AT_LEAST_ONCE],
+            guarantees: &[EXACTLY_ONCE, AT_LEAST_ONCE],
             inputs: &["lines"],
             output: "words",
             records: LINES,
-            given: LINES,
-            read: LINES * (1 + WORDS),
+            input_records: LINES,
+            peer_records: LINES * (1 + WORDS),
             outcome: Outcome::LastOfKey,
         },
     ];

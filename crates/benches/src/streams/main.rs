@@ -1,23 +1,24 @@
-//! Generated stream processors beside Kafka Streams: the same jobs with the same records on one broker of Apache Kafka.
+//! Compares generated stream processors with Kafka Streams, on the same jobs and records and one Apache Kafka broker.
 //!
-//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `merge-latency`, `restore`, `disk` and `aggregates`. Without any, all run.
-//! Only the services of these jobs are built. A service is measured from when it has joined its group, Kafka Streams from its first
-//! record, each until everything is committed. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
+//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `merge-latency`, `restore`, `disk` and
+//! `aggregates`. Without any, all run. Only the services of these jobs are built. A service is measured from when it
+//! has joined its group, and Kafka Streams from its first record, each until all output is committed. A job counts only
+//! if both wrote the same output. `--alone` skips Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
-mod accounts;
+mod aggregates;
 mod disk;
 mod job;
 mod latency;
 mod records;
 mod restore;
-mod side;
+mod runner;
 
 use topology_bench::meter::Cost;
 use topology_bench::node::Node;
 
 use job::{Job, REKEYED};
-use side::{Application, Peer, Service};
+use runner::{Application, Peer, Service};
 
 const LATENCY: &str = "latency";
 const MERGE_LATENCY: &str = "merge-latency";
@@ -30,8 +31,8 @@ const ALONE: &str = "--alone";
 /// The service whose latency is measured.
 const RELAY: &str = "relay";
 
-/// Services that merge their inputs by event time, each with its input topic: one whose partitions are all busy, and one that looks
-/// up a table without traffic.
+/// Services that merge their inputs by event time, each with its input topic. The first has traffic in every partition,
+/// and the second joins an idle table.
 const MERGING: [(&str, &str); 2] = [("relay-rekeyed", "rekeyed-ticks"), ("relay-joined", "joined-ticks")];
 
 const LATENCY_HEADING: &str = "\nexactly once, 1,000 records/s                 p50       p99";
@@ -40,17 +41,17 @@ const LATENCY_HEADING: &str = "\nexactly once, 1,000 records/s                 p
 const ROUNDS: u32 = 3;
 
 fn main() {
-    let (alone, words): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|word| word == ALONE);
-    let is_wanted = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
-    side::build(&services(is_wanted));
+    let (alone, args): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|arg| arg == ALONE);
+    let is_wanted = |name: &str| args.is_empty() || args.iter().any(|arg| arg == name);
+    runner::build(&services(is_wanted));
     if is_wanted(STAGES) {
-        side::measure_stages();
+        runner::measure_stages();
     }
-    if words.iter().all(|word| word == STAGES) && !words.is_empty() {
+    if args.iter().all(|arg| arg == STAGES) && !args.is_empty() {
         return;
     }
     let node = Node::start();
-    side::prepare(&node);
+    runner::prepare(&node);
     let jobs: Vec<Job> = Job::ALL.into_iter().filter(|job| is_wanted(job.name)).collect();
     let mut filled: Vec<&str> = Vec::new();
     if !jobs.is_empty() {
@@ -81,11 +82,11 @@ fn main() {
         disk::run(&node, alone.is_empty());
     }
     if is_wanted(AGGREGATES) {
-        accounts::run(&node);
+        aggregates::run(&node);
     }
 }
 
-/// The services that the wanted jobs run.
+/// The services that the selected jobs need.
 fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
     let others: [(&str, &[&'static str]); 6] = [
         (STAGES, &[STAGES]),
@@ -93,7 +94,7 @@ fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
         (MERGE_LATENCY, &MERGING.map(|(service, _)| service)),
         (RESTORE, &[restore::NAME]),
         (DISK, &disk::SERVICES),
-        (AGGREGATES, &accounts::SERVICES),
+        (AGGREGATES, &aggregates::SERVICES),
     ];
     let mut names: Vec<&'static str> = Job::ALL.iter().map(|job| job.name).filter(|name| is_wanted(name)).collect();
     for (job, used) in others {
@@ -104,22 +105,28 @@ fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
     names
 }
 
-/// Prints a row for the service, and one for Kafka Streams with each guarantee: each the median of its rounds, taken in turn.
+/// Runs the sides alternately, and prints the medians: one row for the service, and one for Kafka Streams with each
+/// guarantee.
 fn run(node: &Node, job: &Job) {
     let mut costs: Vec<Vec<Cost>> = vec![Vec::new(); 1 + job.guarantees.len()];
     let mut expected = (job.name == REKEYED).then(|| records::rekeyed_digest(node));
     for round in 1..=ROUNDS {
         if round > 1 {
-            side::reset(node, job.name);
+            runner::reset(node, job.name);
         }
-        costs[0].push(Service::start(node, job.name).cost(job.given));
+        costs[0].push(Service::start(node, job.name).cost(job.input_records));
         let written = records::digest(node, job.output, job.outcome);
         let expected = *expected.get_or_insert(written);
         assert_eq!(written, expected.repeated(round, job.outcome), "each round writes the expected results once more");
-        for (guarantee, place) in job.guarantees.iter().zip(1..) {
-            let mut peer = Peer::start(node, Application { job: job.peer, guarantee, round }, job.inputs, job.read);
-            costs[place].push(peer.cost());
-            assert_eq!(records::digest(node, &peer.output, job.outcome), expected, "both write the same");
+        for (guarantee, index) in job.guarantees.iter().zip(1..) {
+            let mut peer =
+                Peer::start(node, Application { job: job.peer, guarantee, round }, job.inputs, job.peer_records);
+            costs[index].push(peer.cost());
+            assert_eq!(
+                records::digest(node, &peer.output, job.outcome),
+                expected,
+                "both sides must write the same output"
+            );
         }
     }
     let ours = median(&costs[0]);
@@ -131,7 +138,7 @@ fn run(node: &Node, job: &Job) {
             format!("  Kafka Streams, {guarantee}"),
             row(job, rounds),
             theirs.seconds / ours.seconds,
-            theirs.processor_seconds / ours.processor_seconds,
+            theirs.cpu_seconds / ours.cpu_seconds,
             theirs.peak_megabytes / ours.peak_megabytes
         );
     }
@@ -146,7 +153,7 @@ fn median(rounds: &[Cost]) -> Cost {
     };
     Cost {
         seconds: of(|cost| cost.seconds),
-        processor_seconds: of(|cost| cost.processor_seconds),
+        cpu_seconds: of(|cost| cost.cpu_seconds),
         peak_megabytes: of(|cost| cost.peak_megabytes),
     }
 }
@@ -157,17 +164,17 @@ fn row(job: &Job, rounds: &[Cost]) -> String {
     let rates = || rounds.iter().map(rate);
     let (lowest, highest) = (rates().fold(f64::INFINITY, f64::min), rates().fold(0.0, f64::max));
     let rates = format!("{:.0} ({lowest:.0}-{highest:.0})", rate(&cost));
-    format!("{rates:>16} {:>9.2} {:>6.0}", cost.processor_seconds * 1e6 / records, cost.peak_megabytes)
+    format!("{rates:>16} {:>9.2} {:>6.0}", cost.cpu_seconds * 1e6 / records, cost.peak_megabytes)
 }
 
-/// Prints how soon results are seen, exactly once.
+/// Prints the end-to-end latency with exactly-once.
 fn latency(node: &Node) {
     println!("{LATENCY_HEADING}");
     let service = Service::start(node, RELAY);
-    side::ready(&service);
-    print_latency(RELAY, latency::measure(node, "ticks", "told"));
+    runner::wait_ready(&service);
+    print_latency(RELAY, latency::measure(node, "ticks", "relayed"));
     drop(service);
-    // It would read the ticks of the service as well.
+    // Kafka Streams gets its own input topic, because it would otherwise also read the records of the run above.
     let input = "peer-ticks";
     node.create(input);
     let peer = Peer::start(node, Application { job: "filter", guarantee: "exactly_once_v2", round: 0 }, &[input], 0);
@@ -179,11 +186,11 @@ fn merge_latency(node: &Node) {
     println!("{LATENCY_HEADING}");
     for (name, input) in MERGING {
         let service = Service::start_with_defaults(node, name);
-        side::ready(&service);
-        print_latency(name, latency::measure(node, input, "told-by-key"));
+        runner::wait_ready(&service);
+        print_latency(name, latency::measure(node, input, "relayed-by-key"));
     }
 }
 
 fn print_latency(name: &str, found: latency::Latency) {
-    println!("{name:<40} {:>5.0} ms {:>6.0} ms", found.median, found.high);
+    println!("{name:<40} {:>5.0} ms {:>6.0} ms", found.median, found.p99);
 }

@@ -1,9 +1,10 @@
-//! The records that both sides read, and what is left of those that they write.
+//! Generates the input records, and reduces the output of each side to a comparable digest.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, SystemTime};
 
+use fastrand::Rng;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::Message;
@@ -13,46 +14,28 @@ use topology_bench::node::Node;
 
 use crate::job::{COMMANDS, EVENTS, HISTORY, LINES, MEMBERS, ORDERS, OWNERS, Outcome, READINGS, USERS, WORDS};
 
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 const MINUTE: i64 = 60_000;
 
-/// Numbers that look random and are the same each time.
-pub(crate) struct Dice(u64);
-
-impl Dice {
-    /// `seed` is not 0.
-    pub(crate) fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    pub(crate) fn below(&mut self, sides: u32) -> u32 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        u32::try_from((self.0 >> 32) % u64::from(sides)).expect("it is below a u32")
-    }
-
-    /// A word: the second is half as frequent as the first, the third a third, and so on.
-    fn word(&mut self) -> String {
-        let exponent = f64::from(self.below(1 << 20)) / f64::from(1 << 20);
-        format!("w{:04.0}", 10_000_f64.powf(exponent).floor())
-    }
-
-    /// A text of 200 letters that begins with a number.
-    pub(crate) fn event(&mut self, number: u32) -> String {
-        let letters = (0..190).map(|_| char::from(b'a' + u8::try_from(self.below(26)).unwrap_or_default()));
-        format!("{number:010}").chars().chain(letters).collect()
-    }
+/// A word from a Zipf distribution: the second word is about half as frequent as the first, the third a third, and so on.
+fn word(rng: &mut Rng) -> String {
+    format!("w{:04.0}", 10_000_f64.powf(rng.f64()).floor())
 }
 
-/// Fills a topic that both sides read. The records are of the last hour, and those of tables of the one before.
+/// A string of 200 characters: `number` in ten digits, and then random letters.
+pub(crate) fn event(rng: &mut Rng, number: u32) -> String {
+    format!("{number:010}").chars().chain((0..190).map(|_| rng.lowercase())).collect()
+}
+
+/// Fills an input topic. The timestamps span the last hour, except those of the table `users`, which span the hour
+/// before.
 pub(crate) fn fill(node: &Node, topic: &str) {
     let mut config = node.client();
     config.set("partitioner", "murmur2_random").set("linger.ms", "20").set("batch.num.messages", "5000");
-    let producer: BaseProducer = config.create().expect("a client can be made");
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("it is after 1970").as_millis();
-    let hour = (i64::try_from(now).expect("it is a time") / MINUTE - 60) * MINUTE;
-    let mut dice = Dice::new(u64::from(topic.as_bytes()[0]));
+    let producer: BaseProducer = config.create().expect("a client can be created");
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("the clock is after 1970").as_millis();
+    let hour = (i64::try_from(now).expect("the timestamp fits in an i64") / MINUTE - 60) * MINUTE;
+    let mut rng = Rng::with_seed(u64::from(topic.as_bytes()[0]));
     let count = match topic {
         "lines" => LINES,
         "readings" => READINGS,
@@ -68,44 +51,44 @@ pub(crate) fn fill(node: &Node, topic: &str) {
         let time = hour + i64::from(number) * 60 * MINUTE / i64::from(count);
         let (key, value, time) = match topic {
             "lines" => {
-                let words: Vec<String> = (0..WORDS).map(|_| dice.word()).collect();
+                let words: Vec<String> = (0..WORDS).map(|_| word(&mut rng)).collect();
                 (None, words.join(" ").into_bytes(), time)
             }
             "readings" | "commands" | "history" => {
-                (Some(format!("k{:05}", dice.below(10_000))), long(dice.below(1000)), time)
+                (Some(format!("k{:05}", rng.u32(..10_000))), long(rng.u32(..1000)), time)
             }
-            "orders" => (Some(format!("u{:06}", dice.below(USERS))), long(dice.below(100_000)), time),
+            "orders" => (Some(format!("u{:06}", rng.u32(..USERS))), long(rng.u32(..100_000)), time),
             "users" => {
-                let city = format!("city-{:03}-tier-{}", dice.below(1000), dice.below(10));
+                let city = format!("city-{:03}-tier-{}", rng.u32(..1000), rng.u32(..10));
                 (Some(format!("u{number:06}")), city.into_bytes(), time - 60 * MINUTE)
             }
-            "members" => (Some(format!("m{number:08}")), long(dice.below(1000)), time),
+            "members" => (Some(format!("m{number:08}")), long(rng.u32(..1000)), time),
             "openings" => (Some(format!("o{number:07}")), long(1), time),
-            _ => (None, dice.event(number).into_bytes(), time),
+            _ => (None, event(&mut rng, number).into_bytes(), time),
         };
         let mut record = BaseRecord::<[u8], [u8]>::to(topic).payload(&value).timestamp(time);
         record.key = key.as_deref().map(str::as_bytes);
-        while let Err((error, back)) = producer.send(record) {
+        while let Err((error, unsent)) = producer.send(record) {
             assert_eq!(error, KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull));
             producer.poll(Duration::from_millis(10));
-            record = back;
+            record = unsent;
         }
     }
-    producer.flush(PATIENCE).expect("the broker takes everything");
+    producer.flush(TIMEOUT).expect("all records are acknowledged");
 }
 
 fn long(number: u32) -> Vec<u8> {
     i64::from(number).to_be_bytes().to_vec()
 }
 
-/// How many different things an output comes to, and a sum of their hashes, which is the same in any order.
+/// An order-independent digest of an output: the number of results, and the sum of their hashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Digest {
     pub(crate) count: usize,
     sum: u64,
 }
 
-/// What is committed in a topic.
+/// The digest of the committed records in a topic.
 pub(crate) fn digest(node: &Node, topic: &str, outcome: Outcome) -> Digest {
     let (mut last, mut digest) = (HashMap::new(), Digest { count: 0, sum: 0 });
     read(node, topic, |key, value, minute| match outcome {
@@ -119,7 +102,7 @@ pub(crate) fn digest(node: &Node, topic: &str, outcome: Outcome) -> Digest {
     digest
 }
 
-/// What the job `rekeyed` must write, computed from all readings at once: their sum for each value and minute.
+/// The expected digest of the job `rekeyed`, computed in one batch: the sum of the readings for each value and minute.
 pub(crate) fn rekeyed_digest(node: &Node) -> Digest {
     let mut sums: HashMap<(Vec<u8>, i64), i64> = HashMap::new();
     read(node, "readings", |_, value, minute| {
@@ -133,24 +116,24 @@ pub(crate) fn rekeyed_digest(node: &Node) -> Digest {
     digest
 }
 
-/// Calls `see` with the key, the value and the minute of each committed record of a topic.
-fn read(node: &Node, topic: &str, mut see: impl FnMut(&[u8], &[u8], i64)) {
+/// Calls `visit` with the key, the value and the minute of each committed record of a topic.
+fn read(node: &Node, topic: &str, mut visit: impl FnMut(&[u8], &[u8], i64)) {
     let consumer = reader(node, topic, Offset::Beginning);
     let mut ends = 0;
     while ends < 3 {
-        match consumer.poll(PATIENCE).expect("there is a record or an end") {
+        match consumer.poll(TIMEOUT).expect("a record or an EOF arrives in time") {
             Err(KafkaError::PartitionEOF(_)) => ends += 1,
             Err(error) => panic!("{topic}: {error}"),
             Ok(record) => {
                 let minute = record.timestamp().to_millis().unwrap_or_default() / MINUTE;
-                see(record.key().unwrap_or_default(), record.payload().unwrap_or_default(), minute);
+                visit(record.key().unwrap_or_default(), record.payload().unwrap_or_default(), minute);
             }
         }
     }
 }
 
 impl Digest {
-    /// What it is when all was written so many times.
+    /// The digest after the same output has been written `times` times.
     pub(crate) fn repeated(self, times: u32, outcome: Outcome) -> Self {
         if outcome != Outcome::Records {
             return self;
@@ -166,15 +149,15 @@ impl Digest {
     }
 }
 
-/// Reads what is committed in the three partitions of a topic, and says where they end.
+/// A `read_committed` consumer of a topic's three partitions, with `PartitionEOF` events enabled.
 pub(crate) fn reader(node: &Node, topic: &str, from: Offset) -> BaseConsumer {
     let mut config = node.client();
     config.set("group.id", "reader").set("enable.auto.commit", "false").set("enable.partition.eof", "true");
-    let consumer: BaseConsumer = config.create().expect("a client can be made");
+    let consumer: BaseConsumer = config.create().expect("a client can be created");
     let mut partitions = TopicPartitionList::new();
     for partition in 0..3 {
-        partitions.add_partition_offset(topic, partition, from).expect("it is an offset");
+        partitions.add_partition_offset(topic, partition, from).expect("the offset is valid");
     }
-    consumer.assign(&partitions).expect("they are partitions");
+    consumer.assign(&partitions).expect("the partitions can be assigned");
     consumer
 }

@@ -1,7 +1,7 @@
-//! A record of 50 fields in each format, and 500 versions of it.
+//! Generates 500 versions of a record with 50 fields, in each schema format.
 //!
-//! Versions differ as those of a real subject do: in each another field's doc is reworded, and every tenth adds a field
-//! with a default and drops the oldest one of those.
+//! The versions evolve like those of a real subject: each changes the doc of one field, and every tenth version adds a
+//! field with a default and removes the oldest such field.
 
 use serde_json::{Value, json};
 
@@ -10,10 +10,10 @@ pub(crate) const FIELDS: usize = 50;
 /// How many versions a subject has.
 pub(crate) const VERSIONS: usize = 500;
 
-/// How many of the fields come and go.
+/// How many of the fields are replaced over time.
 const CHANGING: usize = 10;
 
-/// The version of an Avro record.
+/// The given version as an Avro schema.
 pub(crate) fn avro(version: usize) -> String {
     let fields: Vec<Value> = (0..FIELDS)
         .map(|field| {
@@ -30,7 +30,7 @@ pub(crate) fn avro(version: usize) -> String {
         .to_string()
 }
 
-/// The version of a Protobuf file.
+/// The given version as a Protobuf file.
 pub(crate) fn protobuf(version: usize) -> String {
     let types = ["string", "int64", "double", "bool", "bytes", "int32", "repeated string", "map<string, int64>"];
     let fields: String = (0..FIELDS)
@@ -43,7 +43,7 @@ pub(crate) fn protobuf(version: usize) -> String {
     format!("syntax = \"proto3\";\n\npackage com.example.shop.events;\n\n// An order.\nmessage Order {{\n{fields}}}\n")
 }
 
-/// The version of a JSON Schema.
+/// The given version as a JSON Schema.
 pub(crate) fn json_schema(version: usize) -> String {
     let types = [
         json!("string"),
@@ -67,7 +67,7 @@ pub(crate) fn json_schema(version: usize) -> String {
     .to_string()
 }
 
-/// Which field of all that ever were stands at this place.
+/// The number of the field at index `field` in `version`. Fields are numbered across all versions.
 fn position(field: usize, version: usize) -> usize {
     if field < FIELDS - CHANGING { field } else { field + version / CHANGING }
 }

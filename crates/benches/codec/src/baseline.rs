@@ -1,4 +1,4 @@
-//! `apache-avro` doing the same with a struct that Serde knows.
+//! The baseline: the same operations with `apache-avro`, on a struct that derives Serde's traits.
 
 use apache_avro::reader::datum::GenericDatumReader;
 use apache_avro::writer::datum::GenericDatumWriter;
@@ -6,7 +6,7 @@ use apache_avro::{Schema, from_value, to_value};
 use codec::Record;
 use serde::{Deserialize, Serialize};
 
-/// The order as one writes it for `apache-avro`.
+/// The order type as a user of `apache-avro` would declare it.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Order {
     id: String,
@@ -42,16 +42,16 @@ enum Status {
     Cancelled,
 }
 
-/// The schema with what `apache-avro` prepares once for it.
-pub(crate) struct Oracle {
+/// A reader and a writer that `apache-avro` has prepared for the order schema.
+pub(crate) struct Baseline {
     reader: GenericDatumReader<'static>,
     writer: GenericDatumWriter<'static>,
 }
 
-impl Oracle {
-    /// Parses the schema. It lives as long as the process, as in a service.
+impl Baseline {
+    /// Parses the schema and leaks it, because a service would also keep it for the life of the process.
     pub(crate) fn new() -> Self {
-        let schema = Schema::parse_str(shop_events::Order::SCHEMA).expect("the generated schema is a schema");
+        let schema = Schema::parse_str(shop_events::Order::SCHEMA).expect("the generated schema is valid");
         let schema: &'static Schema = Box::leak(Box::new(schema));
         Self {
             reader: GenericDatumReader::builder(schema).build().expect("the schema resolves"),
@@ -59,25 +59,25 @@ impl Oracle {
         }
     }
 
-    /// Through the tree of values.
+    /// Decodes through the `Value` API.
     pub(crate) fn decode_value(&self, mut bytes: &[u8]) -> Order {
         let value = self.reader.read_value(&mut bytes).expect("the bytes are an order");
         from_value(&value).expect("the value is an order")
     }
 
-    /// Straight into the struct.
+    /// Decodes directly into the struct.
     pub(crate) fn decode_serde(&self, mut bytes: &[u8]) -> Order {
         self.reader.read_deser(&mut bytes).expect("the bytes are an order")
     }
 
-    /// Through the tree of values.
+    /// Encodes through the `Value` API.
     pub(crate) fn encode_value(&self, order: &Order, out: &mut Vec<u8>) {
         let value = to_value(order).expect("the order is a value");
-        self.writer.write_value(out, value).expect("a vector takes everything");
+        self.writer.write_value(out, value).expect("writing to a Vec cannot fail");
     }
 
-    /// Straight from the struct.
+    /// Encodes directly from the struct.
     pub(crate) fn encode_serde(&self, order: &Order, out: &mut Vec<u8>) {
-        self.writer.write_ser(out, order).expect("a vector takes everything");
+        self.writer.write_ser(out, order).expect("writing to a Vec cannot fail");
     }
 }

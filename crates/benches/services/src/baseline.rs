@@ -1,4 +1,4 @@
-//! The same work on rdkafka, as a person would write it who wants it fast.
+//! The baseline: the same workloads written directly on `rdkafka`, and tuned for speed.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -15,20 +15,20 @@ use topology_bench::meter::Meter;
 use crate::events::{COUNT, order, payment};
 use crate::senders;
 
-/// What stands before the records of each schema: the benchmark registers orders first.
+/// The wire format headers, with schema ids 1 and 2. The benchmark registers the order schema first.
 const ORDER: [u8; 5] = [0, 0, 0, 0, 1];
 const PAYMENT: [u8; 5] = [0, 0, 0, 0, 2];
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(crate) fn run(work: &str) -> ExitCode {
-    match work {
+pub(crate) fn run(workload: &str) -> ExitCode {
+    match workload {
         "produce" => produce(),
         "send" => senders::runtime().block_on(send_and_wait()),
         "process" => process(),
         _ => consume(),
     }
-    // The benchmark ends the process.
-    std::thread::sleep(PATIENCE);
+    // Stay alive until the driver terminates this process.
+    std::thread::sleep(TIMEOUT);
     ExitCode::SUCCESS
 }
 
@@ -45,7 +45,7 @@ fn produce() {
             producer.poll(Duration::ZERO);
         }
     }
-    producer.flush(PATIENCE).expect("the brokers take everything");
+    producer.flush(TIMEOUT).expect("all records are acknowledged");
     meter.report();
 }
 
@@ -54,7 +54,7 @@ async fn send_and_wait() {
     // As in generated services: with more requests in flight, an idempotent client busy-polls between small batches.
     config.set("max.in.flight.requests.per.connection", "1");
     let producer: FutureProducer = config.create().expect("a client can be created");
-    producer.client().fetch_metadata(Some("orders"), PATIENCE).expect("the cluster answers");
+    producer.client().fetch_metadata(Some("orders"), TIMEOUT).expect("the cluster responds");
     let sender = |numbers: std::ops::Range<u32>| {
         let (producer, mut buffer) = (producer.clone(), ORDER.to_vec());
         async move {
@@ -62,7 +62,7 @@ async fn send_and_wait() {
                 buffer.truncate(ORDER.len());
                 order.encode(&mut buffer);
                 let record = FutureRecord::to("orders").key(&order.id).payload(&buffer);
-                producer.send(record, PATIENCE).await.expect("the brokers accept every record");
+                producer.send(record, TIMEOUT).await.expect("the brokers accept every record");
             }
         }
     };
@@ -92,7 +92,7 @@ fn process() {
             buffer.clear();
             buffer.extend_from_slice(&PAYMENT);
             payment.encode(&mut buffer);
-            let key = std::str::from_utf8(message.key().unwrap_or_default()).expect("keys are texts");
+            let key = std::str::from_utf8(message.key().unwrap_or_default()).expect("keys are UTF-8");
             send(&producer, "payments", key, &buffer);
         }
         if count.is_multiple_of(512) {
@@ -103,21 +103,24 @@ fn process() {
 
 fn decode<T: codec::Record>(message: &impl Message) -> T {
     let payload = message.payload().and_then(|payload| payload.get(ORDER.len()..));
-    from_bytes(payload.unwrap_or_default()).expect("it is of this schema")
+    from_bytes(payload.unwrap_or_default()).expect("the value has this schema")
 }
 
 fn send(producer: &BaseProducer, topic: &str, key: &str, value: &[u8]) {
     let mut record = BaseRecord::to(topic).key(key).payload(value);
-    while let Err((error, back)) = producer.send(record) {
+    while let Err((error, unsent)) = producer.send(record) {
         assert!(matches!(error, KafkaError::MessageProduction(_)), "{error}");
         producer.poll(Duration::from_millis(5));
-        record = back;
+        record = unsent;
     }
 }
 
 fn client() -> ClientConfig {
     let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", std::env::var("TOPOLOGY_BOOTSTRAP_SERVERS").expect("the benchmark sets it"));
+    config.set(
+        "bootstrap.servers",
+        std::env::var("TOPOLOGY_BOOTSTRAP_SERVERS").expect("the driver sets the bootstrap servers"),
+    );
     config
 }
 
@@ -134,10 +137,10 @@ fn producer_config() -> ClientConfig {
 
 fn consumer(topic: &str) -> BaseConsumer {
     let mut config = client();
-    config.set("group.id", format!("by-hand-{}", std::process::id())).set("auto.offset.reset", "earliest");
+    config.set("group.id", format!("baseline-{}", std::process::id())).set("auto.offset.reset", "earliest");
     config.set("enable.auto.commit", "true").set("auto.commit.interval.ms", "1000");
     config.set("partition.assignment.strategy", "cooperative-sticky").set("queued.max.messages.kbytes", "16384");
-    let consumer: BaseConsumer = config.create().expect("a client can be made");
-    consumer.subscribe(&[topic]).expect("it is a topic");
+    let consumer: BaseConsumer = config.create().expect("a client can be created");
+    consumer.subscribe(&[topic]).expect("the subscription is valid");
     consumer
 }
