@@ -22,10 +22,10 @@ use selection::Selection;
 
 pub(crate) use measure::child as measured_child;
 
-/// Runs the benchmarks and jobs that the words name, or all if there are none.
-pub(crate) fn run(words: &[&str]) -> Result<(), String> {
-    let selections = selection::parse(words)?;
-    // A mistake in the variable is reported before the first build.
+/// Runs the benchmarks and jobs that the arguments name, or all of them by default.
+pub(crate) fn run(args: &[&str]) -> Result<(), String> {
+    let selections = selection::parse(args)?;
+    // Report an invalid `TOPOLOGY_BIN` before the first build.
     build::given_cli()?;
     selections.iter().try_for_each(run_one)
 }

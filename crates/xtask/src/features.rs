@@ -1,8 +1,8 @@
 //! Generates the package that enables every feature that any part of the workspace uses.
 //!
-//! Cargo unifies the features of the packages that a command selects, and compiles a crate again for each other set of
-//! features, together with all that depends on it. A command that also selects this package always gets the same set.
-//! The package has no target that is ever built, so it adds no crate to a build. Test projects have a copy of it.
+//! Cargo unifies features over the packages that a command selects. Each different feature set recompiles the crate and
+//! all its dependents. A command that also selects this package always gets the same feature set. The package has no
+//! target that is ever built, so it adds no crate to a build. Test projects have a copy of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,8 @@ doc = false
 never = []
 "#;
 
-/// The features of each crate, by name and version. There is one map for the build scripts and macros, and one for the rest.
+/// The enabled features of each crate, by name and version. Host crates (build scripts and macros) and target crates
+/// have separate maps.
 type Features<'a> = BTreeMap<(&'a str, &'a str), BTreeSet<&'a str>>;
 
 pub(crate) fn write() -> Result<(), String> {
@@ -74,10 +75,11 @@ fn manifest() -> Result<String, String> {
     Ok(manifest)
 }
 
-/// Reads the output of `cargo tree`. Returns the crates with features for the target, and those for the host.
+/// Parses the output of `cargo tree`. Returns the features of the target crates, and those of the host crates.
 fn parse(tree: &str) -> [Features<'_>; 2] {
     let mut sides = [Features::new(), Features::new()];
-    // For each ancestor of a line, whether the dependencies that follow it are built for the host.
+    // For each ancestor of the line: whether it is a host crate, and whether its `[build-dependencies]` are being
+    // listed.
     let mut ancestors: Vec<(bool, bool)> = Vec::new();
     for line in tree.lines().filter(|line| !line.is_empty()) {
         let text = line.trim_start_matches([' ', '|', '`', '-']);
@@ -99,7 +101,7 @@ fn parse(tree: &str) -> [Features<'_>; 2] {
     sides
 }
 
-/// The part of a version that all compatible versions share.
+/// The prefix that all semver-compatible versions share: `4` for 4.11.1, `0.10` for 0.10.9.
 fn compatible(version: &str) -> &str {
     let first = version.find(|letter| !matches!(letter, '0' | '.')).unwrap_or(0);
     &version[..version[first..].find('.').map_or(version.len(), |end| first + end)]
@@ -110,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn build_scripts_and_macros_have_features_of_their_own() {
+    fn host_and_target_features_are_separate() {
         let tree = "app v0.2.0 (/app)||\n|-- derive v1.0.0 (proc-macro)||\n|   `-- syn v3.0.1|full|\n`-- syn v3.0.1|visit|\n\
                     [build-dependencies]\n`-- cc v1.2.0|parallel|\n    `-- libc v0.2.9|std| (*)\n\
                     [dev-dependencies]\n`-- libc v0.2.9|default,std|\n";

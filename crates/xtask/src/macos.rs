@@ -9,7 +9,8 @@ const TARGET: &str = "aarch64-apple-darwin";
 /// The variable that names another Rust installation, for when the pinned one lacks the target's standard library.
 const SYSROOT: &str = "TOPOLOGY_MACOS_SYSROOT";
 
-/// The `links` names of the crates whose build scripts need Apple's SDK. Cargo skips a script whose output is configured.
+/// The `links` names of the crates whose build scripts need Apple's SDK. Cargo skips a build script whose output is
+/// overridden.
 const SKIPPED: [&str; 5] = ["mimalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
 
 /// The `cfg` flags of `openssl-sys` for OpenSSL 3.0.
@@ -32,10 +33,10 @@ pub(crate) fn check() -> Result<(), String> {
     for library in SKIPPED {
         cargo.arg("--config").arg(format!("target.{TARGET}.{library}.rustc-link-lib=[]"));
     }
-    // OpenSSL's bindings need the version that its script would have detected.
+    // The OpenSSL bindings need the version that their build script would have detected.
     cargo.arg("--config").arg(format!("target.{TARGET}.openssl.rustc-cfg={OPENSSL_3:?}"));
     cargo.arg("--config").arg(format!("target.{TARGET}.openssl.version_number='30000000'"));
-    // SQLite's script must run to provide its bindings. With this variable it compiles nothing.
+    // SQLite's build script must run, to provide the bindings. With this variable, it compiles no C code.
     cargo.env("LIBSQLITE3_SYS_USE_PKG_CONFIG", "1");
     shell::step("macos", &mut cargo).map_err(|reason| {
         format!("{reason}\n  help: if `core` is missing, run `rustup target add {TARGET}`, or set {SYSROOT}")

@@ -1,15 +1,15 @@
-//! Project chores, run as `cargo xtask CHORE`.
+//! Development tasks, run as `cargo xtask TASK`.
 //!
-//! * [`mod@test`]: the tests, by tier.
-//! * [`features`]: the package with which all test builds share their dependencies.
-//! * [`guard`]: the directions between crates that the architecture promises.
-//! * [`macos`]: a type check for macOS.
-//! * [`mod@bench`]: the figures of `docs/reference/benchmarks.md`.
-//! * [`package`]: what can be installed.
-//! * [`screenshots`]: the pictures of the console in the README and the manual.
-//! * [`shell`]: running other programs, echoed and timed; [`supervisor`]: so that none is left behind.
-//! * [`workspace`]: the packages and their targets.
-#![expect(clippy::print_stderr, clippy::print_stdout, reason = "chores talk to the developer at the terminal")]
+//! * [`mod@test`]: runs the tests, by tier.
+//! * [`features`]: generates the package that lets all test builds share their dependencies.
+//! * [`guard`]: checks the rules of the architecture.
+//! * [`macos`]: type-checks for macOS.
+//! * [`mod@bench`]: runs the benchmarks of `docs/reference/benchmarks.md`.
+//! * [`package`]: builds the release archive and the Debian package.
+//! * [`screenshots`]: updates the screenshots of the console in the README and the manual.
+//! * [`shell`]: runs and times other programs. [`supervisor`] also kills the processes that they leak.
+//! * [`workspace`]: lists the packages and their targets.
+#![expect(clippy::print_stderr, clippy::print_stdout, reason = "tasks report to the terminal")]
 #![expect(clippy::cast_precision_loss, reason = "figures are printed with three digits")]
 
 mod test;
@@ -25,7 +25,7 @@ mod workspace;
 
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: cargo xtask CHORE
+const USAGE: &str = "usage: cargo xtask TASK
 
   test [TIER...]               run the tests of the tiers default, lint, interop or soak
   test quick [CRATE]           run unit and snapshot tests
@@ -40,14 +40,12 @@ const USAGE: &str = "usage: cargo xtask CHORE
   screenshots [URL]            update the screenshots of the console";
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let outcome = match words.as_slice() {
-        words if std::env::var_os(test::lints::WRAPPER).is_some() => {
-            test::lints::wrap(words).map(|()| ExitCode::SUCCESS)
-        }
-        ["supervise", words @ ..] => supervisor::run(words),
-        words => chore(words).map(|()| ExitCode::SUCCESS),
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let outcome = match args.as_slice() {
+        args if std::env::var_os(test::lints::WRAPPER).is_some() => test::lints::wrap(args).map(|()| ExitCode::SUCCESS),
+        ["supervise", args @ ..] => supervisor::run(args),
+        args => run_task(args).map(|()| ExitCode::SUCCESS),
     };
     outcome.unwrap_or_else(|reason| {
         eprintln!("xtask: {reason}");
@@ -55,11 +53,11 @@ fn main() -> ExitCode {
     })
 }
 
-fn chore(words: &[&str]) -> Result<(), String> {
-    if words.first() == Some(&"test") {
+fn run_task(args: &[&str]) -> Result<(), String> {
+    if args.first() == Some(&"test") {
         supervisor::stop_on_interrupt("interrupted; all processes of this run have been stopped")?;
     }
-    match words {
+    match args {
         ["test", "quick"] => test::quick::run(None),
         ["test", "quick", name] => test::quick::run(Some(name)),
         ["test", "only", suite, filters @ ..] => test::quick::only(suite, filters),
@@ -78,7 +76,7 @@ fn chore(words: &[&str]) -> Result<(), String> {
         ["package", "--profile", profile] => package::run(profile),
         ["screenshots"] => screenshots::run(None),
         ["screenshots", url] => screenshots::run(Some(url)),
-        ["measure", words @ ..] => bench::measured_child(words),
+        ["measure", args @ ..] => bench::measured_child(args),
         _ => Err(USAGE.to_owned()),
     }
 }

@@ -1,14 +1,14 @@
-//! `package`: an archive for any Linux and a `.deb`, each with the binary, completions, manual pages and licences.
+//! Builds a `.tar.gz` archive for any Linux and a `.deb`, each with the binary, completions, manual pages and licences.
 //!
-//! Both hold one tree, that of `/usr`: the archive can be unpacked into `/usr/local` or `~/.local`. Nothing but cargo is
-//! needed to make them. Each gets a file `NAME.sha256` in the format of `sha256sum --check`.
+//! Both have the layout of `/usr`, so the archive can be unpacked into `/usr/local` or `~/.local`. Building them needs
+//! no tool except Cargo. Each gets a file `NAME.sha256` in the format of `sha256sum --check`.
 //!
-//! * [`contents`]: the files of the tree.
-//! * [`needs`]: the Debian packages whose libraries the binary links.
-//! * [`archive`]: the two formats.
+//! * [`contents`]: the files to install.
+//! * [`debian`]: the control file, including the dependencies.
+//! * [`archive`]: the two archive formats.
 
 mod contents;
-mod needs;
+mod debian;
 mod archive;
 #[cfg(test)]
 mod tests;
@@ -24,18 +24,18 @@ use crate::shell;
 pub(crate) fn run(profile: &str) -> Result<(), String> {
     let build = ["build", "--locked", "--package", "topology-cli", "--profile", profile];
     shell::step("build", shell::cargo().args(build))?;
-    // The profile `dev` has a folder of another name.
-    let folder = if profile == "dev" { "debug" } else { profile };
-    let binary = shell::target().join(folder).join("topology");
+    // Cargo writes the profile `dev` to `target/debug`.
+    let directory = if profile == "dev" { "debug" } else { profile };
+    let binary = shell::target().join(directory).join("topology");
     let tree = contents::tree(&binary)?;
 
     let target = shell::target().join("package");
-    fs::create_dir_all(&target).map_err(|error| format!("`{}` cannot be made: {error}", target.display()))?;
+    fs::create_dir_all(&target).map_err(|error| format!("cannot create `{}`: {error}", target.display()))?;
     let (version, machine) = (env!("CARGO_PKG_VERSION"), std::env::consts::ARCH);
     let name = archive_name(version, machine);
     write(&target, &format!("{name}.tar.gz"), archive::tar_gz(&tree, &name))?;
-    let architecture = needs::debian_architecture(machine)?;
-    let control = needs::control(&tree, version, architecture);
+    let architecture = debian::debian_architecture(machine)?;
+    let control = debian::control(&tree, version, architecture);
     write(&target, &format!("topology_{version}_{architecture}.deb"), archive::deb(&tree, &control))
 }
 

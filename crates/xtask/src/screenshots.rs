@@ -14,10 +14,10 @@ const SCREENSHOTS: [(&str, &str, u32, bool); 3] = [
     ("console-messages", "/topics/orders", 640, false),
 ];
 
-/// How long the shop runs first: the default range of a chart.
+/// How long the shop runs before the screenshots, which is the default time range of a chart.
 const WARM_UP: Duration = Duration::from_mins(10);
 
-/// Takes the screenshots from the console at `url`, or else starts the shop for them.
+/// Takes the screenshots of the console at `url`. Without a URL, starts the shop example first.
 pub(crate) fn run(url: Option<&str>) -> Result<(), String> {
     if let Some(url) = url {
         return capture(url);

@@ -1,4 +1,4 @@
-//! Running other programs, echoed and timed.
+//! Runs other programs, and prints the name and duration of each step.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-/// The folder of the workspace.
+/// The root directory of the workspace.
 pub(crate) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("xtask is in `crates/`").to_owned()
 }
@@ -16,7 +16,7 @@ pub(crate) fn target() -> PathBuf {
     root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// This program. `current_exe` would name a deleted file after a build has replaced it.
+/// The path of the `xtask` executable. `current_exe` would name a deleted file after a build has replaced it.
 pub(crate) fn this_program() -> PathBuf {
     target().join("debug/xtask")
 }
@@ -26,8 +26,9 @@ pub(crate) fn cargo() -> Command {
     command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// A program in the workspace, without the variables with which `cargo run` describes this package. The build script of `ring`
-/// watches those, so a cargo that inherits them rebuilds what the developer's own has built.
+/// A command that runs in the workspace root, without the package variables that `cargo run` sets for xtask. The build
+/// script of `ring` watches those variables, so a nested Cargo that inherited them would invalidate the developer's
+/// build.
 pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     for (name, _) in std::env::vars_os() {
@@ -39,24 +40,24 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Runs a step to its end; its name and time go to stderr.
+/// Runs a step to completion, and prints its name and duration to stderr.
 pub(crate) fn step(name: &str, command: &mut Command) -> Result<(), String> {
     timed(name, command.stdout(Stdio::inherit())).map(drop)
 }
 
-/// The same, and returns what it prints on stdout.
+/// Like [`step`], but captures and returns stdout.
 pub(crate) fn step_with_output(name: &str, command: &mut Command) -> Result<String, String> {
     timed(name, command.stdout(Stdio::piped()))
 }
 
 fn timed(name: &str, command: &mut Command) -> Result<String, String> {
     eprintln!("\n== {name}");
-    let began = Instant::now();
+    let started = Instant::now();
     let output = command.spawn().and_then(Child::wait_with_output);
     let output = output.map_err(|error| format!("{name}: {command:?} did not start: {error}"))?;
-    eprintln!("== {name}: {:.1} s", began.elapsed().as_secs_f64());
+    eprintln!("== {name}: {:.1} s", started.elapsed().as_secs_f64());
     if !output.status.success() {
-        return Err(format!("{name}: {command:?} ended with {}", output.status));
+        return Err(format!("{name}: {command:?} failed ({})", output.status));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
@@ -75,7 +76,7 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), String> {
     written.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))
 }
 
-/// What a command prints on stdout.
+/// Runs a command and returns its stdout. Fails with its stderr if it exits with an error.
 pub(crate) fn output(command: &mut Command) -> Result<String, String> {
     let output = command.output().map_err(|error| format!("{command:?} did not start: {error}"))?;
     if !output.status.success() {

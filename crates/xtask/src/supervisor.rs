@@ -1,8 +1,8 @@
-//! Runs a program so that no process outlives it, and measures the CPU time of all of them.
+//! Runs a program, kills any descendants that outlive it, and measures their total CPU time.
 //!
-//! Tests start servers in process groups and sessions of their own, which neither Ctrl-C nor the end of a test reaches.
-//! On Linux a subreaper inherits such processes when their parents exit, so it can find and kill every one of them.
-//! Elsewhere only the program itself is waited for, and Ctrl-C reaches only its process group.
+//! Tests start servers in separate process groups and sessions, which survive both Ctrl-C and the end of the test. On
+//! Linux, a subreaper inherits such processes when their parents exit, so it can find and kill all of them. On other
+//! systems, the supervisor waits only for the program itself, and Ctrl-C reaches only its process group.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -26,13 +26,13 @@ const INTERRUPTED: i32 = 130;
 /// The unit of the CPU times in `/proc`.
 const TICK: Duration = Duration::from_millis(10);
 
-/// How a job competes for the CPU.
+/// The scheduling priority of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Priority {
     Normal,
-    /// Half of the share of a normal process, which is enough for tests with deadlines.
+    /// Half the CPU share of a normal process, which is enough for tests with deadlines.
     Low,
-    /// What the others leave. For jobs without a deadline.
+    /// Only the CPU time that other jobs leave unused. For jobs without a deadline.
     Idle,
 }
 
@@ -50,8 +50,8 @@ pub(crate) fn command(priority: Priority, program: impl AsRef<OsStr>) -> Command
 }
 
 /// Acts as the supervisor of [`command`].
-pub(crate) fn run(words: &[&str]) -> Result<ExitCode, String> {
-    let [program, arguments @ ..] = words else { return Err("no program to supervise".to_owned()) };
+pub(crate) fn run(args: &[&str]) -> Result<ExitCode, String> {
+    let [program, arguments @ ..] = args else { return Err("no program to supervise".to_owned()) };
     stop_on_interrupt("the job was stopped")?;
     #[cfg(target_os = "linux")]
     nix::sys::prctl::set_pdeathsig(Signal::SIGTERM).map_err(|error| format!("watching the parent: {error}"))?;
@@ -91,12 +91,12 @@ pub(crate) fn stop_on_interrupt(message: &'static str) -> Result<(), String> {
     Ok(())
 }
 
-/// Asks a supervisor to kill its processes.
+/// Sends SIGTERM to a supervisor, which then kills its descendants.
 pub(crate) fn stop(supervisor: u32) {
     kill(pid(supervisor), Signal::SIGTERM).unwrap_or_default();
 }
 
-/// The CPU time of the processes that this one has waited for, and of those that they have waited for.
+/// The total CPU time of all descendants that have been reaped.
 pub(crate) fn cpu_time_of_children() -> Duration {
     let microseconds = getrusage(UsageWho::RUSAGE_CHILDREN)
         .map_or(0, |usage| (usage.user_time() + usage.system_time()).num_microseconds());
@@ -108,10 +108,10 @@ pub(crate) fn cpu_time_so_far(supervisor: u32) -> Duration {
     tree(supervisor).values().map(|process| process.cpu_time).sum()
 }
 
-/// Repeats until none is left, because a process can start another one before it is killed.
+/// Kills all descendants. Repeats until none is left, because a process can fork before it is killed.
 fn kill_descendants() {
     let own = std::process::id();
-    // Most programs leave nothing behind, which `waitpid` tells without a scan of all processes.
+    // Most programs leak no process, which `waitpid` detects without a scan of `/proc`.
     while reap() {
         let descendants: Vec<u32> = tree(own).into_keys().filter(|id| *id != own).collect();
         if descendants.is_empty() {
@@ -137,7 +137,7 @@ fn reap() -> bool {
 
 struct Process {
     parent: u32,
-    /// Its own, and that of the children that it has waited for.
+    /// Includes the CPU time of reaped children.
     cpu_time: Duration,
 }
 

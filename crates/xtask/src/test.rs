@@ -1,12 +1,13 @@
 //! Runs the tests, by tier. `CONTRIBUTING.md` lists the tiers.
 //!
-//! Each test runs as a process of its own, so that its wall and CPU time are known, tests of different binaries run side
-//! by side, and whatever a test leaves behind is killed.
+//! Each test runs in its own process. That gives its wall and CPU time, lets tests of different binaries run
+//! concurrently, and allows leaked processes to be killed.
 //!
-//! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests.
-//! * [`programs`] checks what a tier needs; [`install`] fetches packages; [`kafka`] shares clusters.
-//! * [`plan`] and [`lints`] create the jobs; [`pool`] schedules them, [`job`] runs one, and [`report`] has the results.
-//! * [`quick`] runs parts, for the edit-test loop.
+//! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers.
+//! * [`programs`] checks a tier's prerequisites, [`install`] fetches packages, and [`kafka`] runs shared clusters.
+//! * [`plan`] and [`lints`] create the jobs, [`pool`] schedules them, [`job`] runs one, and [`report`] prints the
+//!   results.
+//! * [`quick`] runs a subset, for the edit-test loop.
 
 mod suite;
 pub(crate) mod tiers;
@@ -31,7 +32,7 @@ use report::Report;
 use suite::Suite;
 use tiers::{Rules, Tier};
 
-/// Runs the tiers with these names in one pool; the default tier if there are none.
+/// Runs the named tiers in one pool, or the default tier if `names` is empty.
 pub(crate) fn run(names: &[&str]) -> Result<(), String> {
     let mut tiers = names.iter().map(|name| tier(name)).collect::<Result<BTreeSet<Tier>, _>>()?;
     tiers.extend(names.is_empty().then_some(Tier::Default));
@@ -92,12 +93,12 @@ fn run_id() -> &'static str {
 /// Checks that the examples pass `lint`, and that their generated code is up to date.
 fn example_checks() -> impl Iterator<Item = Job> {
     let generated = guard::EXAMPLES.into_iter().chain(["fraud"]);
-    // The benchmark generates the crates of `nexmark`.
+    // `nexmark` has no committed code to check, because its benchmark generates it.
     let lint = generated.clone().chain(["nexmark"]).map(|example| (example, ["lint", "--quiet"]));
-    lint.chain(generated.map(|example| (example, ["generate", "--check"]))).map(|(example, words)| {
+    lint.chain(generated.map(|example| (example, ["generate", "--check"]))).map(|(example, args)| {
         let mut command = supervisor::command(Priority::Low, shell::target().join("debug/topology"));
-        command.args(words).args(["--manifest", &format!("examples/{example}/topology.yaml")]);
-        Job::new(format!("{} {example}", words[0]), Tier::Default, command, Expected::Success)
+        command.args(args).args(["--manifest", &format!("examples/{example}/topology.yaml")]);
+        Job::new(format!("{} {example}", args[0]), Tier::Default, command, Expected::Success)
     })
 }
 

@@ -1,4 +1,4 @@
-//! The test runner as a developer meets it: mistakes on the command line, a missing program, and Ctrl-C.
+//! Tests of the test runner's command line: invalid arguments, a missing program, and Ctrl-C.
 #![cfg(test)]
 
 use std::fs;
@@ -10,16 +10,16 @@ use std::process::{Command, Stdio};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-/// Starts a server in a session of its own, as tests do, and prints its id.
+/// A script that starts a daemon in a new session, as tests do, and prints its process id.
 const DAEMON: &str = "(setsid sleep 1000 >/dev/null 2>&1 & echo $! >&2)";
 
-fn xtask(words: &[&str]) -> Command {
+fn xtask(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_xtask"));
-    command.args(words).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
-fn refusal(command: &mut Command) -> String {
+fn error_output(command: &mut Command) -> String {
     let output = command.output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     String::from_utf8(output.stderr).unwrap()
@@ -31,12 +31,12 @@ fn is_running(pid: &str) -> bool {
 
 #[test]
 fn an_unknown_tier_crate_or_suite_is_refused_with_the_known_ones() {
-    for (words, expected) in [
+    for (args, expected) in [
         (&["test", "nightly"][..], ["no test tier `nightly`", "interop"]),
         (&["test", "quick", "runtme"], ["no crate `runtme`", "runtime/auth"]),
         (&["test", "only", "tests/service"], ["no suite `tests/service`", "tests/services"]),
     ] {
-        let message = refusal(&mut xtask(words));
+        let message = error_output(&mut xtask(args));
         assert!(expected.iter().all(|text| message.contains(text)), "{message}");
     }
 }
@@ -45,7 +45,7 @@ fn an_unknown_tier_crate_or_suite_is_refused_with_the_known_ones() {
 fn a_missing_program_is_named_before_anything_is_built() {
     let directory = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink("/bin/sh", directory.path().join("sh")).unwrap();
-    let message = refusal(xtask(&["test", "interop"]).env("PATH", directory.path()).env("CARGO", "/nonexistent"));
+    let message = error_output(xtask(&["test", "interop"]).env("PATH", directory.path()).env("CARGO", "/nonexistent"));
     assert!(
         message.contains("apt-get install") && message.contains(" make ") && message.contains(" kcat "),
         "{message}"
@@ -54,7 +54,7 @@ fn a_missing_program_is_named_before_anything_is_built() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn what_a_test_leaves_behind_is_killed() {
+fn leaked_processes_are_killed() {
     let output = xtask(&["supervise", "sh", "-c", DAEMON]).output().unwrap();
     assert!(output.status.success());
     assert!(!is_running(&String::from_utf8(output.stderr).unwrap()));

@@ -1,4 +1,4 @@
-//! `lint --against` of 5,000 subjects of which 10 have changed, whole process. Goal: under 1 s.
+//! Measures `lint --against` as a whole process, on 5,000 subjects of which 10 have changed.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -12,55 +12,54 @@ const SUBJECTS: usize = 5_000;
 const CHANGED: usize = 10;
 
 pub(super) fn run(topology: &Path) -> Result<(), String> {
-    let folder = shell::target().join("bench-against");
-    let unwritable = |error: std::io::Error| format!("{}: {error}", folder.display());
-    if folder.exists() {
-        fs::remove_dir_all(&folder).map_err(unwritable)?;
+    let directory = shell::target().join("bench-against");
+    let unwritable = |error: std::io::Error| format!("{}: {error}", directory.display());
+    if directory.exists() {
+        fs::remove_dir_all(&directory).map_err(unwritable)?;
     }
-    fs::create_dir_all(folder.join("schemas")).map_err(unwritable)?;
-    let manifest = folder.join("topology.yaml");
-    fs::write(&manifest, text()).map_err(unwritable)?;
+    fs::create_dir_all(directory.join("schemas")).map_err(unwritable)?;
+    let manifest = directory.join("topology.yaml");
+    fs::write(&manifest, manifest_text()).map_err(unwritable)?;
     for subject in 0..SUBJECTS {
-        fs::write(file(&folder, subject), schema(subject, "")).map_err(unwritable)?;
+        fs::write(file(&directory, subject), schema(subject, "")).map_err(unwritable)?;
     }
-    for words in [&["init", "-q"][..], &["add", "."], &["commit", "-q", "-m", "before"]] {
+    for args in [&["init", "-q"][..], &["add", "."], &["commit", "-q", "-m", "before"]] {
         let identity = ["-c", "user.name=bench", "-c", "user.email=bench@localhost", "-c", "commit.gpgsign=false"];
-        shell::output(Command::new("git").current_dir(&folder).args(identity).args(words))?;
+        shell::output(Command::new("git").current_dir(&directory).args(identity).args(args))?;
     }
     for subject in (0..SUBJECTS).step_by(SUBJECTS / CHANGED) {
         let added = r#",{"name":"note","type":["null","string"],"default":null}"#;
-        fs::write(file(&folder, subject), schema(subject, added)).map_err(unwritable)?;
+        fs::write(file(&directory, subject), schema(subject, added)).map_err(unwritable)?;
     }
     let manifest = manifest.to_string_lossy().into_owned();
-    let alone = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet"])?;
+    let baseline = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet"])?;
     let cost = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet", "--against", "HEAD"])?;
     println!("\nlint --against HEAD, {SUBJECTS} subjects of which {CHANGED} have changed, median of 5:");
     println!(
-        "  {:.3} s wall, {:.3} s processor, {:.0} MB at the peak; without --against {:.3} s wall",
-        cost.wall_seconds, cost.cpu_seconds, cost.peak_megabytes, alone.wall_seconds
+        "  {:.3} s wall, {:.3} s CPU, {:.0} MB peak; without --against {:.3} s wall",
+        cost.wall_seconds, cost.cpu_seconds, cost.peak_megabytes, baseline.wall_seconds
     );
-    println!("  goal: 1 s");
     Ok(())
 }
 
-fn file(folder: &Path, subject: usize) -> std::path::PathBuf {
-    folder.join(format!("schemas/event-{subject}.avsc"))
+fn file(directory: &Path, subject: usize) -> std::path::PathBuf {
+    directory.join(format!("schemas/event-{subject}.avsc"))
 }
 
-fn schema(subject: usize, more: &str) -> String {
+fn schema(subject: usize, extra_fields: &str) -> String {
     let fields: Vec<String> = (0..12)
         .map(|field| format!("{{\"name\":\"field_{field}\",\"type\":\"string\",\"doc\":\"Number {field}.\"}}"))
         .collect();
     format!(
-        "{{\"type\":\"record\",\"name\":\"Event{subject}\",\"namespace\":\"shop\",\"fields\":[{}{more}]}}\n",
+        "{{\"type\":\"record\",\"name\":\"Event{subject}\",\"namespace\":\"shop\",\"fields\":[{}{extra_fields}]}}\n",
         fields.join(",")
     )
 }
 
-/// A schema and a topic for each subject, a producer for each ten.
-fn text() -> String {
+/// A manifest with a schema and a topic for each subject, and a producer and a consumer for every ten topics.
+fn manifest_text() -> String {
     let mut text = String::from("topology: large\nversion: 1\nschemas:\n");
-    let mut line = |line: String| writeln!(text, "{line}").expect("a String takes every write");
+    let mut line = |line: String| writeln!(text, "{line}").expect("writing to a String cannot fail");
     for subject in 0..SUBJECTS {
         line(format!("  event-{subject}: {{ file: schemas/event-{subject}.avsc }}"));
     }

@@ -12,7 +12,7 @@ pub(super) const CLI_VARIABLE: &str = "TOPOLOGY_BIN";
 const DRIVER_PACKAGES: [&str; 4] =
     ["topology-bench", "topology-bench-codec", "topology-bench-schema", "topology-bench-services"];
 
-/// The CLI as the subject of a benchmark: the given one, or else a release build.
+/// The CLI to measure: the binary that [`CLI_VARIABLE`] names, or else a release build.
 pub(super) fn measured_cli() -> Result<PathBuf, String> {
     if let Some(path) = given_cli()? {
         println!("\nmeasuring {}", path.display());
@@ -34,14 +34,14 @@ pub(super) fn given_cli() -> Result<Option<PathBuf>, String> {
     }
 }
 
-/// The CLI as a tool that generates code and creates topics. It has the features of the test build, and shares its artifacts.
+/// Builds the CLI that only generates code and creates topics. It has the features of the test build, to share its artifacts.
 pub(super) fn debug_cli() -> Result<PathBuf, String> {
-    let words = ["build", "--package", "topology-cli", "--package", "topology-test-features", "--bin", "topology"];
-    shell::step("build the debug CLI", shell::cargo().args(words))?;
+    let args = ["build", "--package", "topology-cli", "--package", "topology-test-features", "--bin", "topology"];
+    shell::step("build the debug CLI", shell::cargo().args(args))?;
     Ok(shell::target().join("debug/topology"))
 }
 
-/// The driver of a benchmark, fully optimised.
+/// Builds the driver of a benchmark, fully optimised.
 pub(super) fn driver(name: &str) -> Result<PathBuf, String> {
     let mut cargo = shell::cargo();
     cargo.args(["build", "--profile", "driver", "--bin", name]);

@@ -29,7 +29,7 @@ pub(super) fn run(topology: &Path, manifest: &Path, edited: &Path) -> Result<Dur
 
 fn measure(server: &mut Child, edited: &Path) -> io::Result<Duration> {
     let (Some(mut input), Some(output)) = (server.stdin.take(), server.stdout.take()) else {
-        return Err(io::Error::other("it has no pipes"));
+        return Err(io::Error::other("its stdin or stdout is not piped"));
     };
     let (sender, messages) = mpsc::channel();
     thread::spawn(move || {
@@ -39,7 +39,7 @@ fn measure(server: &mut Child, edited: &Path) -> io::Result<Duration> {
     let uri = format!("file://{}", edited.to_string_lossy().replace('%', "%25"));
     let text = std::fs::read_to_string(edited)?;
     input.write_all(&frame(json!({ "id": 1, "method": "initialize", "params": { "capabilities": {} } })))?;
-    // A file outside the project would be answered at once, so the first version must prove that it is checked.
+    // A file outside the project would get an immediate empty response. An error in the first version proves that it is checked.
     let document = json!({ "uri": uri, "version": 0, "text": format!("{text}\nunknown: 1\n") });
     input.write_all(&frame(json!({ "method": "textDocument/didOpen", "params": { "textDocument": document } })))?;
     if diagnostics(&messages, 0)?[0].is_null() {

@@ -1,6 +1,5 @@
-//! `lint` and the language server on the manifest of a large company.
+//! Measures `lint` and the language server on a large generated manifest.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::{keystroke, measure};
@@ -32,11 +31,11 @@ schemas:
 /// Measures `lint` as a whole process.
 pub(super) fn run(topology: &Path) -> Result<(), String> {
     println!("\nlint of a manifest with three environments, whole process, median of 7:");
-    for (topics, goal) in [(10_000, "0.4 s, 100 MB"), (100_000, "ten times that")] {
+    for topics in [10_000, 100_000] {
         let manifest = project(topics)?;
         let cost = measure::median(7, topology, &["lint", "--manifest", &manifest.to_string_lossy(), "--quiet"])?;
         println!(
-            "  {topics} topics, {} services, {} files: {:.3} s wall, {:.3} s CPU, {:.0} MB (goal: {goal})",
+            "  {topics} topics, {} services, {} files: {:.3} s wall, {:.3} s CPU, {:.0} MB",
             topics / 10,
             topics / TOPICS_PER_TEAM,
             cost.wall_seconds,
@@ -50,10 +49,10 @@ pub(super) fn run(topology: &Path) -> Result<(), String> {
 /// Measures the language server.
 pub(super) fn run_lsp(topology: &Path) -> Result<(), String> {
     println!("\nkeystroke to diagnostics, median:");
-    for (topics, goal) in [(1_000, 30), (10_000, 300)] {
+    for topics in [1_000, 10_000] {
         let manifest = project(topics)?;
         let took = keystroke::run(topology, &manifest, &manifest.with_file_name("teams/team-0.yaml"))?;
-        println!("  {topics} topics: {:.1} ms (goal: {goal} ms)", took.as_secs_f64() * 1e3);
+        println!("  {topics} topics: {:.1} ms", took.as_secs_f64() * 1e3);
     }
     Ok(())
 }
@@ -61,17 +60,12 @@ pub(super) fn run_lsp(topology: &Path) -> Result<(), String> {
 /// Writes a project with this many topics, and returns the path of its manifest.
 fn project(topics: usize) -> Result<PathBuf, String> {
     let directory = shell::target().join(format!("bench-lint-{topics}"));
-    write(&directory.join("order.avsc"), include_str!("../../../../examples/shop/schemas/order.avsc"))?;
+    shell::write(&directory.join("order.avsc"), include_str!("../../../../examples/shop/schemas/order.avsc"))?;
     for team in 0..topics / TOPICS_PER_TEAM {
-        write(&directory.join(format!("teams/team-{team}.yaml")), &team_file(team))?;
+        shell::write(&directory.join(format!("teams/team-{team}.yaml")), &team_file(team))?;
     }
     let manifest = directory.join("topology.yaml");
-    write(&manifest, ROOT).map(|()| manifest)
-}
-
-fn write(path: &Path, text: &str) -> Result<(), String> {
-    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
-    written.map_err(|error| format!("{}: {error}", path.display()))
+    shell::write(&manifest, ROOT).map(|()| manifest)
 }
 
 /// The topics of one team, a fifth of them with production overrides, and its share of the services.

@@ -1,4 +1,4 @@
-//! One run of a whole process: wall time, processor time and peak memory, as the system accounts them.
+//! Measures the wall time, CPU time and peak memory of a whole process, with `getrusage`.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use nix::sys::resource::{UsageWho, getrusage};
 
 use crate::shell;
 
-/// What a run cost.
+/// The resource usage of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     pub(crate) wall_seconds: f64,
@@ -16,14 +16,14 @@ pub(crate) struct Cost {
     pub(crate) peak_megabytes: f64,
 }
 
-/// Runs a command several times and gives the run with the median wall time.
+/// Runs a command several times and returns the run with the median wall time.
 ///
-/// Each run is the only child of a fresh process, because the system gives the peak memory of all children together.
-pub(crate) fn median(runs: usize, program: &Path, words: &[&str]) -> Result<Cost, String> {
+/// Each run is the only child of a fresh process, because `getrusage` reports one peak for all children.
+pub(crate) fn median(runs: usize, program: &Path, args: &[&str]) -> Result<Cost, String> {
     let this = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut costs = Vec::new();
     for _ in 0..runs {
-        let text = shell::output(Command::new(&this).arg("measure").arg(program).args(words))?;
+        let text = shell::output(Command::new(&this).arg("measure").arg(program).args(args))?;
         let numbers: Vec<f64> = text.split_whitespace().filter_map(|number| number.parse().ok()).collect();
         let [wall_seconds, cpu_seconds, peak_megabytes] = numbers[..] else {
             return Err(format!("no measurement: {text}"));
@@ -34,17 +34,17 @@ pub(crate) fn median(runs: usize, program: &Path, words: &[&str]) -> Result<Cost
     Ok(costs[costs.len() / 2])
 }
 
-/// The fresh process: runs the command and prints wall seconds, processor seconds and peak megabytes.
-pub(crate) fn child(words: &[&str]) -> Result<(), String> {
-    let [program, words @ ..] = words else {
+/// The entry point of that fresh process: runs the command, and prints its wall seconds, CPU seconds and peak megabytes.
+pub(crate) fn child(args: &[&str]) -> Result<(), String> {
+    let [program, args @ ..] = args else {
         return Err("nothing to measure".to_owned());
     };
-    let began = Instant::now();
-    let status = Command::new(program).args(words).stdout(Stdio::null()).stderr(Stdio::null()).status();
-    let wall = began.elapsed().as_secs_f64();
+    let started = Instant::now();
+    let status = Command::new(program).args(args).stdout(Stdio::null()).stderr(Stdio::null()).status();
+    let wall = started.elapsed().as_secs_f64();
     let status = status.map_err(|error| error.to_string())?;
     if !status.success() {
-        return Err(format!("{program} {words:?} ended with {status}"));
+        return Err(format!("{program} {args:?} failed ({status})"));
     }
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN).map_err(|error| error.to_string())?;
     let seconds = |time: nix::sys::time::TimeVal| time.tv_sec() as f64 + time.tv_usec() as f64 / 1e6;

@@ -1,4 +1,4 @@
-//! Parses the words after `cargo xtask bench`: names of benchmarks, each followed by any of its jobs.
+//! Parses the arguments of `cargo xtask bench`: names of benchmarks, each followed by any of its jobs.
 //!
 //! The jobs are listed here as well as in the drivers, so that a mistake is reported before anything is built.
 
@@ -62,29 +62,29 @@ impl Selection<'_> {
     }
 }
 
-/// Returns the benchmarks that the words select, or all if there are none. A job of the preceding benchmark wins over a shorthand.
-pub(super) fn parse<'a>(words: &[&'a str]) -> Result<Vec<Selection<'a>>, String> {
-    if words.is_empty() {
+/// Returns the benchmarks that the arguments select, or all by default. A job of the preceding benchmark takes precedence over a shorthand.
+pub(super) fn parse<'a>(args: &[&'a str]) -> Result<Vec<Selection<'a>>, String> {
+    if args.is_empty() {
         return Ok(BENCHMARKS.iter().map(|&(name, _)| Selection { name, jobs: Vec::new() }).collect());
     }
     let mut selections: Vec<Selection<'a>> = Vec::new();
-    for &word in words {
+    for &arg in args {
         match selections.last_mut() {
-            Some(last) if jobs_of(last.name).contains(&word) => last.jobs.push(word),
+            Some(last) if jobs_of(last.name).contains(&arg) => last.jobs.push(arg),
             last => {
                 let preceding = last.map(|selection| selection.name);
-                selections.push(benchmark(word).ok_or_else(|| unknown(word, preceding))?);
+                selections.push(benchmark(arg).ok_or_else(|| unknown(arg, preceding))?);
             }
         }
     }
     Ok(selections)
 }
 
-fn benchmark(word: &str) -> Option<Selection<'_>> {
-    if BENCHMARKS.iter().any(|&(name, _)| name == word) {
-        return Some(Selection { name: word, jobs: Vec::new() });
+fn benchmark(arg: &str) -> Option<Selection<'_>> {
+    if BENCHMARKS.iter().any(|&(name, _)| name == arg) {
+        return Some(Selection { name: arg, jobs: Vec::new() });
     }
-    let &(_, name, job) = SHORTHANDS.iter().find(|&&(shorthand, ..)| shorthand == word)?;
+    let &(_, name, job) = SHORTHANDS.iter().find(|&&(shorthand, ..)| shorthand == arg)?;
     Some(Selection { name, jobs: vec![job] })
 }
 
@@ -92,16 +92,16 @@ fn jobs_of(benchmark: &str) -> &'static [&'static str] {
     BENCHMARKS.iter().find(|&&(name, _)| name == benchmark).map(|&(_, jobs)| jobs).unwrap_or_default()
 }
 
-fn unknown(word: &str, preceding: Option<&str>) -> String {
+fn unknown(arg: &str, preceding: Option<&str>) -> String {
     let names = BENCHMARKS.map(|(name, _)| name).join(", ");
     let shorthands = SHORTHANDS.map(|(shorthand, ..)| shorthand).join(", ");
     let help = format!("  help: the benchmarks are {names}; the shorthands are {shorthands}");
-    let Some(name) = preceding else { return format!("no benchmark `{word}`\n{help}") };
+    let Some(name) = preceding else { return format!("no benchmark `{arg}`\n{help}") };
     let jobs = match jobs_of(name) {
         [] => format!("`{name}` has no jobs"),
         jobs => format!("`{name}` takes {}", jobs.join(", ")),
     };
-    format!("`{word}` is neither a job of `{name}` nor a benchmark\n  help: {jobs}\n{help}")
+    format!("`{arg}` is neither a job of `{name}` nor a benchmark\n  help: {jobs}\n{help}")
 }
 
 #[cfg(test)]
@@ -110,14 +110,14 @@ mod tests {
 
     /// The selections of a command line, separated by semicolons.
     fn selected(line: &str) -> Result<String, String> {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let selections = parse(&words)?;
+        let args: Vec<&str> = line.split_whitespace().collect();
+        let selections = parse(&args)?;
         let texts: Vec<String> = selections.iter().map(|one| format!("{}({})", one.name, one.jobs.join(" "))).collect();
         Ok(texts.join("; "))
     }
 
     #[test]
-    fn no_words_select_every_benchmark() {
+    fn no_arguments_select_every_benchmark() {
         assert_eq!(parse(&[]).unwrap().len(), BENCHMARKS.len());
     }
 
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_word_is_an_error_that_lists_the_choices() {
+    fn an_unknown_argument_is_an_error_that_lists_the_choices() {
         for (line, expected) in [
             ("tumbling", "no benchmark `tumbling`"),
             ("streams q5", "`streams` takes filter, "),

@@ -1,6 +1,6 @@
-//! The phases of `up`, cold and warm, and the time from a saved edit to the service running again. Goal of the last: 5 s.
+//! Measures the phases of a cold and a warm `up`, and the time from saving an edit until the service runs again.
 //!
-//! Cold means that nothing is built; Kafka's jars are fetched already, because their download measures the network.
+//! A cold start has no build artifacts. Kafka's jars stay cached, because downloading them would measure the network.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -13,7 +13,7 @@ use nix::unistd::Pid;
 
 use crate::shell;
 
-/// What `up` says at the end of each phase.
+/// The first word of the line that `up` prints after each phase.
 const PHASES: [&str; 6] = ["Generated", "Cluster", "Topics", "Built", "Services", "Up"];
 
 pub(super) fn run(topology: &Path) -> Result<(), String> {
@@ -38,9 +38,9 @@ pub(super) fn run(topology: &Path) -> Result<(), String> {
         }
         let pid = i32::try_from(child.id()).map_err(|error| error.to_string())?;
         kill(Pid::from_raw(pid), Signal::SIGINT).map_err(|error| error.to_string())?;
-        let began = Instant::now();
+        let started = Instant::now();
         child.wait().map_err(failed)?;
-        println!("  stopped in {:.1} s", began.elapsed().as_secs_f64());
+        println!("  stopped in {:.1} s", started.elapsed().as_secs_f64());
     }
     Ok(())
 }
@@ -53,7 +53,7 @@ fn up(topology: &Path, shop: &Path) -> Result<Child, String> {
 
 fn up_command(topology: &Path, shop: &Path) -> Command {
     let mut command = Command::new(topology);
-    // Of its own, so that a cold start finds nothing.
+    // A separate target directory, so that a cold start finds no artifacts.
     command.arg("up").current_dir(shop).env("NO_COLOR", "1").env("CARGO_TARGET_DIR", shop.join("target"));
     command
 }
@@ -69,7 +69,7 @@ fn print_phases(child: &mut Child) -> Result<(), String> {
             break;
         }
     }
-    // The services go on writing: somebody must read, or they would wait.
+    // Keep draining stderr, because `up` would block on a full pipe while it forwards the output of the services.
     std::thread::spawn(move || lines.for_each(drop));
     Ok(())
 }
@@ -82,12 +82,9 @@ fn edit(topology: &Path, shop: &Path) -> Result<(), String> {
             fs::read_to_string(shell::root().join("examples/shop/topology.yaml")).map_err(|error| error.to_string())?;
         fs::write(&manifest, text.replace("amount > 0.0", &format!("amount > {amount}")))
             .map_err(|error| error.to_string())?;
-        let began = Instant::now();
+        let started = Instant::now();
         shell::output(&mut up_command(topology, shop))?;
-        println!(
-            "  from a saved edit to the service running again: {:.1} s (goal: 5 s)",
-            began.elapsed().as_secs_f64()
-        );
+        println!("  from a saved edit to the service running again: {:.1} s", started.elapsed().as_secs_f64());
     }
     Ok(())
 }

@@ -44,7 +44,8 @@ fn command_of(module: &[String]) -> Option<&str> {
     }
 }
 
-/// The names that a file takes from `crate::command`. `depth` is how many levels below that module the file is, if it is.
+/// The names that a file imports from `crate::command`. `depth` is the file's nesting level below that module, or
+/// `None` if it is outside.
 fn imports(text: &str, depth: Option<usize>) -> BTreeSet<String> {
     // In an inline test module, `super` is the file itself.
     let lines = text.lines().take_while(|line| *line != "mod tests {");

@@ -1,4 +1,4 @@
-//! Third-party crates: which licences and sources are accepted.
+//! Checks the licences and sources of third-party crates.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -24,7 +24,7 @@ const LICENCES: [&str; 13] = [
 
 const CRATES_IO: &str = "source = \"registry+https://github.com/rust-lang/crates.io-index\"";
 
-/// Returns a message for each dependency that has another licence or source.
+/// Returns a message for each dependency whose licence or source is not accepted.
 pub(super) fn violations() -> Result<BTreeSet<String>, String> {
     let arguments = ["tree", "--workspace", "--edges", "normal,build", "--prefix", "none", "--format", "{p}|{l}|"];
     let tree = shell::output(shell::cargo().args(arguments).args(["--exclude", features::PACKAGE]))?;

@@ -1,4 +1,5 @@
-//! Keeps paths that exist only on Linux inside the crate `host`. They compile for macOS, so `cargo xtask macos` cannot find them.
+//! Checks that only the crate `host` uses Linux-only paths. Such code compiles for macOS, so `cargo xtask macos` cannot
+//! detect it.
 
 use std::fs;
 
@@ -10,7 +11,7 @@ const SOURCES: [&str; 10] = [
     ":(glob)crates/*/src/**/*.rs",
     "runtime/*.rs",
     ":!crates/host/src/linux.rs",
-    // The runtime is copied into projects without `host`, and does nothing where these files are missing.
+    // The runtime is copied into projects without `host`. This module does nothing if its Linux files are missing.
     ":!runtime/src/service/memory_limit.rs",
     ":!crates/benches",
     ":!tests",

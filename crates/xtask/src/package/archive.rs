@@ -1,4 +1,4 @@
-//! A tree as a compressed tar archive, and as a Debian package: an `ar` archive of two of those.
+//! Writes files as a `.tar.gz`, or as a Debian package, which is an `ar` archive that contains two `.tar.gz` files.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write as _};
@@ -11,7 +11,7 @@ use super::contents::File;
 
 type Tar = tar::Builder<GzEncoder<Vec<u8>>>;
 
-/// A `.tar.gz` whose only folder is `name`.
+/// A `.tar.gz` with the single top-level directory `name`.
 pub(super) fn tar_gz(tree: &[File], name: &str) -> io::Result<Vec<u8>> {
     let files = tree.iter().map(|file| (format!("{name}/{}", file.path), file.is_program, &*file.bytes));
     pack(files)
@@ -34,14 +34,14 @@ pub(super) fn deb(tree: &[File], control: &str) -> io::Result<Vec<u8>> {
 
 fn pack<'a>(files: impl Iterator<Item = (String, bool, &'a [u8])>) -> io::Result<Vec<u8>> {
     let mut archive = Tar::new(GzEncoder::new(Vec::new(), Compression::best()));
-    let mut folders = BTreeSet::new();
+    let mut directories = BTreeSet::new();
     for (path, is_program, bytes) in files {
-        // dpkg makes no folder that the archive does not name.
+        // dpkg creates only the directories that the archive lists.
         let mut above: Vec<&Path> = Path::new(&path).ancestors().skip(1).collect();
-        above.retain(|folder| !folder.as_os_str().is_empty());
-        for folder in above.into_iter().rev() {
-            if folders.insert(folder.to_owned()) {
-                append(&mut archive, &format!("{}/", folder.display()), tar::EntryType::Directory, 0o755, &[])?;
+        above.retain(|directory| !directory.as_os_str().is_empty());
+        for directory in above.into_iter().rev() {
+            if directories.insert(directory.to_owned()) {
+                append(&mut archive, &format!("{}/", directory.display()), tar::EntryType::Directory, 0o755, &[])?;
             }
         }
         append(&mut archive, &path, tar::EntryType::Regular, if is_program { 0o755 } else { 0o644 }, bytes)?;
@@ -51,7 +51,7 @@ fn pack<'a>(files: impl Iterator<Item = (String, bool, &'a [u8])>) -> io::Result
     compressed.finish()
 }
 
-/// Adds an entry that belongs to root. Its time is none, so that the same tree gives the same bytes.
+/// Adds an entry that root owns. Its modification time is 0, so that the archive is reproducible.
 fn append(archive: &mut Tar, path: &str, kind: tar::EntryType, mode: u32, bytes: &[u8]) -> io::Result<()> {
     let mut header = tar::Header::new_gnu();
     header.set_entry_type(kind);

@@ -1,4 +1,4 @@
-//! The files of a package, as they lie below `/usr`.
+//! The files of a package, with paths relative to `/usr`.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use crate::shell;
 
 /// A file of a package.
 pub(super) struct File {
-    /// Its place below `/usr`.
+    /// The path, relative to `/usr`.
     pub(super) path: String,
     pub(super) is_program: bool,
     pub(super) bytes: Vec<u8>,
@@ -30,7 +30,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
     ("fish", "share/fish/vendor_completions.d/topology.fish"),
 ];
 
-/// Everything that is installed: the binary, and what it says of itself.
+/// All files to install: the binary, the completions and manual pages that it generates, and the licences.
 pub(super) fn tree(binary: &Path) -> Result<Vec<File>, String> {
     let program = read(binary)?;
     let mut files = vec![File { path: PROGRAM.to_owned(), is_program: true, bytes: program }];
@@ -49,7 +49,7 @@ pub(super) fn tree(binary: &Path) -> Result<Vec<File>, String> {
     Ok(files)
 }
 
-/// What Debian wants to know of licences, in its own format.
+/// The licences, in Debian's machine-readable copyright format.
 const COPYRIGHT: &str = "\
 Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
 Upstream-Name: topology
@@ -65,14 +65,14 @@ License: MIT
  The text is in LICENSE-uPlot beside this file.
 ";
 
-/// A page for every command, written by the binary itself.
+/// Has the binary generate a manual page for every command.
 fn manual(binary: &Path) -> Result<Vec<File>, String> {
-    let folder = shell::target().join("package/man");
-    drop(fs::remove_dir_all(&folder));
-    shell::output(Command::new(binary).arg("man").arg(&folder))?;
-    let failed = |error: std::io::Error| format!("`{}` cannot be read: {error}", folder.display());
+    let directory = shell::target().join("package/man");
+    drop(fs::remove_dir_all(&directory));
+    shell::output(Command::new(binary).arg("man").arg(&directory))?;
+    let failed = |error: std::io::Error| format!("`{}` cannot be read: {error}", directory.display());
     let mut pages = Vec::new();
-    for entry in fs::read_dir(&folder).map_err(failed)? {
+    for entry in fs::read_dir(&directory).map_err(failed)? {
         let entry = entry.map_err(failed)?;
         let path = format!("share/man/man1/{}", entry.file_name().to_string_lossy());
         pages.push(File::text(path, read(&entry.path())?));

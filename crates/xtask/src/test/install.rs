@@ -1,4 +1,5 @@
-//! Installs what the tiers `interop` and `soak` need, and what needs no root privileges, into the target directory.
+//! Installs the prerequisites of the tiers `interop` and `soak` into the target directory, as far as that needs no root
+//! privileges.
 
 use std::ffi::OsString;
 use std::fs;
@@ -18,9 +19,10 @@ const FROM_CONDA: [(&str, &str, &str); 2] = [
     ("actionlint", "command -v actionlint", "actionlint"),
 ];
 
-/// The directory with links to the installed programs. Their neighbours must not replace the system's programs.
+/// The directory with links to the installed programs. It goes on `PATH` instead of their own `bin` directories, whose
+/// other programs would shadow the system's.
 pub(super) fn bin() -> PathBuf {
-    home("tools/bin")
+    install_path("tools/bin")
 }
 
 /// The variables that tell tests where the packages are.
@@ -28,18 +30,18 @@ pub(super) fn environment(tier: Tier) -> Environment {
     let mut paths = vec![
         ("TOPOLOGY_TEST_PYTHON", "python/bin/python"),
         ("TOPOLOGY_TEST_NODE", "node"),
-        // With these two, Python and Java compile their libraries once, instead of in every process.
+        // These two let Python and Java cache compiled libraries between processes.
         ("PYTHONPYCACHEPREFIX", "python-bytecode"),
         ("TOPOLOGY_TEST_CLASS_ARCHIVE", "kafka.jsa"),
     ];
     if tier == Tier::Soak {
         paths.extend([("TOPOLOGY_TEST_KUBERNETES", "kubernetes"), ("TOPOLOGY_TEST_JAEGER", "jaeger/jaeger")]);
     }
-    let paths = paths.into_iter().map(|(name, path)| (name, home(path).into()));
+    let paths = paths.into_iter().map(|(name, path)| (name, install_path(path).into()));
     paths.chain([("PYTHONDONTWRITEBYTECODE", OsString::new())]).collect()
 }
 
-/// A message for each program that is missing, that Debian lacks, and that cannot be installed here.
+/// Returns a message for each missing program that neither Debian nor this module can install.
 pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
     let (mut missing, has_micromamba) = (Vec::new(), programs::succeeds("command -v micromamba"));
     if tier >= Tier::Interop && !has_micromamba {
@@ -53,22 +55,22 @@ pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
     missing.iter().map(|program| format!("the {tier} tests need {program} on the PATH")).collect()
 }
 
-/// Installs everything that is missing, side by side.
+/// Installs all missing prerequisites concurrently.
 pub(crate) fn run(tier: Tier) -> Result<(), String> {
     thread::scope(|scope| {
         let steps = [python, node, java, conda_programs, promtool].map(|step| scope.spawn(step));
-        steps.into_iter().try_for_each(|step| step.join().expect("a step returns its errors"))
+        steps.into_iter().try_for_each(|step| step.join().expect("an install step does not panic"))
     })?;
     if tier == Tier::Soak { kubernetes().and_then(|()| jaeger()) } else { Ok(()) }
 }
 
-fn home(name: &str) -> PathBuf {
+fn install_path(name: &str) -> PathBuf {
     shell::target().join(name)
 }
 
 /// Runs `install` unless it has succeeded with the same `list` of packages.
-fn unless_installed(home: &Path, list: &str, install: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
-    let (list, stamp) = (shell::read(&shell::root().join(list))?, home.join("installed"));
+fn unless_installed(directory: &Path, list: &str, install: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+    let (list, stamp) = (shell::read(&shell::root().join(list))?, directory.join("installed"));
     if shell::read(&stamp).is_ok_and(|installed| installed == list) {
         return Ok(());
     }
@@ -76,27 +78,27 @@ fn unless_installed(home: &Path, list: &str, install: impl FnOnce() -> Result<()
 }
 
 fn pip() -> Command {
-    let mut pip = shell::command(home("python/bin/python"));
+    let mut pip = shell::command(install_path("python/bin/python"));
     pip.args(["-m", "pip", "install", "--quiet", "--no-compile"]);
     pip
 }
 
 fn python() -> Result<(), String> {
-    let (home, requirements) = (home("python"), "tests/peers/python/requirements.txt");
-    unless_installed(&home, requirements, || {
-        shell::step("python venv", shell::command("python3").args(["-m", "venv"]).arg(&home))?;
+    let (directory, requirements) = (install_path("python"), "tests/peers/python/requirements.txt");
+    unless_installed(&directory, requirements, || {
+        shell::step("python venv", shell::command("python3").args(["-m", "venv"]).arg(&directory))?;
         shell::step("python packages", pip().args(["--requirement", requirements]))
     })
 }
 
 fn node() -> Result<(), String> {
-    let home = home("node");
-    unless_installed(&home, "tests/peers/node/package-lock.json", || {
+    let directory = install_path("node");
+    unless_installed(&directory, "tests/peers/node/package-lock.json", || {
         for name in ["package.json", "package-lock.json"] {
-            shell::write(&home.join(name), &shell::read(&shell::root().join("tests/peers/node").join(name))?)?;
+            shell::write(&directory.join(name), &shell::read(&shell::root().join("tests/peers/node").join(name))?)?;
         }
         let install = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel", "error"];
-        shell::step("node packages", shell::command("npm").args(install).current_dir(&home))
+        shell::step("node packages", shell::command("npm").args(install).current_dir(&directory))
     })
 }
 
@@ -106,7 +108,7 @@ fn java() -> Result<(), String> {
 
 fn conda(name: &str, packages: &[&str]) -> Result<(), String> {
     let create = ["create", "-q", "-y", "-c", "conda-forge", "-p"];
-    shell::step(name, shell::command("micromamba").args(create).arg(home(name)).args(packages))
+    shell::step(name, shell::command("micromamba").args(create).arg(install_path(name)).args(packages))
 }
 
 fn conda_programs() -> Result<(), String> {
@@ -124,7 +126,8 @@ fn promtool() -> Result<(), String> {
     }
     let script = "mkdir -p \"$0\" && cd \"$0\" && \
                   { apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus; } && dpkg -x ./*.deb .";
-    let unpacked = shell::step("promtool", shell::command("sh").args(["-c", script]).arg(home("tools/promtool")));
+    let unpacked =
+        shell::step("promtool", shell::command("sh").args(["-c", script]).arg(install_path("tools/promtool")));
     unpacked.map_err(|reason| format!("{reason}\n  help: run `sudo apt-get update`, or put `promtool` on the PATH"))?;
     link("promtool", "../promtool/usr/bin/promtool")
 }
@@ -136,9 +139,9 @@ fn link(program: &str, target: &str) -> Result<(), String> {
     linked.map_err(|error| format!("`{}` cannot be created: {error}", link.display()))
 }
 
-/// A Kubernetes API server, Docker Compose, a Java for Strimzi's CRD generator, and KEDA's models.
+/// Installs a Kubernetes API server, Docker Compose, a JDK for Strimzi's CRD generator, and KEDA's models.
 fn kubernetes() -> Result<(), String> {
-    let keda = home("kubernetes/keda");
+    let keda = install_path("kubernetes/keda");
     if keda.exists() {
         return Ok(());
     }
@@ -151,13 +154,13 @@ fn kubernetes() -> Result<(), String> {
 
 fn jaeger() -> Result<(), String> {
     const PACKAGE: &str = "github.com/jaegertracing/jaeger/cmd/jaeger";
-    let home = home("jaeger");
-    if home.join("jaeger").exists() {
+    let directory = install_path("jaeger");
+    if directory.join("jaeger").exists() {
         return Ok(());
     }
-    shell::write(&home.join("go.mod"), "module tools\n")?;
+    shell::write(&directory.join("go.mod"), "module tools\n")?;
     for arguments in [["get", "-tool", &format!("{PACKAGE}@v1.75.0")], ["build", "-o=jaeger", PACKAGE]] {
-        shell::step("jaeger", shell::command("go").args(arguments).current_dir(&home))?;
+        shell::step("jaeger", shell::command("go").args(arguments).current_dir(&directory))?;
     }
     Ok(())
 }

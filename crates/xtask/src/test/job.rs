@@ -18,11 +18,11 @@ use super::report::Timing;
 use super::tiers::Tier;
 use crate::{shell, supervisor};
 
-/// How often a job is checked for its end, and its log for the start of the next test.
+/// How often to check whether the job has exited, and whether its log announces the next test.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// After this time a job is considered to hang. Jobs of the soak tier have no limit, and neither have those that
-/// only get idle CPU time.
+/// A job that runs longer is considered hung. The timeout does not apply to the soak tier or to jobs with idle
+/// priority.
 const TIMEOUT: Duration = Duration::from_mins(30);
 
 /// A process to run.
@@ -33,9 +33,9 @@ pub(super) struct Job {
     /// From [`supervisor::command`].
     pub(super) command: Command,
     pub(super) expected: Expected,
-    /// What it holds while it runs; see [`super::pool`].
+    /// The locks that the job holds while it runs; see [`super::pool`].
     pub(super) locks: BTreeSet<String>,
-    /// The names of the jobs that must end first.
+    /// The names of the jobs that must finish first.
     pub(super) after: Vec<String>,
     pub(super) kafka: Vec<Arc<SharedKafka>>,
 }
@@ -53,14 +53,14 @@ pub(super) enum Expected {
     },
 }
 
-/// How a job ended.
+/// The result of a job.
 #[derive(Debug)]
 pub(super) struct Outcome {
-    /// One for each test, or one for a check.
+    /// One entry for each test, or a single entry for a check.
     pub(super) timings: Vec<Timing>,
-    /// Whether it exited with 0, even if it has not done what was expected.
+    /// Whether the process exited with 0, regardless of [`Expected`].
     pub(super) has_succeeded: bool,
-    /// Its output, if it has failed.
+    /// The job's output, if it failed.
     pub(super) failure: Option<String>,
 }
 
@@ -77,7 +77,7 @@ impl Job {
         let variables: Result<Vec<_>, String> = self.kafka.iter().map(|kafka| kafka.variable()).collect();
         let ended = variables.and_then(|variables| {
             self.command.envs(variables);
-            self.follow().map_err(|error| format!("{:?} could not be run: {error}", self.command))
+            self.execute().map_err(|error| format!("{:?} could not be run: {error}", self.command))
         });
         let (has_succeeded, mut output, boundaries) = ended.unwrap_or_else(|reason| (false, reason, Vec::new()));
         let has_passed = has_succeeded && self.expected.is_met_by(&output);
@@ -88,30 +88,32 @@ impl Job {
         Outcome { timings, has_succeeded, failure: (!has_passed).then_some(output) }
     }
 
-    /// Fails its tests without running them, because a job that it needs has failed. That job has printed the cause.
+    /// Marks the tests as failed without running them, because a prerequisite job failed. That job has already printed
+    /// the cause.
     pub(super) fn abandon(&self) -> Outcome {
         Outcome { timings: self.timings(false, "", &[]), has_succeeded: false, failure: None }
     }
 
     /// Runs the process. Returns whether it succeeded, its output, and the time at which each test ended.
-    fn follow(&mut self) -> io::Result<(bool, String, Vec<Elapsed>)> {
+    fn execute(&mut self) -> io::Result<(bool, String, Vec<Elapsed>)> {
         let path = log_directory().join(file_name(&self.name));
         let log = File::create(&path)?;
         let mut child = self.command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(log).spawn()?;
-        let began = Instant::now();
-        let mut boundaries = self.wait(&mut child, &path, began)?;
+        let started = Instant::now();
+        let mut boundaries = self.wait(&mut child, &path, started)?;
         let ended = child.wait_with_output()?;
         let cpu_time = String::from_utf8_lossy(&ended.stdout).trim().parse().map(Duration::from_secs_f64);
-        boundaries.push((began.elapsed(), cpu_time.unwrap_or_default()));
+        boundaries.push((started.elapsed(), cpu_time.unwrap_or_default()));
         let mut output = String::from_utf8_lossy(&fs::read(&path)?).into_owned();
-        if self.has_timed_out(began) {
-            output += &format!("It did not end within {} minutes.\n", TIMEOUT.as_secs() / 60);
+        if self.has_timed_out(started) {
+            output += &format!("The job timed out after {} minutes.\n", TIMEOUT.as_secs() / 60);
         }
         Ok((ended.status.success(), output, boundaries))
     }
 
-    /// Waits for the end. Stable Rust reports no time for a test, so one ends when the harness announces the next.
-    fn wait(&self, child: &mut Child, log: &Path, began: Instant) -> io::Result<Vec<Elapsed>> {
+    /// Waits for the process to exit, and returns the boundaries between its tests. Stable Rust reports no per-test
+    /// times, so a test counts as finished when the harness announces the next test.
+    fn wait(&self, child: &mut Child, log: &Path, started: Instant) -> io::Result<Vec<Elapsed>> {
         let mut next = self.expected.names().iter().skip(1).map(|name| format!("test {name} ")).peekable();
         let (mut log, mut unread, mut boundaries) = (File::open(log)?, Vec::new(), Vec::new());
         loop {
@@ -119,22 +121,22 @@ impl Job {
             if next.peek().is_some() && log.read_to_end(&mut unread)? > 0 {
                 let text = String::from_utf8_lossy(&unread).into_owned();
                 while next.next_if(|announcement| text.contains(announcement)).is_some() {
-                    boundaries.push((began.elapsed(), supervisor::cpu_time_so_far(child.id())));
+                    boundaries.push((started.elapsed(), supervisor::cpu_time_so_far(child.id())));
                 }
                 unread.drain(..unread.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
             }
             if has_ended {
                 return Ok(boundaries);
             }
-            if self.has_timed_out(began) {
+            if self.has_timed_out(started) {
                 supervisor::stop(child.id());
             }
             thread::sleep(POLL_INTERVAL);
         }
     }
 
-    fn has_timed_out(&self, began: Instant) -> bool {
-        self.tier != Tier::Soak && !self.locks.contains(pool::IDLE) && began.elapsed() > TIMEOUT
+    fn has_timed_out(&self, started: Instant) -> bool {
+        self.tier != Tier::Soak && !self.locks.contains(pool::IDLE) && started.elapsed() > TIMEOUT
     }
 
     fn timings(&self, has_passed: bool, output: &str, boundaries: &[Elapsed]) -> Vec<Timing> {
@@ -189,7 +191,7 @@ mod tests {
     fn job(names: &[&str]) -> Job {
         let expected =
             Expected::Tests { suite: "it".to_owned(), names: names.iter().map(ToString::to_string).collect() };
-        Job::new("story", Tier::Default, Command::new("true"), expected)
+        Job::new("group", Tier::Default, Command::new("true"), expected)
     }
 
     #[test]

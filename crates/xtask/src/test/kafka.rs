@@ -1,4 +1,5 @@
-//! An Apache Kafka cluster that several tests use at once. The first of them starts it, and it stops after the last one.
+//! An Apache Kafka cluster that several tests share. It starts when the first test needs it, and stops after the last
+//! test.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
@@ -14,11 +15,11 @@ pub(super) struct SharedKafka {
     /// `single` or `cluster`.
     size: String,
     environment: Environment,
-    /// The process that runs it, and the line `NAME=VALUE` with which tests find it.
+    /// The `shared-kafka` process, and the `NAME=VALUE` line that it printed, with which tests find the cluster.
     started: OnceLock<Result<(Child, String), String>>,
 }
 
-/// The program of the package `topology-tests` that runs a cluster until its stdin closes.
+/// The command for `shared-kafka`, a program of `topology-tests` that runs a cluster until its stdin closes.
 pub(super) fn program(environment: &Environment) -> Command {
     let mut command = shell::command(shell::target().join("debug/shared-kafka"));
     command.envs(environment.iter().cloned());
@@ -30,14 +31,14 @@ impl SharedKafka {
         Self { size: size.to_owned(), environment, started: OnceLock::new() }
     }
 
-    /// Waits until the cluster is ready, and returns the variable that tells a test where it is.
+    /// Starts the cluster if necessary, waits until it is ready, and returns the environment variable that locates it.
     pub(super) fn variable(&self) -> Result<(String, String), String> {
         let log = log_directory().join(format!("shared-kafka-{}.log", self.size));
         let start = || -> std::io::Result<(Child, String)> {
             let mut command = program(&self.environment);
             command.arg(&self.size).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(File::create(&log)?);
             let (mut child, mut line) = (command.spawn()?, String::new());
-            BufReader::new(child.stdout.as_mut().expect("it is piped")).read_line(&mut line)?;
+            BufReader::new(child.stdout.as_mut().expect("stdout is piped")).read_line(&mut line)?;
             Ok((child, line))
         };
         let started = self.started.get_or_init(|| start().map_err(|error| format!("starting Apache Kafka: {error}")));

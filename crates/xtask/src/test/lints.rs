@@ -1,12 +1,13 @@
 //! Runs clippy and rustdoc against the dependencies that the build has already compiled.
 //!
-//! `cargo clippy` and `cargo doc` cannot use a build's libraries: each analyses the dependencies again, and holds the lock on the
-//! target directory that tests with generated code need. So cargo only plans here. It runs a build with this program as its rustc
-//! wrapper, which prints the command line of each of the repository's crates instead of compiling it. Those command lines are
-//! then run with `clippy-driver` and `rustdoc`, without cargo.
+//! `cargo clippy` and `cargo doc` cannot reuse a build's libraries: each checks the dependencies again, and holds the
+//! lock on the target directory, which tests of generated code need. So Cargo is used only to obtain the command lines.
+//! It runs a build with xtask as its rustc wrapper, which prints the command line of each of the repository's crates
+//! instead of compiling it. Those command lines are then run with `clippy-driver` and `rustdoc`, without Cargo.
 //!
-//! Cargo hashes the workspace wrapper into file names, so the artifacts of the real build are not touched. The metadata that clippy
-//! writes goes into a directory of its own: tests run `topology build` meanwhile, which can run `cargo clean` for an example's crates.
+//! Cargo hashes the workspace wrapper into file names, so the artifacts of the real build are not touched. Clippy
+//! writes its metadata to a separate directory, because concurrent tests run `topology build`, which can run `cargo
+//! clean` for an example's crates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -61,7 +62,7 @@ pub(super) fn jobs() -> Result<Vec<Job>, String> {
     Ok(clippy.chain(documented.map(|unit| job("rustdoc", unit, unit.rustdoc(&linted)))).collect())
 }
 
-/// Asks cargo for the command lines. It builds the dependencies that are missing.
+/// Gets the compiler command lines from Cargo, which also builds any missing dependencies.
 fn plan() -> Result<Vec<Unit>, String> {
     let mut cargo = shell::cargo();
     cargo.args(["build", "--all-targets", "--quiet"]).args(WORKSPACE).env(WRAPPER, "1");
@@ -70,9 +71,9 @@ fn plan() -> Result<Vec<Unit>, String> {
 }
 
 /// Acts as cargo's rustc wrapper. For a workspace member, cargo puts the workspace wrapper before the compiler's command line.
-pub(crate) fn wrap(words: &[&str]) -> Result<(), String> {
-    let is_member = words.first().is_some_and(|first| Path::new(first) == shell::this_program());
-    let [rustc, arguments @ ..] = &words[usize::from(is_member)..] else {
+pub(crate) fn wrap(args: &[&str]) -> Result<(), String> {
+    let is_member = args.first().is_some_and(|first| Path::new(first) == shell::this_program());
+    let [rustc, arguments @ ..] = &args[usize::from(is_member)..] else {
         return Err(format!("{WRAPPER} is set, but no compiler is named"));
     };
     let name = std::env::var("CARGO_CRATE_NAME").unwrap_or_default();
@@ -90,7 +91,7 @@ pub(crate) fn wrap(words: &[&str]) -> Result<(), String> {
     let mut compiler = Command::new(if is_ours { "clippy-driver" } else { rustc });
     let status = compiler.args(arguments).args(is_ours.then_some("--deny=warnings")).status();
     let status = status.map_err(|error| format!("{compiler:?} did not start: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("the compiler ended with {status}")) }
+    if status.success() { Ok(()) } else { Err(format!("the compiler failed ({status})")) }
 }
 
 impl Unit {
@@ -146,7 +147,8 @@ impl Unit {
         command
     }
 
-    /// The command line for another program, without its outputs and the `omitted` options, which each have a value.
+    /// The unit's command line for `program`, without the output options and the `omitted` options, each of which takes
+    /// a value.
     fn command(&self, program: &str, omitted: &[&str], linted: &BTreeSet<String>) -> Command {
         let mut command = supervisor::command(Priority::Idle, program);
         command.envs(&self.variables).arg("-L").arg(format!("dependency={}", metadata_directory().display()));

@@ -14,7 +14,7 @@ use crate::supervisor::{self, Priority};
 /// The name of the job that installs what the tiers `interop` and `soak` need.
 const INSTALL: &str = "install";
 
-/// The lock of the tests that run cargo. They form the longest chain of jobs, so all others have a lower priority.
+/// The lock of the tests that run Cargo. They form the critical path, so all other jobs have a lower priority.
 pub(super) const CARGO: &str = "cargo";
 
 /// The variables with which tests try more seeds and kills in the soak tier.
@@ -60,7 +60,7 @@ impl Variant {
     }
 }
 
-/// The jobs with which `tier` runs those of `tests` that it has.
+/// Creates the jobs for those of `tests` that run in `tier`.
 pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
     let mut groups: BTreeMap<(Variant, &str, &str), Vec<&Test<'_>>> = BTreeMap::new();
     for test in tests {
@@ -75,7 +75,7 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
         let mut job = job(group, &tests, tier, variant);
         job.command.envs(environment.iter().cloned());
         if tier != Tier::Soak && !tests.iter().any(|test| test.has("all-seeds")) {
-            job.command.envs(amounts(&FEW_SEEDS));
+            job.command.envs(with_overrides(&FEW_SEEDS));
         }
         for size in tests.iter().flat_map(|test| test.values("kafka")) {
             let start = || Arc::new(SharedKafka::new(size, environment.clone()));
@@ -96,8 +96,8 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
 
 /// Sorts jobs into the order in which they should start.
 ///
-/// Jobs with an exclusive lock form chains that determine the total time, so they are first. The users of a shared
-/// cluster stay together, so that it does not run idle. Jobs that only compute fill the end.
+/// Jobs with an exclusive lock come first, because they run serially and determine the total time. The jobs of a shared
+/// cluster stay together, so that the cluster does not sit idle. CPU-bound jobs come last.
 pub(super) fn sort(jobs: &mut [Job]) {
     jobs.sort_by_key(|job| {
         let is_exclusive = job.locks.iter().any(|lock| lock != pool::CPU);
@@ -112,7 +112,7 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     let priority = if locks.contains(CARGO) { Priority::Normal } else { Priority::Low };
     let mut command = supervisor::command(priority, &suite.executable);
     command.args(["--exact", "--test-threads", "1", "--color", "never"]);
-    // The harness of `libtest-mimic` accepts only one name, but skips any number.
+    // `libtest-mimic` accepts only one name filter but any number of `--skip` options, so skip all other tests.
     if let [name] = names.as_slice() {
         command.arg(name);
     } else {
@@ -131,13 +131,13 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
 /// The variables of a tier's tests.
 fn environment(tier: Tier) -> Result<Environment, String> {
     let mut environment = programs::environment(tier)?;
-    environment.extend(amounts(&SOAK).into_iter().filter(|_| tier == Tier::Soak));
+    environment.extend(with_overrides(&SOAK).into_iter().filter(|_| tier == Tier::Soak));
     // Tests that share a project build it once in each run.
     environment.push(("TOPOLOGY_TEST_RUN", super::run_id().into()));
     Ok(environment)
 }
 
-/// These variables with their defaults, unless they are already set.
-fn amounts(defaults: &[(&'static str, &str)]) -> Environment {
+/// Gives each variable its value from the environment, or else its default.
+fn with_overrides(defaults: &[(&'static str, &str)]) -> Environment {
     defaults.iter().map(|(name, value)| (*name, std::env::var_os(name).unwrap_or(value.into()))).collect()
 }

@@ -1,23 +1,23 @@
-//! Runs jobs side by side.
+//! Runs jobs concurrently.
 //!
-//! Most tests with servers wait, so there are several slots for each core. Locks keep apart the jobs that would disturb
-//! each other. Each lock has one holder at a time, except [`CPU`] and [`IDLE`].
+//! Tests with servers spend most of their time waiting, so there are several slots for each core. Locks separate jobs
+//! that would interfere with each other. Each lock is exclusive, except [`CPU`] and [`IDLE`].
 
 use std::sync::mpsc;
 use std::thread;
 
 use super::job::{Job, Outcome};
 
-/// The lock of the jobs that compute rather than wait. It has one holder for each core.
+/// The lock of CPU-bound jobs. It allows one holder for each core.
 pub(super) const CPU: &str = "cpu";
 
-/// The lock of the jobs that run at idle priority. It also has one holder for each core, and they take no slot.
+/// The lock of jobs with idle priority. It also allows one holder for each core, and its holders use no slot.
 pub(super) const IDLE: &str = "idle";
 
-/// A job with an exclusive lock takes two slots: cargo, JVMs and browsers compute more than they wait.
+/// A job with an exclusive lock takes two slots, because Cargo, JVMs and browsers are mostly CPU-bound.
 const SLOTS_PER_CORE: usize = 3;
 
-/// Runs every job, each as early as its place in `waiting` and its locks allow, and passes on the outcomes.
+/// Runs all jobs in the order of `waiting`, as soon as their locks allow, and passes each outcome to `on_end`.
 pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let (sender, receiver) = mpsc::channel();
@@ -30,11 +30,11 @@ pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) 
                 scope.spawn(move || sender.send((job.name.clone(), job.run())));
             }
             if running.is_empty() {
-                return assert!(waiting.is_empty(), "jobs wait for each other");
+                return assert!(waiting.is_empty(), "the remaining jobs are deadlocked");
             }
-            let (name, outcome) = receiver.recv().expect("this thread has a sender too");
-            running.remove(running.iter().position(|(other, _)| *other == name).expect("it was started"));
-            // A compiler that has only printed warnings has still written what its successors need.
+            let (name, outcome) = receiver.recv().expect("this thread holds a sender");
+            running.remove(running.iter().position(|(other, _)| *other == name).expect("a finished job was running"));
+            // A compiler that only printed warnings has still written its output, so its dependent jobs can run.
             let is_fatal = !outcome.has_succeeded;
             on_end(&name, outcome);
             for job in waiting.extract_if(.., |job| is_fatal && job.after.contains(&name)) {

@@ -1,4 +1,4 @@
-//! The programs that each tier needs: names those that are missing, and keeps the default tier from using any other.
+//! Checks that the programs of each tier are installed, and prevents the default tier from using any others.
 
 use std::ffi::OsString;
 use std::fs;
@@ -40,7 +40,7 @@ const PROGRAMS: [(Tier, &str, &str); 19] = [
     (Tier::Interop, "command -v promtool || command -v apt-get", "prometheus"),
 ];
 
-/// What tests of the default tier may not run, so that it passes on a machine without them.
+/// The programs that tests of the default tier must not run, so that the tier passes on a machine without them.
 const BLOCKED: [&str; 19] = [
     "actionlint",
     "chromium",
@@ -108,7 +108,8 @@ pub(super) fn environment(tier: Tier) -> Result<Environment, String> {
     Ok(vec![("PATH", path(&directory)), ("JAVA_HOME", OsString::new())])
 }
 
-/// The user's `PATH` after `first`. Debian installs `pgbouncer` and PostgreSQL's server programs outside of it.
+/// The user's `PATH`, with `first` prepended. Also appends the directories where Debian installs `pgbouncer` and the
+/// PostgreSQL server.
 fn path(first: &std::path::Path) -> OsString {
     let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
     let postgres = postgres.max_by_key(|entry| entry.file_name().to_string_lossy().parse::<u32>().ok());

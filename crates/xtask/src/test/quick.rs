@@ -8,10 +8,11 @@ use super::tiers::{Rules, Test, Tier};
 use super::{plan, programs};
 use crate::workspace::{self, Package};
 
-/// The budget for one crate, after an edit of it.
+/// The time budget for rebuilding and testing one crate after an edit.
 const BUDGET: Duration = Duration::from_mins(1);
 
-/// The integration suites with snapshots: the crate that each one tests, its name, and the prefixes of these tests.
+/// The integration suites with snapshot tests: the crate under test, the suite's name, and the name prefixes of those
+/// tests.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
     ("codegen", "codegen/it", &[""]),
     ("cli", "tests/cli", &["cost::", "formats::", "generate::", "lint::", "progress::", "schema::", "state::"]),
@@ -38,13 +39,13 @@ pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
     run_suites(&names, only.map(|_| BUDGET), &[], is_quick)
 }
 
-/// Runs the tests of a suite whose names contain one of the filters, each as its own tier would.
+/// Runs the tests of a suite whose names contain one of the filters. Each test gets the environment of its own tier.
 pub(crate) fn only(suite: &str, filters: &[&str]) -> Result<(), String> {
     let is_selected = |test: &Test<'_>| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter));
     run_suites(&[suite], None, filters, is_selected)
 }
 
-/// Fails unless each of the `filters` matches a selected test.
+/// Builds the named suites and runs the selected tests. Fails unless each of the `filters` matches a selected test.
 fn run_suites(
     names: &[&str],
     budget: Option<Duration>,

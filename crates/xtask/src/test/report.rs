@@ -12,8 +12,8 @@ use crate::supervisor;
 /// How many of the slowest tests are printed.
 const SLOWEST: usize = 20;
 
-/// A job that takes longer is printed when it ends.
-const NOTABLE: Duration = Duration::from_secs(20);
+/// A job that takes longer than this is reported when it finishes.
+const SLOW_JOB: Duration = Duration::from_secs(20);
 
 /// The result of one test or check.
 #[derive(Debug)]
@@ -23,19 +23,20 @@ pub(super) struct Timing {
     pub(super) name: String,
     pub(super) has_passed: bool,
     pub(super) wall: Duration,
-    /// That of all processes that it has started. It excludes shared Apache Kafka clusters.
+    /// The CPU time of all its processes, excluding shared Apache Kafka clusters.
     pub(super) cpu: Duration,
 }
 
-/// A run, from before its build.
+/// The results of a test run. Its clock starts before the build.
 pub(super) struct Report {
-    began: Instant,
-    /// A process inherits the CPU time of the children of a shell that has replaced itself with it.
+    started: Instant,
+    /// The children's CPU time at the start. It is not always zero, because a process inherits it from a shell that
+    /// `exec`s it.
     cpu_before: Duration,
     budget: Option<Duration>,
     timings: Vec<Timing>,
     path: PathBuf,
-    /// Written as jobs end, so that an interrupted run leaves its times too.
+    /// Appended to as jobs finish, so that an interrupted run also records its times.
     times: File,
 }
 
@@ -48,16 +49,16 @@ impl Report {
             Ok(file)
         });
         let times = times.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))?;
-        let (began, cpu_before) = (Instant::now(), supervisor::cpu_time_of_children());
-        Ok(Self { began, cpu_before, budget, timings: Vec::new(), path, times })
+        let (started, cpu_before) = (Instant::now(), supervisor::cpu_time_of_children());
+        Ok(Self { started, cpu_before, budget, timings: Vec::new(), path, times })
     }
 
     /// Records the outcome of a job. `remaining` jobs have not ended yet.
     pub(super) fn add(&mut self, job: &str, outcome: Outcome, remaining: usize) {
-        let (wall, elapsed) = (outcome.timings.iter().map(|test| test.wall).sum::<Duration>(), self.began.elapsed());
+        let (wall, elapsed) = (outcome.timings.iter().map(|test| test.wall).sum::<Duration>(), self.started.elapsed());
         if let Some(output) = outcome.failure {
             eprintln!("\n== FAILED: {job}\n{output}");
-        } else if wall > NOTABLE {
+        } else if wall > SLOW_JOB {
             eprintln!("[{}, {remaining} jobs left] {job}: {}", minutes(elapsed), minutes(wall));
         }
         for Timing { tier, suite, name, has_passed, wall, cpu } in &outcome.timings {
@@ -72,12 +73,17 @@ impl Report {
         self.timings.extend(outcome.timings);
     }
 
-    /// Prints the summary. Fails if a test or check has, but not for the time: that depends on the machine.
+    /// Prints the summary. Fails if a test or check failed. Exceeding the time budget is only a warning, because it
+    /// depends on the machine.
     pub(super) fn finish(self) -> Result<(), String> {
-        let elapsed = self.began.elapsed();
+        let elapsed = self.started.elapsed();
         eprint!("{}", over_budget(&self.timings, elapsed, self.budget).unwrap_or_default());
         let cpu = minutes(supervisor::cpu_time_of_children().saturating_sub(self.cpu_before));
-        eprintln!("\n== {}, and {cpu} of CPU time; each test is in {}", minutes(elapsed), self.path.display());
+        eprintln!(
+            "\n== {}, and {cpu} of CPU time; the time of each test is in {}",
+            minutes(elapsed),
+            self.path.display()
+        );
         let failed = self.timings.iter().filter(|test| !test.has_passed);
         let failed: Vec<String> = failed.map(|test| format!("{} {}", test.suite, test.name)).collect();
         println!("{} passed, {} failed", self.timings.len() - failed.len(), failed.len());

@@ -1,7 +1,7 @@
 //! Builds test binaries, and lists their tests.
 //!
 //! Cargo resolves features from the packages that a command selects. Every build here selects the package
-//! [`features::PACKAGE`], which enables those of the whole workspace, so all builds share their artifacts.
+//! [`features::PACKAGE`], which enables the features of the whole workspace, so all builds share their artifacts.
 
 use std::path::{Path, PathBuf};
 

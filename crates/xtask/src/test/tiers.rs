@@ -31,7 +31,7 @@ impl Tier {
         }
     }
 
-    /// How long it may take on 2 cores. Only the default tier's budget includes the build of a fresh clone.
+    /// The time budget on 2 cores. Only the default tier's budget includes the build of a fresh clone.
     pub(super) fn budget(self) -> Option<Duration> {
         match self {
             Self::Default => Some(Duration::from_mins(20)),
@@ -48,7 +48,7 @@ impl fmt::Display for Tier {
     }
 }
 
-/// A test, and what the rules say about it.
+/// A test with the tier and options that the rules give it.
 #[derive(Clone, Debug)]
 pub(super) struct Test<'a> {
     pub(super) suite: &'a Suite,
@@ -92,7 +92,7 @@ impl Rules {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        // A misspelt lock would exclude nothing, so only those that the header describes exist.
+        // A misspelt lock would silently have no effect, so only the locks listed in the file's header are accepted.
         let header = text.lines().skip_while(|line| *line != "# The locks:").take_while(|line| !line.is_empty());
         let locks: Vec<&str> = header.filter_map(|line| line.strip_prefix("#   ")?.split(' ').next()).collect();
         let mut rules = Vec::new();
