@@ -1,11 +1,11 @@
-//! Who may use the registry: HTTP basic authentication against a file of users.
+//! HTTP basic authentication against a users file.
 //!
-//! A line of the file is `name:hash` or `name:hash:role`, where the hash is bcrypt's as `htpasswd -B` writes it and the
-//! role is `read` (the default), `write` or `admin`. The file is read again when it changes.
+//! Each line of the file is `name:hash` or `name:hash:role`. The hash is a bcrypt hash, as `htpasswd -B` writes it, and
+//! the role is `read` (the default), `write` or `admin`. The file is reloaded when it changes.
 //!
-//! Checking a bcrypt hash is slow on purpose. A password that was right once is remembered as a keyed hash, so that
-//! only the first request of a client, and every wrong guess, pays for it. Guesses get half of the processors: who guesses
-//! keeps those waiting who log in for the first time, and nobody else.
+//! Verifying a bcrypt hash is slow by design, so a verified password is cached as a salted digest. Only a client's
+//! first request and wrong passwords pay for bcrypt. Verification uses at most half of the CPUs, so a brute-force
+//! attack delays only the clients that are logging in for the first time.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,43 +21,43 @@ use thiserror::Error;
 
 use crate::turns::{Turns, Undone, processors};
 
-/// What a user may do; each role may also do what the ones before it may.
+/// A user's permissions. Each role includes the permissions of the roles before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// To read, and to compare without storing.
+    /// May read schemas and check compatibility.
     Read,
-    /// To register schemas, and to delete them so that they can be had back.
+    /// May also register and soft-delete schemas.
     Write,
-    /// Everything: configurations, modes, and deletion for good.
+    /// May also change configurations and modes, and delete permanently.
     Admin,
 }
 
-/// A file of users that cannot be used.
+/// An error from loading the users file.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum AuthError {
     /// The file cannot be read.
     #[error("cannot read the users file {}", path.display())]
     Unreadable {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// The system's reason.
+        /// The I/O error.
         #[source]
         source: std::io::Error,
     },
-    /// A line is not a user.
+    /// A line is not a valid user entry.
     #[error("{}:{line}: {why}", path.display())]
     Line {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// Counted from 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// What is wrong with it.
+        /// The reason why the line is invalid.
         why: String,
     },
 }
 
-/// The users, and where they are kept.
+/// Authenticates requests against the current contents of the users file.
 #[derive(Debug)]
 pub(crate) struct Users {
     path: PathBuf,
@@ -65,28 +65,28 @@ pub(crate) struct Users {
     checks: Turns,
 }
 
-/// A user who proved who they are.
+/// An authenticated user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct User {
     pub(crate) name: String,
     pub(crate) role: Role,
 }
 
-/// Why somebody is not let in.
+/// Why authentication failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Denied {
-    /// They are not who they say, as far as can be told.
+    /// The credentials are malformed, or the user name or password is wrong.
     Unknown,
-    /// So many passwords wait already that this one was not looked at.
+    /// The verification queue is full, so the password was not checked.
     Crowded { waiting: usize },
 }
 
-/// One reading of the file. Proofs belong to it: a changed file forgets them.
+/// One version of the users file, with its cache of verified passwords. A reload discards the cache.
 struct Loaded {
     modified: Option<SystemTime>,
     entries: BTreeMap<String, Entry>,
     proofs: RwLock<BTreeMap<String, [u8; 32]>>,
-    /// Makes proofs useless to whoever reads this process's memory later.
+    /// Makes the cached digests useless to an attacker who later reads the memory of this process.
     salt: [u8; 32],
 }
 
@@ -103,38 +103,40 @@ struct Entry {
     role: Role,
 }
 
-/// A name and a password as a client sent them.
+/// The user name and password from an `Authorization` header.
 struct Credentials {
     name: String,
     password: String,
 }
 
-/// A hash that nobody knows a password for: an unknown name takes as long as a wrong password.
+/// A hash with no known password. Unknown users are verified against it, so that rejecting them takes as long as
+/// rejecting a wrong password.
 const NOBODY: &str = "$2y$10$6WR.D8SmJ9MVjkuJ2VKdyOYhK6yEOtAbOJBzzd1xqaT9bwvSAdx9O";
 
-/// How often bcrypt is to turn, as a power of two: a tenth of a second for each guess, and for the first request.
+/// The bcrypt cost factor (log2 of the rounds). One verification takes about 0.1 s.
 const COST: u32 = 10;
 
-/// How many passwords may wait for their turn: a few seconds' worth.
+/// The maximum number of queued password checks: a few seconds of work.
 const MOST_WAITING: usize = 64;
 
-/// More than this bcrypt does not read, and would not tell.
+/// bcrypt silently ignores the bytes of a password beyond this length.
 const LONGEST_PASSWORD: usize = 72;
 
 impl Users {
-    /// Reads the file of users.
+    /// Reads the users file.
     pub(crate) fn load(path: &Path) -> Result<Self, AuthError> {
         let loaded = Loaded::read(path)?;
         let (loaded, checks) = (RwLock::new(Arc::new(loaded)), Turns::new(processors() / 2, MOST_WAITING));
         Ok(Self { path: path.to_owned(), loaded, checks })
     }
 
-    /// How many users there are.
+    /// The number of users.
     pub(crate) fn count(&self) -> usize {
         self.current().entries.len()
     }
 
-    /// Reads the file again if it has changed; a file that cannot be used changes nothing.
+    /// Reloads the file if it has changed, and returns whether it did. After an error, the previous users stay in
+    /// effect.
     pub(crate) fn reload(&self) -> Result<bool, AuthError> {
         if modified(&self.path) == self.current().modified {
             return Ok(false);
@@ -144,15 +146,15 @@ impl Users {
         Ok(true)
     }
 
-    /// Who sends this `Authorization` header, if they are who they say. A password that was not seen before is checked
-    /// on a thread where that keeps nobody waiting.
+    /// Authenticates an `Authorization` header. A password that is not cached is verified on the blocking thread pool.
     pub(crate) async fn check(&self, header: &str) -> Result<User, Denied> {
         let credentials = Credentials::parse(header).ok_or(Denied::Unknown)?;
         let loaded = self.current();
         if let Some(user) = loaded.remembered(&credentials) {
             return Ok(user);
         }
-        // Clients begin with several requests at once: what the first of them has proved, the others need not.
+        // Clients often start with several concurrent requests. Checking the cache again lets them share one
+        // verification.
         let check = move || loaded.remembered(&credentials).or_else(|| loaded.verify(&credentials));
         self.checks.run(check).await.map_err(Denied::from)?.ok_or(Denied::Unknown)
     }
@@ -221,7 +223,7 @@ impl Credentials {
 }
 
 impl Role {
-    /// The role's name in a file of users.
+    /// The role's name in the users file.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Read => "read",
@@ -241,11 +243,11 @@ impl FromStr for Role {
     }
 }
 
-/// The line of a file of users that lets `name` in with `password`.
+/// Returns a line for the users file that grants `role` to the user `name` with `password`.
 ///
 /// # Errors
 ///
-/// A sentence, when the name cannot stand in such a file or the password is empty or longer than 72 bytes.
+/// Returns a message if the name is not valid in a users file, or if the password is empty or longer than 72 bytes.
 pub fn user_line(name: &str, password: &str, role: Role) -> Result<String, String> {
     if name.is_empty() || name.starts_with('#') || name.chars().any(|c| c == ':' || c.is_control()) {
         return Err(format!(
@@ -279,7 +281,7 @@ fn entry(line: &str) -> Result<(&str, Entry), String> {
     let mut fields = line.splitn(3, ':').map(str::trim);
     let name = fields.next().filter(|name| !name.is_empty()).ok_or("the name is missing")?;
     let hash = fields.next().filter(|hash| !hash.is_empty()).ok_or("expected a line of the form NAME:HASH:ROLE")?;
-    // The hash itself is not repeated: the message goes into logs.
+    // The message is logged, so it must not contain the hash.
     hash.parse::<bcrypt::HashParts>().map_err(|_| {
         format!(
             "the password hash of `{name}` is not a bcrypt hash; create one with `htpasswd -nB {name}` or \
@@ -294,7 +296,7 @@ fn modified(path: &Path) -> Option<SystemTime> {
     std::fs::metadata(path).and_then(|metadata| metadata.modified()).ok()
 }
 
-/// Random bytes: the standard library's hasher is seeded by the system.
+/// Returns random bytes, derived from `RandomState`, which the operating system seeds.
 fn salt() -> [u8; 32] {
     use std::hash::{BuildHasher as _, RandomState};
     let numbers = [1_u64, 2, 3, 4].map(|number| RandomState::new().hash_one(number).to_be_bytes());
@@ -312,7 +314,7 @@ mod tests {
         (folder, path)
     }
 
-    /// As cheap as bcrypt goes: tests need many.
+    /// A user entry with the lowest bcrypt cost, to keep the tests fast.
     fn line(name: &str, password: &str, role: &str) -> String {
         format!("{name}:{}{role}\n", bcrypt::hash(password, 4).unwrap())
     }

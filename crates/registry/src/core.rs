@@ -1,16 +1,17 @@
-//! Everything between HTTP and the log, in memory: what the log says, and what a request reads and changes of it.
+//! The registry's logic, between HTTP and the log: the in-memory state, and how requests read and change it.
 //!
 //! In reading order:
 //! * [`names`]: contexts, subjects, scopes, versions and ids.
-//! * [`refusal`]: Confluent's error codes.
-//! * [`content`]: a schema and its identity; [`config`] and [`mode`]: the settings of a scope.
-//! * [`record`]: records of the topic, in Confluent's format.
-//! * [`state`]: what the log says, a function of its records and of nothing else.
-//! * [`request`]: what clients send; [`answer`]: what they get.
-//! * [`engine`]: schemas parsed and compared, and remembered.
-//! * [`read`]: questions to a state; [`decide`]: changes of it. Both are pure.
+//! * [`error`]: API errors, with Confluent's error codes.
+//! * [`content`]: a schema and its identity.
+//! * [`config`] and [`mode`]: the settings of a scope.
+//! * [`record`]: the records of the schemas topic, in Confluent's format.
+//! * [`state`]: the state, which depends only on those records.
+//! * [`request`] and [`response`]: request and response bodies.
+//! * [`engine`]: parses and compares schemas, and caches the results.
+//! * [`read`] and [`decide`]: pure functions for read requests and for write requests.
 //!
-//! Nothing here waits, reads a clock or touches the network.
+//! This module does not wait, read a clock or use the network.
 
 pub(crate) mod names;
 pub(crate) mod refusal;

@@ -1,7 +1,7 @@
-//! Sends writes to the registry that leads, and finds out whether it is there.
+//! The HTTP client that forwards writes to the leader and probes its liveness.
 //!
-//! A request that was forwarded once is not forwarded again: it carries `X-Forward`, and a registry that gets it and
-//! does not lead answers 50004.
+//! A request is forwarded at most one hop. A forwarded request carries the header `X-Forward`, and a follower rejects
+//! such a request with error 50004.
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -15,35 +15,35 @@ use reqwest::{Certificate, Client, ClientBuilder, Method};
 use crate::Error;
 use crate::tls;
 
-/// Marks a request that comes from another registry.
+/// The request header that marks a forwarded request.
 pub(crate) const FORWARDED: HeaderName = HeaderName::from_static("x-forward");
 
-/// In the answer to such a request: how far a reader of the log has to be to see what was written.
+/// The response header with the log offset that a follower must reach to see the forwarded write.
 pub(crate) const APPLIED: HeaderName = HeaderName::from_static("topology-log-offset");
 
-/// What of a client's headers is passed on.
+/// The request headers that are forwarded to the leader.
 const PASSED_ON: [HeaderName; 4] = [ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderName::from_static("x-request-id")];
 
-/// What of the leader's headers is passed back.
+/// The leader's response headers that are returned to the client.
 const PASSED_BACK: [HeaderName; 3] = [CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE];
 
-/// A registry that does not take a connection in this time is not reached.
+/// A registry that does not accept a connection within this time is considered unreachable.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A registry that does not say in this time that it lives is taken for dead.
+/// A registry that does not respond to a liveness probe within this time is considered dead.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A client's request as it goes to the leader.
+/// A client's request, to be forwarded to the leader.
 #[derive(Clone)]
 pub(crate) struct Forwarded {
     pub(crate) method: Method,
-    /// With the query.
+    /// The path and query string.
     pub(crate) path: String,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Vec<u8>,
 }
 
-/// Omits the headers, which have the client's password.
+/// Omits the headers, which contain the client's password.
 impl std::fmt::Debug for Forwarded {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Forwarded").field("method", &self.method).field("path", &self.path).finish_non_exhaustive()
@@ -51,24 +51,24 @@ impl std::fmt::Debug for Forwarded {
 }
 
 impl Forwarded {
-    /// Whether doing it twice comes to the same, and gives the same answer.
+    /// Whether a retry has no further effect and gets the same response.
     pub(crate) fn is_repeatable(&self) -> bool {
         self.method != Method::DELETE
     }
 }
 
-/// The leader's answer as it goes to the client.
+/// The leader's response, to be returned to the client.
 #[derive(Clone, Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Vec<u8>,
-    /// How far a reader of the log has to be to see what was written.
+    /// The log offset that a follower must reach to see the write.
     pub(crate) applied: Option<i64>,
 }
 
 impl Answer {
-    /// Whether whoever was asked says that it does not lead.
+    /// Whether the response is error 50004, which means that the other registry is not the leader.
     pub(crate) fn is_from_a_follower(&self) -> bool {
         #[derive(serde::Deserialize)]
         struct Body {
@@ -78,12 +78,12 @@ impl Answer {
     }
 }
 
-/// Why there is no answer.
+/// Why a forwarded request got no response.
 #[derive(Debug)]
 pub(crate) enum Silence {
-    /// Nobody took the request.
+    /// The request was not sent.
     Unreached(String),
-    /// Somebody may have taken it.
+    /// The request may have been received and applied.
     Lost(String),
 }
 
@@ -94,21 +94,21 @@ impl Silence {
     }
 }
 
-/// The way to other registries.
+/// Sends requests to other registries.
 #[derive(Debug)]
 pub(crate) struct Forwarder {
-    /// For clear text: it needs no authorities, which a system may not have.
+    /// The client for `http` URLs. It needs no CA certificates, which the system may lack.
     plain: Client,
-    /// Made when it is needed first.
+    /// The client for `https` URLs, created on first use.
     encrypted: OnceLock<Client>,
-    /// Trusted beside those of the system.
+    /// CA certificates that are trusted in addition to the system's.
     authorities: Vec<Certificate>,
 }
 
 impl Forwarder {
     pub(crate) fn new(authorities: Option<&Path>) -> Result<Self, Error> {
         let impossible = |error: reqwest::Error| Error::Forwarding(Box::new(error));
-        // The client takes the process's provider of cryptography, which may have been chosen already.
+        // `reqwest` uses the process-wide crypto provider, which may already be installed.
         drop(rustls::crypto::ring::default_provider().install_default());
         let certificates = authorities.map(tls::certificates).transpose().map_err(Error::Tls)?;
         let certificates = certificates.iter().flatten().map(|certificate| Certificate::from_der(certificate));
@@ -128,7 +128,7 @@ impl Forwarder {
         Ok(self.encrypted.get_or_init(|| client))
     }
 
-    /// Asks the registry at `url` to do what a client asked for.
+    /// Forwards a request to the registry at `url`.
     pub(crate) async fn send(&self, url: &str, request: &Forwarded, patience: Duration) -> Result<Answer, Silence> {
         let mut headers = only(&PASSED_ON, &request.headers);
         headers.insert(FORWARDED, HeaderValue::from_static("true"));
@@ -147,7 +147,7 @@ impl Forwarder {
         Ok(Answer { status, headers, body, applied })
     }
 
-    /// Whether a registry answers at `url`; if not, why.
+    /// Probes the liveness of the registry at `url`, and returns the reason if the probe fails.
     pub(crate) async fn probe(&self, url: &str) -> Result<(), String> {
         let client = self.client(url).map_err(|error| describe(&error))?;
         let probe = client.get(format!("{url}/health/live")).timeout(PROBE_TIMEOUT).send();
@@ -165,7 +165,7 @@ fn only(names: &[HeaderName], headers: &HeaderMap) -> HeaderMap {
     names.iter().filter_map(|name| Some((name.clone(), headers.get(name)?.clone()))).collect()
 }
 
-/// The innermost cause: the outer ones say only that a request failed.
+/// Describes the root cause of an error. The outer errors say only that a request failed.
 fn describe(error: &reqwest::Error) -> String {
     let mut cause: &dyn std::error::Error = error;
     while let Some(next) = cause.source() {
@@ -185,7 +185,7 @@ mod tests {
 
     use super::*;
 
-    /// A registry that answers one request with this.
+    /// Starts a mock registry that responds to one request with `head`, and returns its URL.
     async fn answering(head: &'static str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());

@@ -1,16 +1,15 @@
-//! Confluent's REST API: paths, parameters and JSON shapes around `decide` and the state.
+//! Confluent's REST API: routing, parameters and JSON bodies on top of `core`.
 //!
 //! In reading order:
-//! * [`settings`]: how the HTTP side runs.
-//! * [`server`]: connections; [`gate`]: what every request passes; [`api`]: which function answers it.
-//! * [`asked`]: a request in the registry's terms.
-//! * [`subjects`], [`schemas`], [`compatibility`], [`config`], [`mode`], [`contexts`], [`cluster`], [`health`]: the
-//!   functions that answer.
-//! * [`route`], [`query`], [`media`], [`body`]: the parts of a request; [`stall`] and [`idle`]: connections that are stuck, and
-//!   that make room.
-//! * [`reply`] and [`fault`]: what is answered, and why not.
-//! * [`leader`]: writes that another registry has to do; [`again`]: what to do about one that was not confirmed.
-//! * [`rate`] and [`metrics`]: how often an address may ask, and how often all did.
+//! * [`settings`]: the settings of the HTTP server.
+//! * [`server`]: accepts connections. [`idle`] and [`write_timeout`] close idle and stalled connections.
+//! * [`middleware`]: the checks that every request passes, including the [`rate_limit`], and the request [`metrics`].
+//! * [`route`], [`query`], [`media_type`] and [`body`]: parse the parts of a request into a [`request`].
+//! * [`api`]: dispatches a request to its handler in [`subjects`], [`schemas`], [`compatibility`], [`config`],
+//!   [`mode`], [`contexts`], [`cluster`] or [`health`].
+//! * [`reply`] and [`error`]: responses and error responses.
+//! * [`forwarding`]: converts the requests and responses of writes that are forwarded to the leader.
+//! * [`retry_advice`]: tells a client whether to retry an unconfirmed write.
 
 pub(crate) mod settings;
 pub(crate) mod server;

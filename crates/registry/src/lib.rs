@@ -1,18 +1,19 @@
-//! A schema registry that speaks Confluent's REST API and keeps its log in the `_schemas` topic.
+//! A schema registry that implements Confluent's REST API and stores its data in the `_schemas` topic, called the log.
 //!
-//! [`serve`] runs it. In reading order:
-//! * `core`: what the log says, and what a request reads and changes of it; pure.
-//! * [`properties`]: settings of a Kafka client from a file.
-//! * `log`: the topic: created, read, written.
-//! * `turns`: work that takes a processor for long.
-//! * `auth` and `tls`: who may ask, and how it stays between the two.
-//! * `forward`: writes that another registry has to do; `service`: reads and writes as the HTTP side asks for them.
-//! * `http`: the REST API over all of that.
+//! [`serve`] runs the registry. The modules, in reading order:
+//! * `core`: the in-memory state, and pure functions that read and change it.
+//! * [`properties`]: parses a Kafka client properties file.
+//! * `log`: creates, reads and writes the topic.
+//! * `limiter`: limits concurrent CPU-bound work.
+//! * `auth` and `tls`: authentication and encryption.
+//! * `forward`: forwards writes to the leader.
+//! * `service`: reads, writes and leader election, for the HTTP layer.
+//! * `http`: the REST API.
 //!
-//! The state is a function of the log and of nothing else: ids survive a restart because they come from it.
+//! The state depends only on the log, so schema ids survive a restart.
 //!
-//! The feature `tls` (off by default here, on in the `topology` program) lets the Kafka client speak TLS and SCRAM; it
-//! needs OpenSSL's headers. The REST API is encrypted without it.
+//! The feature `tls` adds TLS and SCRAM to the Kafka client, and needs OpenSSL's headers. It is off by default in this
+//! crate, and on in the `topology` program. The REST API supports HTTPS without this feature.
 
 mod core;
 pub mod properties;
@@ -49,35 +50,36 @@ use crate::log::reader::Reader;
 use crate::log::topic;
 use crate::service::Service;
 
-/// How long requests may still take when the registry is told to stop.
+/// How long shutdown waits for the requests in flight.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// How a registry runs.
+/// The configuration of a registry.
 #[derive(Clone)]
 pub struct Config {
-    /// Where the Kafka cluster is: `host:port`, comma-separated.
+    /// The Kafka bootstrap servers: a comma-separated list of `host:port`.
     pub bootstrap_servers: String,
-    /// Where the REST API listens. Port 0 takes a free one, which the log names. Default: 127.0.0.1:8081.
+    /// The address of the REST API. Port 0 selects a free port, which is logged. Default: 127.0.0.1:8081.
     pub listen: SocketAddr,
     /// The topic that holds the schemas. Default: `_schemas`.
     pub topic: String,
-    /// Replicas of the topic, if it has to be created. Default: three, or the number of brokers if that is less.
+    /// The replication factor with which a missing topic is created. Default: 3, or the number of brokers if that is
+    /// less.
     pub replication_factor: Option<u16>,
-    /// How long to wait for the cluster at the start. Default: 1 min.
+    /// How long to wait for the cluster at startup. Default: 1 min.
     pub startup_timeout: Duration,
-    /// How long a write may wait for the cluster before it is refused with 50002. Default: 10 s.
+    /// How long a write waits for the cluster before it fails with error 50002. Default: 10 s.
     pub write_timeout: Duration,
-    /// How the REST API is served.
+    /// The settings of the HTTP server.
     pub http: HttpSettings,
-    /// Settings of the Kafka client in librdkafka's names, for clusters that ask for TLS or a login. Default: none.
+    /// Additional librdkafka properties, for clusters that require TLS or SASL. Default: none.
     pub client_properties: BTreeMap<String, String>,
-    /// The URL under which other registries on the same topic reach this one, to forward writes to it. Default: made
-    /// of `listen`, with the name of this machine where that is every address.
+    /// The URL to which other registries on the same topic forward their writes. Default: derived from `listen`, with
+    /// the host name in place of a wildcard address.
     pub advertise: Option<String>,
-    /// The file of authorities, in PEM, that issued the certificates of other registries on the same topic, beside those
-    /// that the system trusts. Default: none.
+    /// A PEM file with the CA certificates of the other registries on the same topic. They are trusted in addition to
+    /// the system's CA certificates. Default: none.
     pub authorities: Option<PathBuf>,
-    /// Whether this registry may write by itself. One that may not forwards all writes to one that may. Default: true.
+    /// Whether this registry may become the leader. An ineligible registry forwards all writes. Default: true.
     pub leader_eligible: bool,
 }
 
@@ -117,7 +119,7 @@ impl From<Config> for ServerConfig {
 }
 
 impl Config {
-    /// The defaults, for the cluster at `bootstrap_servers`.
+    /// Creates the default configuration for the cluster at `bootstrap_servers`.
     pub fn new(bootstrap_servers: impl Into<String>) -> Self {
         Self {
             bootstrap_servers: bootstrap_servers.into(),
@@ -135,91 +137,91 @@ impl Config {
     }
 }
 
-/// Why the registry ended.
+/// An error that stops the registry.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The address is taken or not of this machine.
+    /// The listen address is in use, or does not belong to this machine.
     #[error("the registry cannot listen on {listen}")]
     Listen {
         /// The address.
         listen: SocketAddr,
-        /// The system's reason.
+        /// The I/O error.
         #[source]
         source: std::io::Error,
     },
-    /// The file of users cannot be used.
+    /// The users file cannot be loaded.
     #[error("the registry cannot load its users")]
     Users(#[source] AuthError),
-    /// The certificate or its key cannot be used.
+    /// A certificate or private key cannot be loaded.
     #[error("the registry cannot set up TLS")]
     Tls(#[source] TlsError),
-    /// The HTTP server ended.
+    /// The HTTP server failed.
     #[error("the HTTP server stopped")]
     Http(#[source] std::io::Error),
     /// A thread could not be started.
     #[error("cannot start a thread for the schemas topic")]
     Thread(#[source] std::io::Error),
-    /// The Kafka client does not accept its settings.
+    /// The Kafka client rejects its configuration.
     #[error("the Kafka client rejects its configuration")]
     Settings(#[source] KafkaError),
-    /// The Kafka client was built without something that its settings need.
+    /// The Kafka client was built without a feature that its configuration requires.
     #[error(
         "the Kafka client in this build does not support {setting} ({reason}); supported features: {features}. {}",
         Self::WITHOUT_FEATURE
     )]
     MissingFeature {
-        /// The setting.
+        /// The setting that requires the feature.
         setting: String,
-        /// What the client was built with.
+        /// The features that the client was built with.
         features: String,
-        /// The client's reason.
+        /// The client's error message.
         reason: String,
     },
-    /// The address of this registry for the others cannot be used.
+    /// The advertised URL is invalid.
     #[error("`{url}` is not the URL of a registry: write http://HOST:PORT or https://HOST:PORT")]
     Advertise {
         /// The URL.
         url: String,
     },
-    /// The HTTP client that reaches the leader could not be made.
+    /// The HTTP client for forwarding could not be created.
     #[error("cannot create the HTTP client that forwards requests to other registries")]
     Forwarding(#[source] Box<dyn std::error::Error + Send + Sync>),
-    /// The cluster did not get ready in time.
+    /// The cluster did not become available within the startup timeout.
     #[error(
         "the Kafka cluster at {bootstrap_servers} was not usable within {} s: {reason}; start it, or set its address \
          with --bootstrap-servers", waited.as_secs()
     )]
     ClusterUnavailable {
-        /// Where it was looked for.
+        /// The configured bootstrap servers.
         bootstrap_servers: String,
-        /// For how long.
+        /// How long the registry waited.
         waited: Duration,
-        /// What the last attempt met.
+        /// The error of the last attempt.
         reason: String,
     },
-    /// The cluster does not know the registry's user, or not with this password.
+    /// SASL authentication to the cluster failed.
     #[error(
         "cannot authenticate to the Kafka cluster as user {user}: {reason}; check the SASL mechanism, user name and \
          password in the --command-config file"
     )]
     Login {
-        /// Who the registry said to be.
+        /// The user name that the registry sent.
         user: String,
-        /// What the cluster answered.
+        /// The cluster's error message.
         reason: String,
     },
-    /// The two do not trust each other's certificates.
+    /// The registry or the broker rejected the other side's TLS certificate.
     #[error(
         "cannot establish a TLS connection to the Kafka cluster: {reason}; in the --command-config file, set \
          ssl.truststore.location to the PEM file of the CA that issued the brokers' certificates, and, if the \
          brokers require client authentication, ssl.keystore.location to the registry's certificate and key"
     )]
     Untrusted {
-        /// What is wrong with a certificate.
+        /// The TLS error message.
         reason: String,
     },
-    /// The cluster does not allow something that a registry cannot do without.
+    /// The registry's Kafka user lacks a required ACL.
     #[error("{0}")]
     Denied(String),
     /// The topic could not be created.
@@ -227,11 +229,11 @@ pub enum Error {
     CreateTopic {
         /// The topic.
         topic: String,
-        /// Kafka's reason.
+        /// The Kafka error.
         #[source]
         source: KafkaError,
     },
-    /// The topic has more than one partition, so its records have no order.
+    /// The topic has more than one partition, so its records are not totally ordered.
     #[error(
         "topic {topic} has {partitions} partitions and a registry needs exactly 1, because its records must be \
          totally ordered; use another topic (--topic), or delete this one if nothing in it is needed"
@@ -239,10 +241,10 @@ pub enum Error {
     WrongPartitions {
         /// The topic.
         topic: String,
-        /// How many it has.
+        /// The topic's partition count.
         partitions: usize,
     },
-    /// The topic forgets.
+    /// The topic's `cleanup.policy` would delete schemas.
     #[error(
         "topic {topic} has cleanup.policy={policy} and would lose schemas; set it to compact: \
          kafka-configs --alter --topic {topic} --add-config cleanup.policy=compact"
@@ -250,28 +252,28 @@ pub enum Error {
     WrongCleanupPolicy {
         /// The topic.
         topic: String,
-        /// The policy it has.
+        /// The topic's `cleanup.policy`.
         policy: String,
     },
-    /// The thread that reads the log panicked, which is a mistake in this crate.
+    /// The log reader thread panicked, which is a bug in this crate.
     #[error("the thread that reads the log ended unexpectedly")]
     ReaderEnded,
-    /// The thread that writes the log panicked, which is a mistake in this crate.
+    /// The log writer thread panicked, which is a bug in this crate.
     #[error("the thread that writes the log ended unexpectedly")]
     WriterEnded,
-    /// What was being read is no longer there.
+    /// The topic was deleted, recreated or truncated while it was being read.
     #[error("topic {topic} was deleted, recreated or truncated while it was being read; start the registry again")]
     LogLost {
         /// The topic.
         topic: String,
-        /// Kafka's reason.
+        /// The Kafka error.
         #[source]
         source: KafkaError,
     },
 }
 
 impl Error {
-    /// What to do about [`Error::MissingFeature`].
+    /// The advice in the message of [`Error::MissingFeature`].
     const WITHOUT_FEATURE: &str = if cfg!(feature = "tls") {
         "Set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, which the cluster has to allow for this user"
     } else {
@@ -280,7 +282,7 @@ impl Error {
          neither"
     };
 
-    /// The client refused its settings: because of a mistake in them, or of what it was built without.
+    /// Classifies an error from creating a Kafka client as an invalid configuration or a missing build feature.
     fn settings(config: &Config, source: KafkaError) -> Self {
         let text = source.to_string().to_lowercase();
         let is_missing = ["not supported in this build", "recompile", "current build options", "not available"];
@@ -289,7 +291,7 @@ impl Error {
         }
         let given = |name: &str| config.client_properties.get(name).map(|value| format!("{name}={value}"));
         let (setting, reason) = match source {
-            // Without its value, which may be a secret.
+            // Omit the value, which may be a secret.
             KafkaError::ClientConfig(_, reason, name, _) => (name, reason),
             other if text.contains("mechanism") => {
                 let mechanism = given("sasl.mechanism").or_else(|| given("sasl.mechanisms"));
@@ -302,19 +304,20 @@ impl Error {
     }
 }
 
-/// What librdkafka was built with.
+/// The features that librdkafka was built with.
 fn features() -> String {
     let native = rdkafka::ClientConfig::new().create_native_config();
     native.and_then(|native| native.get("builtin.features")).unwrap_or_else(|_| "unknown".to_owned())
 }
 
-/// Runs a registry until `shutdown` is done: requests under way are finished first.
+/// Runs a registry until `shutdown` completes, and then finishes the requests in flight.
 ///
-/// The REST API listens at once; it answers 503 (`/health/ready` too) until the log has been read.
+/// The REST API listens immediately, but responds with status 503, also at `/health/ready`, until the log has been
+/// read.
 ///
 /// # Errors
 ///
-/// When the address is taken, the cluster stays away, or the topic is not one that keeps schemas.
+/// Fails if the address is in use, the cluster stays unavailable, or the topic's configuration could lose schemas.
 pub async fn serve(config: Config, shutdown: impl Future<Output = ()>) -> Result<(), Error> {
     serve_with_credentials(config, ::auth::Credentials::default(), shutdown).await
 }
@@ -340,7 +343,7 @@ pub async fn serve_with_credentials(
     let api = Api::new(&config, &service, status.clone());
     let gate = Arc::new(Gate::new(config.http.clone(), users, api));
     let server = spawn_server(Server { listener, gate, tls }, stopped);
-    // Goes on while requests are finished: they wait for the reader of the log, and for whoever looks for a leader.
+    // This task outlives the server, because requests in flight depend on the log reader and on leader election.
     let mut following = spawn_follower(config, Arc::clone(&service), status);
     let outcome = tokio::select! {
         () = shutdown => Ok(()),
@@ -353,8 +356,8 @@ pub async fn serve_with_credentials(
     outcome.and(finished)
 }
 
-/// A future is compiled in the crate that spawns it. This function and the next are neither generic nor `async`, so the
-/// tasks get the optimisation level of this crate, and not that of the caller.
+/// A future is compiled in the crate that spawns it. This function and the next are neither generic nor `async`, so
+/// their tasks get the optimization level of this crate rather than that of the caller.
 fn spawn_server(server: Server, stopped: watch::Receiver<bool>) -> JoinHandle<std::io::Result<()>> {
     tokio::spawn(server.run(stopped))
 }
@@ -365,12 +368,12 @@ fn spawn_follower(config: ServerConfig, service: Arc<Service>, status: Status) -
     following
 }
 
-/// Nobody cancels the task: it panicked, and so does whoever waits for it.
+/// The log task is never cancelled, so a join error is a panic, which is propagated.
 fn unfollowed(error: JoinError) -> Error {
     error.try_into_panic().map_or(Error::ReaderEnded, |panic| std::panic::resume_unwind(panic))
 }
 
-/// Prepares the log and reads it until that fails.
+/// Prepares the topic, and then runs the log reader and leader election until the reader or the writer fails.
 async fn follow(config: ServerConfig, service: Arc<Service>, status: Status) -> Result<(), Error> {
     topic::prepare(&config).await?;
     status.set("reading the log");
@@ -382,7 +385,7 @@ async fn follow(config: ServerConfig, service: Arc<Service>, status: Status) -> 
     }
 }
 
-/// The URL under which the other registries reach this one.
+/// The URL at which other registries reach this registry.
 fn advertised(config: &Config, listening: SocketAddr) -> Result<String, Error> {
     let Some(url) = &config.advertise else {
         let host = if listening.ip().is_unspecified() { host::name() } else { None };
@@ -397,7 +400,7 @@ fn advertised(config: &Config, listening: SocketAddr) -> Result<String, Error> {
     parsed.map(|_| url.clone()).ok_or_else(|| Error::Advertise { url: url.clone() })
 }
 
-/// Says where the registry listens, and who could listen in.
+/// Logs the listen address, and warns if a non-loopback address lacks authentication or TLS.
 fn announce(config: &Config, address: SocketAddr, users: Option<&Users>) {
     let encrypted = config.http.tls.is_some();
     let users_count = users.map_or(0, Users::count);
@@ -448,7 +451,7 @@ mod tests {
         assert_eq!(url("[2001:0:0:1:0:0:0:1]:80"), "http://[2001:0:0:1::1]:80");
     }
 
-    /// What is said when librdkafka has these settings to do with.
+    /// The error message from creating a Kafka client with these properties.
     fn said(properties: &[(&str, &str)]) -> String {
         let mut config = Config::new("localhost:9092");
         config.client_properties =

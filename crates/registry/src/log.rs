@@ -1,12 +1,12 @@
-//! The log: a compacted topic with one partition, read by one thread and written by one transaction at a time.
+//! The log: a compacted topic with one partition, which one thread reads and another writes, one transaction at a time.
 //!
 //! In reading order:
-//! * [`denied`] says why a cluster does not let a registry in, or do what it has to.
-//! * [`topic`] creates the topic, or verifies that the one that exists keeps everything.
-//! * [`claim`] says who leads; a leader writes it into the log itself.
-//! * [`reader`] applies every record to the state, in order, and says how far it is.
-//! * [`writer`] is a transactional producer, which fences the one before it.
-//! * [`commit`] decides what clients ask for and writes it, many requests to a transaction.
+//! * [`diagnosis`] explains connection, authentication and authorization failures.
+//! * [`topic`] creates the topic, or verifies that the existing topic cannot lose schemas.
+//! * [`claim`] is the record by which a registry announces that it is the leader.
+//! * [`reader`] applies every record to the state, in order, and publishes its progress.
+//! * [`writer`] is the transactional producer, which fences the previous leader.
+//! * [`commit`] decides write requests and commits them in batches.
 
 mod denied;
 pub(crate) mod topic;
@@ -26,7 +26,7 @@ use crate::ServerConfig;
 /// The only partition of the log.
 pub(crate) const PARTITION: i32 = 0;
 
-/// Passes librdkafka's own words on for debugging only: what matters of them is said where it is handled.
+/// Logs librdkafka's messages and errors at debug level. Errors that matter are logged where they are handled.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Quiet;
 
@@ -42,12 +42,13 @@ impl ClientContext for Quiet {
 
 impl ConsumerContext for Quiet {}
 
-/// Who opens this for writing fences whoever had it before.
+/// The transactional id that all registries on the topic share, so that a new leader fences the previous leader.
 fn transactional_id(config: &ServerConfig) -> String {
     format!("{}-writer", config.topic)
 }
 
-/// Settings that all clients of the registry share; what the configuration says of security comes last and wins.
+/// The configuration that all Kafka clients of the registry share. The user's client properties override these
+/// defaults.
 pub(crate) fn client_config(config: &ServerConfig) -> ClientConfig {
     let mut client = ClientConfig::with_credentials(config.credentials.clone());
     client
@@ -56,10 +57,11 @@ pub(crate) fn client_config(config: &ServerConfig) -> ClientConfig {
         .set("reconnect.backoff.ms", "50")
         .set("reconnect.backoff.max.ms", "1000")
         .set("socket.connection.setup.timeout.ms", "5000")
-        // Requests are small and somebody waits for each.
+        // Requests are small and latency-sensitive.
         .set("socket.nagle.disable", "true")
         .set("topic.metadata.refresh.fast.interval.ms", "100")
-        // A topic that is gone is to be noticed in seconds. It exists before it is read: nothing has to spread first.
+        // Detect a deleted topic within seconds. The topic exists before it is read, so there is no need to wait for
+        // metadata to propagate.
         .set("topic.metadata.propagation.max.ms", "2000")
         .set("log_level", "6");
     for (name, value) in &config.client_properties {

@@ -1,42 +1,42 @@
-//! Settings of a Kafka client from a file as Kafka's own tools take it (`--command-config`), in librdkafka's names.
+//! Translates a Java client properties file, as for Kafka's `--command-config`, to librdkafka properties.
 //!
-//! What both call the same goes through as it is, so that every setting of librdkafka can be in the file too. What Java
-//! keeps in stores of its own is refused, with what to do instead.
+//! Properties that need no translation pass through unchanged, so the file may also contain any librdkafka property.
+//! Java key stores and trust stores are rejected, with advice on converting them.
 
 use std::collections::BTreeMap;
 
 use thiserror::Error;
 
-/// Why a file of properties cannot be used.
+/// An error in a properties file.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Unusable {
-    /// A line without a value.
+    /// A line has no `=` or `:` separator.
     #[error("line {line}: `{text}` is not NAME=VALUE")]
     Line {
-        /// Which, from 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// What it says.
+        /// The text of the line.
         text: String,
     },
-    /// A store that only Java reads.
+    /// A key store or trust store has a type that only Java supports.
     #[error("{name}={value}: only PEM is supported; convert the store (keytool, openssl) and set {name}=PEM")]
     Store {
-        /// The setting.
+        /// The name of the property.
         name: String,
-        /// Its value.
+        /// The value of the property.
         value: String,
     },
-    /// A login without a name or a password.
+    /// `sasl.jaas.config` lacks the user name or the password.
     #[error("sasl.jaas.config has no {0}: write it as `...LoginModule required username=\"..\" password=\"..\";`")]
     Login(&'static str),
 }
 
-/// Reads the text of a file.
+/// Parses the contents of a properties file.
 ///
 /// # Errors
 ///
-/// When a line says nothing, or a setting has no equal here.
+/// Fails if a line is malformed, or if a property cannot be translated for librdkafka.
 pub fn parse(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     let mut properties = BTreeMap::new();
     let given = pairs(text)?;
@@ -48,7 +48,7 @@ pub fn parse(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     Ok(properties)
 }
 
-/// The lines that say something, as Java reads them.
+/// Parses the name-value pairs, as Java does.
 fn pairs(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     let mut pairs = BTreeMap::new();
     for (line, text) in lines(text) {
@@ -59,7 +59,7 @@ fn pairs(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     Ok(pairs)
 }
 
-/// The lines that are no comments, each with the number of its last one; a backslash at the end joins the next one.
+/// Joins continued lines and drops comments. Returns each logical line with the number of its last physical line.
 fn lines(text: &str) -> Vec<(usize, String)> {
     let mut whole: Vec<(usize, String)> = Vec::new();
     let mut is_joined = false;
@@ -67,7 +67,7 @@ fn lines(text: &str) -> Vec<(usize, String)> {
         if !is_joined && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
         }
-        // Two backslashes are one that is meant.
+        // Two backslashes are an escaped backslash, not a line continuation.
         let backslashes = line.len() - line.trim_end_matches('\\').len();
         let goes_on = backslashes % 2 == 1;
         let part = &line[..line.len() - usize::from(goes_on)];
@@ -80,7 +80,7 @@ fn lines(text: &str) -> Vec<(usize, String)> {
     whole
 }
 
-/// What a backslash stands before is meant as it is, but for the names of white space.
+/// Replaces the escapes `\n`, `\r` and `\t`. After any other backslash, the next character is literal.
 fn unescaped(text: &str) -> String {
     let mut value = String::new();
     let mut characters = text.chars();
@@ -102,7 +102,7 @@ fn unescaped(text: &str) -> String {
 fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result<Vec<(String, String)>, Unusable> {
     let one = |name: &str| Ok(vec![(name.to_owned(), value.to_owned())]);
     match name {
-        // The command line says where the cluster is.
+        // The bootstrap servers come from the command line.
         "bootstrap.servers" => Ok(Vec::new()),
         "security.protocol" => Ok(vec![(name.to_owned(), value.to_lowercase())]),
         "sasl.jaas.config" => {
@@ -137,7 +137,7 @@ fn store(name: &str, value: &str) -> Unusable {
     Unusable::Store { name: name.to_owned(), value: value.to_owned() }
 }
 
-/// The value of `key="value"` or `key=value`; `\"` is a quote.
+/// Extracts the value of `key="value"` or `key=value`. In quotes, a backslash escapes the next character.
 fn jaas_option(text: &str, key: &str) -> Option<String> {
     let assigned = format!("{key}=");
     let is_start = |at: &usize| text[..*at].ends_with(char::is_whitespace);

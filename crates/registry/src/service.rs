@@ -1,11 +1,11 @@
-//! What the HTTP side asks of the registry: reads of the state, writes, and writes that another registry has to do.
+//! Reads, writes, write forwarding and leader election, as the HTTP layer uses them.
 //!
 //! # Several registries on one topic
 //!
-//! The one whose claim is the last in the log leads and writes; the others forward writes to it. There is no election
-//! and no clock: a registry that cannot reach the leader takes its place, by opening the log, which fences the other.
-//! If the leader was only slow, its next write fails before anything is in the log, and it becomes a follower. So two
-//! registries that do not see each other hinder one another, but never do harm.
+//! The registry with the last claim in the log is the leader, and followers forward their writes to it. The election
+//! needs no votes or leases: a registry that cannot reach the leader opens a session, which fences the leader. If the
+//! old leader was only slow, its next write fails before it commits anything, and it becomes a follower. Two registries
+//! that cannot reach each other therefore slow each other down, but never corrupt the log.
 
 mod restraint;
 mod search;
@@ -29,19 +29,19 @@ use crate::service::restraint::Restraint;
 use crate::service::search::{Heard, Search, Trust};
 use crate::{Error, ServerConfig};
 
-/// How often a follower looks whether its leader is there, and a registry without a leader tries to be it.
+/// How often a follower probes its leader, and how often a registry without a leader tries to become the leader.
 const WATCH: Duration = Duration::from_secs(2);
 
-/// The pause before a leader that did not answer is asked again.
+/// The backoff before retrying a forwarded request or a claim.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// How long a write waits for somebody to lead: a registry serves reads a moment before it has claimed to lead.
+/// How long a write waits for a leader to appear. A registry serves reads shortly before it has claimed leadership.
 const INTERREGNUM: Duration = Duration::from_secs(2);
 
-/// How long a leader that was replaced may still take to say what it did before.
+/// How long to keep waiting for the response of a leader that has been replaced.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
-/// The registry behind its HTTP face.
+/// The registry behind the HTTP layer.
 #[derive(Debug)]
 pub(crate) struct Service {
     pub(crate) replica: Arc<Replica>,
@@ -49,38 +49,38 @@ pub(crate) struct Service {
     me: Instance,
     may_lead: bool,
     forwarder: Forwarder,
-    /// One search for a leader at a time: what it finds, everybody can use.
+    /// Serializes elections, so that concurrent requests share the result of one election.
     search: Mutex<()>,
     write_timeout: Duration,
     pub(crate) counters: Counters,
 }
 
-/// Counts since the start.
+/// The numbers of writes since startup.
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
     pub(crate) writes: AtomicU64,
     pub(crate) failed_writes: AtomicU64,
 }
 
-/// Who writes.
+/// Whether this instance is the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
     Leader,
-    /// With the leader's URL, if one is known.
+    /// Holds the leader's URL, if it is known.
     Follower(Option<Box<str>>),
 }
 
-/// Where a write was done, or has to be.
+/// The result of forwarding a write.
 #[derive(Debug)]
 pub(crate) enum Turn {
-    /// This registry leads by now: do it here.
+    /// This registry has become the leader, and must handle the request itself.
     Here,
-    /// The leader did it, and it can be read here.
+    /// The leader handled the request, and the write is visible on this registry.
     Done(Answer),
 }
 
 enum Leader {
-    /// This registry, and if that was not so before, what kept it from following another one.
+    /// This registry. If it has just taken over, `takeover_reason` says why it did not follow the previous leader.
     Me {
         unheard: Option<String>,
     },
@@ -88,9 +88,11 @@ enum Leader {
 }
 
 impl Service {
+    /// Starts the writer thread, and creates the HTTP client for forwarding.
+    ///
     /// # Errors
     ///
-    /// When a thread or the HTTP client cannot be made.
+    /// Fails if either cannot be created.
     pub(crate) fn new(config: &ServerConfig, url: &str) -> Result<Self, Error> {
         let (replica, me) = (Arc::new(Replica::default()), Instance::new(url));
         Ok(Self {
@@ -105,12 +107,12 @@ impl Service {
         })
     }
 
-    /// Asks a question of the state as it is now. However long that takes, it keeps the reader of the log from nothing.
+    /// Runs `query` on a snapshot of the state, so that a slow query never blocks the log reader.
     pub(crate) fn read<T>(&self, question: impl FnOnce(&State) -> T) -> T {
         question(&self.replica.snapshot())
     }
 
-    /// Whether this registry writes, and who does otherwise.
+    /// Whether this registry is the leader or a follower.
     pub(crate) fn role(&self) -> Role {
         if self.committer.leads() {
             return Role::Leader;
@@ -119,10 +121,10 @@ impl Service {
         Role::Follower(others.map(|claim| claim.instance.url))
     }
 
-    /// Answers at once if nothing has to be written; otherwise writes, and answers when the write can be read.
+    /// Runs a write, and returns once it is visible to reads. Returns immediately if the decision has no records.
     ///
-    /// Refuses with [`Refusal::UnknownLeader`] what another registry has to decide: see [`Service::forward`]. A client
-    /// that goes away does not stop a write that has begun.
+    /// A follower fails with [`ApiError::UnknownLeader`]: see [`Service::forward`]. A write that has started completes
+    /// even if the client disconnects.
     pub(crate) async fn write<T: Send + 'static>(
         &self,
         decide: impl Fn(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
@@ -130,14 +132,14 @@ impl Service {
         let decided = self.read(&decide);
         match decided {
             Ok(decision) if decision.records.is_empty() => Ok(decision.answer),
-            // A follower may not know yet what would make the leader accept.
+            // A follower's state may be stale, so the leader may accept a request that the follower would reject.
             _ if !self.committer.leads() => Err(unknown_leader()),
             Err(refusal) => Err(refusal),
             Ok(_) => self.commit(decide).await,
         }
     }
 
-    /// The same for what was decided once on the state as it is: only the writer decides again.
+    /// Like [`Service::write`], for a request that has already had its dry run. Only the writer thread calls `decide`.
     pub(crate) async fn commit<T: Send + 'static>(
         &self,
         decide: impl Fn(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
@@ -155,8 +157,8 @@ impl Service {
         written
     }
 
-    /// Has the leader do what [`Service::write`] refused with [`Refusal::UnknownLeader`], and waits until this
-    /// registry knows what the leader wrote. If there is no leader, this registry becomes it.
+    /// Forwards a write that failed with [`ApiError::UnknownLeader`], and waits until this registry has applied the
+    /// leader's records. If there is no leader, this registry becomes the leader.
     pub(crate) async fn forward(&self, request: &Forwarded) -> Result<Turn, Refusal> {
         let begun = Instant::now();
         let deadline = begun + self.write_timeout;
@@ -187,18 +189,18 @@ impl Service {
         }
     }
 
-    /// Waits until another registry than `leader` leads, and it had time to say what it did before.
+    /// Waits until another registry has replaced `leader`, plus a grace period for a late response.
     ///
-    /// A leader whose process was stopped takes a request and does not answer. Once another one's claim has been read,
-    /// what the first one did is in the log before it, or never will be.
+    /// A paused leader process accepts a request but does not respond. Once a newer claim has been read, the old
+    /// leader's records either precede that claim in the log or will never be committed.
     async fn replaced(&self, leader: &Instance) {
         let is_another = |standing: &Standing| standing.claim.as_ref().is_some_and(|claim| claim.instance != *leader);
-        // The sender lives as long as this registry.
+        // This cannot fail, because the replica owns the sender.
         drop(self.replica.standing().wait_for(is_another).await);
         sleep(LAST_WORDS).await;
     }
 
-    /// Waits until the reader of this registry has applied what the leader wrote.
+    /// Waits until the local reader has applied the leader's write, so that the client can read its own write.
     async fn known_here(&self, answer: Answer, deadline: Instant) -> Turn {
         if let Some(applied) = answer.applied
             && timeout_at(deadline.into(), self.replica.applied(applied - 1)).await.is_err()
@@ -208,7 +210,7 @@ impl Service {
         Turn::Done(answer)
     }
 
-    /// Who leads; this registry, if nobody else does.
+    /// Finds the leader. If there is none, tries to make this registry the leader.
     async fn leader(&self, trust: Trust) -> Result<Leader, Refusal> {
         let _turn = self.search.lock().await;
         loop {
@@ -229,19 +231,19 @@ impl Service {
             }
             match self.committer.claim(claim.map(|claim| claim.offset)).await {
                 Ok(()) => return Ok(Leader::Me { unheard }),
-                // Another one was faster; its claim is read, or soon will be.
+                // Another registry won the race. Its claim has been read, or soon will be.
                 Err(Failure::Fenced) => sleep(PAUSE).await,
                 Err(failure) => return Err(failure.into_refusal()),
             }
         }
     }
 
-    /// Whether another registry leads as it claims to; if not, why that is thought.
+    /// Checks that another registry's claim is still valid, and returns the reason if it is not.
     async fn is_believed(&self, claim: &Claim, trust: Trust) -> Result<(), String> {
         let url = &claim.instance.url;
         match trust {
             Trust::Denied(offset) if offset == claim.offset => Err(format!("{url} reports that it is not the leader")),
-            // Its address is this registry's own by now: it was the one that ran here before.
+            // The claim has this registry's own URL, so it was written by the previous process at this address.
             _ if *url == self.me.url => Err(format!("{url} is this registry's own address")),
             Trust::Doubted(offset) if offset == claim.offset => {
                 self.forwarder.probe(url).await.map_err(|why| format!("{url}: {why}"))
@@ -250,15 +252,15 @@ impl Service {
         }
     }
 
-    /// Waits until nothing can be written any more.
+    /// Waits until the writer thread exits.
     pub(crate) async fn writer_failure(&self) {
         self.committer.failure().await;
     }
 
-    /// Sees to it that there is a leader, so that the next write is quick.
+    /// Keeps a leader elected in the background, so that the next write does not wait for an election.
     pub(crate) async fn keep_a_leader(&self) {
         let mut standing = self.replica.standing();
-        // The sender lives as long as this registry.
+        // This cannot fail, because the replica owns the sender.
         drop(standing.wait_for(|standing| standing.caught_up).await);
         let (mut said, mut warned, mut restraint) = (None, None, Restraint::default());
         loop {
@@ -291,7 +293,7 @@ impl Service {
         }
     }
 
-    /// Says why the lead may be changing hands all the time, and what to do.
+    /// Warns about the likely cause of repeated leader changes, and how to fix it.
     fn warn_of_a_rival(&self, claim: Option<&Claim>, unheard: &str) {
         let Some(Claim { instance: Instance { url, id }, .. }) = claim.filter(|claim| claim.instance != self.me) else {
             return;

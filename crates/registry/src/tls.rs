@@ -1,7 +1,7 @@
-//! TLS: a certificate and a key from PEM files, read again when they change.
+//! Loads the server's TLS certificate and key from PEM files, and reloads them when they change.
 //!
-//! Certificates expire and are renewed under a running server; a connection that begins after the files have changed
-//! gets the new one. Files that cannot be used change nothing, and are said in the log.
+//! Certificates are renewed while the server runs, and new connections then use the new certificate. If the changed
+//! files are invalid, the error is logged and the previous certificate stays in use.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -13,44 +13,44 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use thiserror::Error;
 use tokio_rustls::TlsAcceptor;
 
-/// The files that a server proves itself with.
+/// The certificate and private key of a server.
 #[derive(Clone, Debug)]
 pub struct TlsFiles {
-    /// The certificate, and after it those that lead to a known authority: PEM.
+    /// The PEM file with the certificate, followed by its chain of intermediate certificates.
     pub certificate: PathBuf,
-    /// Its private key: PEM.
+    /// The PEM file with the private key.
     pub key: PathBuf,
 }
 
-/// Files that no server can be made from.
+/// An error from loading a certificate or private key.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum TlsError {
     /// A file cannot be read, or is not PEM.
     #[error("{} contains no usable {what}", path.display())]
     File {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// What it should hold.
+        /// The expected content: `certificate` or `private key`.
         what: &'static str,
-        /// What reading it met.
+        /// The I/O or PEM error.
         #[source]
         source: rustls::pki_types::pem::Error,
     },
-    /// The key is not the certificate's, or of a kind that is not used any more.
+    /// The key does not match the certificate, or uses an unsupported algorithm.
     #[error("the certificate {} does not match the key {}", certificate.display(), key.display())]
     Pair {
-        /// The certificate.
+        /// The path of the certificate.
         certificate: PathBuf,
-        /// The key.
+        /// The path of the key.
         key: PathBuf,
-        /// rustls' reason.
+        /// The error from rustls.
         #[source]
         source: rustls::Error,
     },
 }
 
-/// A certificate and its key, as they were last read.
+/// A reloadable TLS server configuration.
 #[derive(Debug)]
 pub struct Tls {
     files: TlsFiles,
@@ -64,18 +64,18 @@ struct Current {
 }
 
 impl Tls {
-    /// Reads the files.
+    /// Loads the certificate and key.
     pub fn load(files: TlsFiles) -> Result<Self, TlsError> {
         let current = Current::read(&files)?;
         Ok(Self { files, current: RwLock::new(current) })
     }
 
-    /// What the next connection is accepted with.
+    /// Returns an acceptor with the current certificate.
     pub fn acceptor(&self) -> TlsAcceptor {
         TlsAcceptor::from(self.current().config)
     }
 
-    /// Reads the files again if they have changed.
+    /// Reloads the files if they have changed, and returns whether it did.
     pub fn reload(&self) -> Result<bool, TlsError> {
         if modified(&self.files) == self.current().modified {
             return Ok(false);
@@ -107,7 +107,7 @@ impl Current {
     }
 }
 
-/// The certificates in a file, of which there must be one.
+/// Reads the certificates in a PEM file, which must contain at least one.
 pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let unusable = |source| TlsError::File { path: path.to_owned(), what: "certificate", source };
     let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);

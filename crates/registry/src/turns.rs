@@ -1,13 +1,13 @@
-//! Work that takes a processor for long: so much at once, so much more waiting, and the rest refused.
+//! Limits concurrent CPU-bound work, with a bounded queue.
 //!
-//! A place is held by the work and not by whoever asked for it: a client that hangs up does not end what a thread does
-//! for it, and must not make room for more of that.
+//! The task holds the permits, not the caller. A client that disconnects does not cancel its blocking task, so it must
+//! not free capacity for more tasks.
 
 use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
-/// The turns of one kind of work.
+/// Runs blocking tasks, with limits on the numbers of running and queued tasks.
 #[derive(Debug)]
 pub(crate) struct Turns {
     running: Arc<Semaphore>,
@@ -16,10 +16,10 @@ pub(crate) struct Turns {
     most_waiting: usize,
 }
 
-/// Why work was not done.
+/// Why a task has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Undone {
-    /// Nothing of it was begun: so much runs and waits already.
+    /// The task was rejected without running, because the queue is full.
     Crowded {
         running: usize,
         waiting: usize,
@@ -28,7 +28,7 @@ pub(crate) enum Undone {
 }
 
 impl Turns {
-    /// At least one at once.
+    /// Creates a limiter. `max_running` is raised to at least 1.
     pub(crate) fn new(most_running: usize, most_waiting: usize) -> Self {
         let most_running = most_running.max(1);
         let semaphore = |permits: usize| Arc::new(Semaphore::new(permits.min(Semaphore::MAX_PERMITS)));
@@ -40,7 +40,7 @@ impl Turns {
         }
     }
 
-    /// Does `work` when it is its turn, on a thread where it keeps nobody waiting; refuses at once when too much waits.
+    /// Runs `work` on the blocking thread pool once a permit is free. Fails immediately if the queue is full.
     pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Undone> {
         let crowded = Undone::Crowded { running: self.most_running, waiting: self.most_waiting };
         let place = Arc::clone(&self.places).try_acquire_owned().map_err(|_| crowded)?;
@@ -53,7 +53,7 @@ impl Turns {
     }
 }
 
-/// How many processors there are for this process.
+/// The number of CPUs that are available to this process.
 pub(crate) fn processors() -> usize {
     std::thread::available_parallelism().map_or(2, std::num::NonZero::get)
 }

@@ -1,5 +1,4 @@
-//! What clients get, in Confluent's shape. Nothing that is empty is emitted: old clients stop at fields that they do
-//! not know.
+//! Response bodies in Confluent's format. Empty fields are omitted, because old clients fail on unknown fields.
 
 use std::sync::Arc;
 
@@ -10,7 +9,7 @@ use crate::core::content::{Content, Reference};
 use crate::core::names::{Context, SchemaId, Subject, Version};
 use crate::core::state::Entry;
 
-/// A schema and, where it is asked for under a subject, its place there.
+/// A schema, with its subject and version if it was requested by subject.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SchemaAnswer {
@@ -32,7 +31,7 @@ pub(crate) struct SchemaAnswer {
     pub(crate) rule_set: Option<RuleSet>,
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "as_text")]
     pub(crate) schema: Option<Arc<str>>,
-    /// When it was registered, in milliseconds since 1970.
+    /// The registration time, in milliseconds since the Unix epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) ts: Option<i64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -49,7 +48,7 @@ fn as_text<S: Serializer>(text: &Option<Arc<str>>, serializer: S) -> Result<S::O
 }
 
 impl SchemaAnswer {
-    /// A schema by itself.
+    /// A schema without a subject, version or id.
     pub(crate) fn of(content: &Content) -> Self {
         Self {
             guid: Some(content.identity().to_string()),
@@ -62,12 +61,12 @@ impl SchemaAnswer {
         }
     }
 
-    /// A version of a subject.
+    /// The response for one version of a subject.
     pub(crate) fn version(subject: &Subject, entry: &Entry) -> Self {
         Self { subject: Some(subject.clone()), ..Self::registered(entry) }
     }
 
-    /// What a registration answers: everything but the subject.
+    /// The response to a registration, which has no subject.
     pub(crate) fn registered(entry: &Entry) -> Self {
         Self {
             id: Some(entry.id),
@@ -78,8 +77,8 @@ impl SchemaAnswer {
         }
     }
 
-    /// The same in the shape of releases up to 7, which name no type for Avro and have neither GUIDs, times nor marks of
-    /// deletion.
+    /// Converts to the format of Confluent 7 and earlier, which omits `schemaType` for Avro and has no `guid`, `ts` or
+    /// `deleted`.
     #[must_use]
     pub(crate) fn before_8(self) -> Self {
         let schema_type = self.schema_type.filter(|name| name != schema::Format::Avro.as_str());
@@ -94,40 +93,40 @@ pub(crate) struct SubjectVersion {
     pub(crate) version: Version,
 }
 
-/// An id in its context.
+/// A schema id with its context.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct ContextId {
     pub(crate) context: Context,
     pub(crate) id: SchemaId,
 }
 
-/// Whether a schema fits, and why not.
+/// The result of a compatibility check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Verdict {
     pub(crate) is_compatible: bool,
-    /// The reasons, if they were asked for; none where it fits.
+    /// The incompatibilities, which are empty for a compatible schema. Present only with `verbose=true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) messages: Option<Vec<String>>,
 }
 
-/// A mode, if there is one.
+/// The response of the `/mode` endpoints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct ModeAnswer {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mode: Option<crate::core::mode::Mode>,
 }
 
-/// The part of a list that is asked for.
+/// The `offset` and `limit` of a list request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Page {
     pub(crate) offset: usize,
-    /// `None`: all the rest.
+    /// `None` means no limit.
     pub(crate) limit: Option<usize>,
 }
 
 impl Page {
-    /// The page of `offset` and `limit` as clients send them: a limit below 1 means none, and so does one above
-    /// `highest`, which then counts itself.
+    /// Interprets the query parameters. A limit that is absent, below 1 or above `max_limit` is replaced by
+    /// `max_limit`.
     pub(crate) fn new(offset: Option<i64>, limit: Option<i64>, highest: Option<usize>) -> Self {
         let number = |number: Option<i64>| number.and_then(|number| usize::try_from(number).ok());
         let is_limit = |limit: &usize| *limit > 0 && highest.is_none_or(|highest| *limit <= highest);
@@ -135,7 +134,7 @@ impl Page {
         Self { offset: number(offset).unwrap_or(0), limit: limit.or(highest) }
     }
 
-    /// That part of `items`.
+    /// Returns the items on this page.
     pub(crate) fn of<T>(self, items: impl IntoIterator<Item = T>) -> Vec<T> {
         items.into_iter().skip(self.offset).take(self.limit.unwrap_or(usize::MAX)).collect()
     }

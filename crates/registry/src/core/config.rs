@@ -1,4 +1,4 @@
-//! How the schemas of a scope are treated: compatibility, normalisation, what is added to each.
+//! The configuration of a scope: compatibility, normalization, and the metadata and rules that are added to schemas.
 
 mod update;
 
@@ -12,13 +12,13 @@ use crate::core::state::State;
 
 pub(crate) use update::{ConfigUpdate, Field};
 
-/// The level of a registry that was never configured.
+/// The compatibility level if none is configured.
 pub(crate) const DEFAULT_LEVEL: Level = Level::Backward;
 
-/// The configuration of one scope. What is absent is left to the next wider scope.
+/// The configuration of one scope. Absent fields are inherited from the parent scope.
 ///
-/// It is read from the log, and answers `GET /config`. Levels and policies are kept as they are written: another
-/// registry may know more of them.
+/// This type is both the value of a `CONFIG` record and the response of `GET /config`. Levels and policies are stored
+/// as strings, because another registry may write values that this registry does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Config {
@@ -48,13 +48,13 @@ pub(crate) struct Config {
     pub(crate) default_rule_set: Option<RuleSet>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) override_rule_set: Option<RuleSet>,
-    /// Fields of other versions of the format; `subject` is not among them.
+    /// Unknown fields, from other versions of the format. Does not include `subject`.
     #[serde(flatten)]
     pub(crate) other: Map<String, Value>,
 }
 
 impl Config {
-    /// What counts in a scope: its own fields, then those of each wider scope, then the defaults.
+    /// The configuration in effect for a scope: its own fields, then those of each parent scope, then the defaults.
     pub(crate) fn effective(state: &State, scope: &Scope) -> Self {
         let scopes = std::iter::successors(Some(scope.clone()), Scope::wider);
         let mut merged = scopes
@@ -64,7 +64,7 @@ impl Config {
         merged
     }
 
-    /// What `wide` and `narrow` say together; `narrow` wins.
+    /// Merges two configurations. The fields of `child` take precedence.
     fn merged(wide: &Self, narrow: &Self) -> Self {
         fn either<T: Clone>(narrow: Option<&T>, wide: Option<&T>) -> Option<T> {
             narrow.or(wide).cloned()
@@ -72,7 +72,7 @@ impl Config {
         let mut other = wide.other.clone();
         other.extend(narrow.other.clone());
         Self {
-            // An alias is for one subject: a wider scope has none to give.
+            // An alias applies to one subject, so it is not inherited.
             alias: narrow.alias.clone(),
             alias_for_deks: narrow.alias_for_deks.clone(),
             normalize: narrow.normalize.or(wide.normalize),
@@ -106,7 +106,7 @@ impl Config {
         }
     }
 
-    /// The level; the default if another registry wrote one that is not known here.
+    /// The compatibility level, or the default level if another registry wrote an unknown value.
     pub(crate) fn level(&self) -> Level {
         self.compatibility_level.as_deref().and_then(Level::from_name).unwrap_or(DEFAULT_LEVEL)
     }
@@ -118,7 +118,7 @@ impl Config {
         }
     }
 
-    /// Whether it adds metadata or rules to schemas.
+    /// Whether this configuration adds metadata or rules to new schemas.
     pub(crate) fn adds_to_schemas(&self) -> bool {
         self.default_metadata.is_some()
             || self.override_metadata.is_some()

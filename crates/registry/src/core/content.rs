@@ -1,6 +1,7 @@
-//! What a schema is: its text, its references, its contract, and the identity that decides whether two are the same.
+//! A stored schema: its text, references and data contract, and the identity hash by which schemas are compared.
 //!
-//! Contents are immutable and shared: a text that many versions have is in memory once, compressed if that helps.
+//! A [`Content`] is immutable and shared. A text that many versions use is held in memory once, and is compressed if
+//! that saves space.
 
 mod text;
 
@@ -16,17 +17,17 @@ use crate::core::refusal::{Refusal, quoted};
 
 pub(crate) use text::Text;
 
-/// How a schema is written.
+/// The `schemaType` of a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SchemaType {
-    /// One that this registry understands.
+    /// A type that this registry supports.
     Known(Format),
-    /// One that another registry wrote: kept and returned, not understood.
+    /// An unsupported type that another registry wrote. Such schemas are stored and served, but not parsed.
     Other(Box<str>),
 }
 
 impl SchemaType {
-    /// The type of this name; none, and the empty one, mean Avro.
+    /// Parses a `schemaType`. An absent or empty name means Avro.
     pub(crate) fn named(name: Option<&str>) -> Self {
         match name.filter(|name| !name.is_empty()) {
             None => Self::Known(Format::Avro),
@@ -41,11 +42,11 @@ impl SchemaType {
         }
     }
 
-    /// The format.
+    /// Returns the schema format.
     ///
     /// # Errors
     ///
-    /// When it is not one that this registry understands.
+    /// Fails if this registry does not support the type.
     pub(crate) fn format(&self) -> Result<Format, Refusal> {
         match self {
             Self::Known(format) => Ok(*format),
@@ -57,30 +58,30 @@ impl SchemaType {
     }
 }
 
-/// A use of another subject's schema: `name` is how the text refers to it.
+/// A schema reference. `name` is the name by which the schema text refers to the referenced version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Reference {
     pub(crate) name: Box<str>,
     pub(crate) subject: Box<str>,
-    /// -1 is the latest.
+    /// -1 means the latest version.
     pub(crate) version: i32,
 }
 
 impl Reference {
-    /// The subject, in the context of the schema that refers to it unless it names one itself.
+    /// The referenced subject. An unqualified name is resolved in `context`, the context of the referring schema.
     ///
     /// # Errors
     ///
-    /// When it is not a name for a subject.
+    /// Fails if the subject name is invalid.
     pub(crate) fn target(&self, context: &Context) -> Result<Subject, Refusal> {
         Subject::within(context, &self.subject)
     }
 
-    /// The version.
+    /// The referenced version.
     ///
     /// # Errors
     ///
-    /// When it is neither a version nor -1.
+    /// Fails if the number is neither a valid version nor -1.
     pub(crate) fn selector(&self) -> Result<VersionSelector, Refusal> {
         if self.version == -1 {
             return Ok(VersionSelector::Latest);
@@ -94,26 +95,26 @@ impl Reference {
     }
 }
 
-/// What a schema carries beside its text.
+/// The data contract of a schema: its metadata and rule set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Contract {
     pub(crate) metadata: Option<Metadata>,
     pub(crate) rule_set: Option<RuleSet>,
 }
 
-/// A schema as the log has it.
+/// A schema as it is stored in the log.
 #[derive(Debug)]
 pub(crate) struct Content {
     schema_type: SchemaType,
     text: Text,
-    /// Most schemas are their text alone.
+    /// Boxed, because most schemas have neither references nor a data contract.
     beside: Option<Box<Beside>>,
     identity: Identity,
-    /// What it has in common with the same schema in other words, once that is known: see [`Content::equivalence`].
+    /// Caches the result of [`Content::equivalence`].
     equivalence: OnceLock<Box<Identity>>,
 }
 
-/// What a schema has beside its text.
+/// The references and data contract of a schema.
 #[derive(Debug)]
 struct Beside {
     references: Box<[Reference]>,
@@ -129,7 +130,8 @@ impl PartialEq for Content {
 impl Eq for Content {}
 
 impl Content {
-    /// A schema with this text, which is never rewritten once it is in the log: ids would change owners.
+    /// Creates a schema with exactly this text. A stored text must never be rewritten, because ids would then map to
+    /// different schemas.
     pub(crate) fn new(schema_type: SchemaType, text: &str, references: Vec<Reference>, contract: Contract) -> Self {
         let identity = identity(text, &references, &contract);
         let is_alone = references.is_empty() && contract == Contract::default();
@@ -146,7 +148,7 @@ impl Content {
         &self.schema_type
     }
 
-    /// The text as it is in the log.
+    /// The text as it is stored in the log.
     pub(crate) fn text(&self) -> Arc<str> {
         self.text.to_str()
     }
@@ -163,15 +165,15 @@ impl Content {
         self.beside.as_ref()?.contract.rule_set.as_ref()
     }
 
-    /// Confluent's identity; printed, it is the GUID.
+    /// Confluent's identity hash, which is displayed as the schema's GUID.
     pub(crate) fn identity(&self) -> Identity {
         self.identity
     }
 
-    /// The hash that it shares with the same schema in other words: [`schema::Document::equivalence`].
+    /// The hash that all equivalent spellings of this schema share: see [`schema::Document::equivalence`].
     ///
-    /// It takes a parser to know, so it is asked for rarely and remembered. `None` if `parsed` has no answer now: what
-    /// the schema refers to may come yet.
+    /// Computing the hash requires parsing, so it is computed lazily and cached. Returns `None`, and caches nothing, if
+    /// `parsed` returns `None`: a missing reference may still be registered later.
     pub(crate) fn equivalence(&self, parsed: impl FnOnce() -> Option<Arc<Document>>) -> Option<Identity> {
         if let Some(known) = self.equivalence.get() {
             return Some(**known);
@@ -181,7 +183,7 @@ impl Content {
     }
 }
 
-/// The identity of a schema with this text.
+/// Computes the identity hash of a schema without constructing a [`Content`].
 pub(crate) fn identity(text: &str, references: &[Reference], contract: &Contract) -> Identity {
     let Contract { metadata, rule_set } = contract;
     Identity::of(text, references.iter().map(Reference::key), metadata.as_ref(), rule_set.as_ref())

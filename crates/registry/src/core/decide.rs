@@ -1,11 +1,13 @@
-//! What a request changes: pure functions of the state.
+//! Pure functions that turn a write request and the state into a response and the records to write.
 //!
-//! A writer calls them on a state that has caught up with the log and with the decisions before (see
-//! [`crate::core::state`]), and writes exactly the records that they return. They may be called any number of times
-//! before, on any state: what they had to parse is remembered by the engine, so that the call that counts is short.
+//! The log writer calls these functions on a state that includes the whole log and all earlier decisions (see
+//! [`crate::core::state`]), and writes exactly the records that they return. They may also be called in advance, any
+//! number of times and on any state. Such a dry run fills the engine's caches, so that the writer's call is fast.
 //!
-//! * [`register`]: a schema gets a version. * [`delete`]: versions and subjects are deleted.
-//! * [`settings`]: configurations and modes. * [`context`]: contexts are deleted.
+//! * [`register`]: registers a schema under a subject.
+//! * [`delete`]: deletes versions and subjects.
+//! * [`settings`]: sets and deletes configurations and modes.
+//! * [`context`]: deletes contexts.
 
 pub(crate) mod register;
 pub(crate) mod delete;
@@ -20,30 +22,31 @@ use crate::core::state::State;
 
 pub(crate) use delete::Deletion;
 
-/// An answer, and the records that must be in the log, in one transaction, before it is given.
+/// A response, and the records that must be committed in one transaction before the response is sent.
 #[derive(Debug)]
 pub(crate) struct Decision<T> {
     pub(crate) answer: T,
     pub(crate) records: Vec<Record>,
 }
 
-/// A decision, or the reason why nothing is done.
+/// A decision, or the error with which the request is rejected.
 pub(crate) type Outcome<T> = Result<Decision<T>, Refusal>;
 
 impl<T> Decision<T> {
-    /// An answer that needs nothing to be written.
+    /// A decision that writes nothing.
     pub(crate) fn known(answer: T) -> Self {
         Self { answer, records: Vec::new() }
     }
 }
 
-/// Records that take versions away or put others in their place, and what keeps their ids from being given again.
+/// Adds a `HighestIds` record, if necessary, to records that remove or replace versions, so that their ids are not
+/// reused.
 fn keeping_ids(state: &State, mut records: Vec<Record>) -> Vec<Record> {
     records.extend(state.highest_ids_without(&records));
     records
 }
 
-/// Refuses changes in a scope that is read-only.
+/// Fails if the scope is read-only.
 fn changeable(state: &State, scope: &Scope) -> Result<(), Refusal> {
     let mode = Mode::effective(state, scope);
     if mode.is_read_only() { Err(not_permitted(scope, "in read-only mode")) } else { Ok(()) }

@@ -1,6 +1,6 @@
-//! Schemas parsed and compared, and remembered for as long as there is room.
+//! Parses and compares schemas, with bounded caches that all requests share.
 //!
-//! An engine holds no truth: without it every answer is the same and takes longer. It is shared by all requests.
+//! The engine holds only cached data: an eviction makes a request slower, but never changes its response.
 
 mod references;
 mod documents;
@@ -22,10 +22,10 @@ pub(crate) use self::present::Presentation;
 pub(crate) use self::references::resolve;
 use self::verdicts::Verdicts;
 
-/// How much memory parsed schemas may take, by a rough count.
+/// The approximate memory limit of the cache of parsed schemas.
 const DOCUMENT_BYTES: u64 = 16 * 1024 * 1024;
 
-/// The shared memory of parsed schemas.
+/// The caches of parsed schemas and of compatibility results.
 pub(crate) struct Engine {
     documents: Cache<Key, Arc<Document>, Weigher>,
     verdicts: Verdicts,
@@ -45,7 +45,7 @@ impl Default for Engine {
 
 #[cfg(test)]
 impl Engine {
-    /// How many verdicts are remembered.
+    /// The number of cached compatibility results.
     pub(in crate::core) fn verdict_count(&self) -> usize {
         self.verdicts.count()
     }

@@ -1,4 +1,4 @@
-//! What may be written to a scope.
+//! Modes, which control the writes that a scope accepts.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,22 +9,22 @@ use crate::core::names::Scope;
 use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::State;
 
-/// A mode, by Confluent's names.
+/// A mode, with the same names as in Confluent's registry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Mode {
-    /// New schemas get their ids from the registry.
+    /// The registry assigns the ids of new schemas.
     #[serde(rename = "READWRITE")]
     ReadWrite,
-    /// Nothing is written.
+    /// Writes are rejected.
     #[serde(rename = "READONLY")]
     ReadOnly,
-    /// Nothing is written anywhere, whatever narrower scopes say. Deprecated by Confluent.
+    /// Writes are rejected in all scopes, regardless of their own modes. Deprecated by Confluent.
     #[serde(rename = "READONLY_OVERRIDE")]
     ReadOnlyOverride,
-    /// Schemas come with their ids from elsewhere and are not judged.
+    /// Requests supply the ids of schemas, and compatibility is not checked.
     #[serde(rename = "IMPORT")]
     Import,
-    /// Like `IMPORT`, for all subjects, while another registry is followed.
+    /// Like `IMPORT`, but for all subjects. Used while this registry mirrors another registry.
     #[serde(rename = "FORWARD")]
     Forward,
 }
@@ -40,17 +40,17 @@ impl Mode {
         }
     }
 
-    /// Whether nothing may be changed.
     pub(crate) fn is_read_only(self) -> bool {
         matches!(self, Self::ReadOnly | Self::ReadOnlyOverride)
     }
 
-    /// Whether schemas are taken over as they are.
+    /// Whether schemas are stored unchanged, with the ids from the request.
     pub(crate) fn is_import(self) -> bool {
         matches!(self, Self::Import | Self::Forward)
     }
 
-    /// The mode that counts in a scope: its own, or that of the next wider scope that has one.
+    /// The mode in effect for a scope: a global override, or else the mode of the scope or of its nearest parent that
+    /// has a mode.
     pub(crate) fn effective(state: &State, scope: &Scope) -> Self {
         let overriding = [Scope::Context(crate::core::names::Context::global()), Scope::Global];
         let is_override = |mode: &Self| matches!(mode, Self::ReadOnlyOverride | Self::Forward);

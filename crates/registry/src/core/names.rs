@@ -1,9 +1,11 @@
-//! The names and numbers of a registry: contexts, subjects, scopes, versions and ids.
+//! Validated identifiers: contexts, subjects, scopes, versions and ids.
 //!
-//! A value of one of these types is usable as it stands; text from a client goes through `FromStr`.
+//! A value of these types is always valid. Client input is validated by `FromStr`.
 //!
-//! * [`context`]: a name space for subjects and ids.
-//! * [`subject`]: a subject in its context; [`prefix`]: the beginning of subjects; [`scope`]: what a setting is for.
+//! * [`context`]: a namespace for subjects and ids.
+//! * [`subject`]: a subject name with its context.
+//! * [`prefix`]: a filter on subject names.
+//! * [`scope`]: the target of a configuration or mode.
 //! * [`number`]: versions and ids.
 
 mod context;

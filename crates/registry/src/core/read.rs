@@ -1,10 +1,13 @@
-//! Questions to a state: what each `GET` answers, and the look-ups of a `POST` that changes nothing.
+//! Pure functions for read requests: every `GET`, and each `POST` that changes nothing.
 //!
-//! * [`subjects`]: subjects, versions, listings. * [`ids`]: schemas by id and by GUID.
-//! * [`settings`]: configurations and modes. * [`lookup`]: which version has this schema.
-//! * [`compatibility`]: would a schema fit.
+//! * [`subjects`]: subjects, versions and listings.
+//! * [`ids`]: schemas by id and by GUID.
+//! * [`settings`]: configurations and modes.
+//! * [`lookup`]: finds the version that has a given schema.
+//! * [`compatibility`]: compatibility checks.
 //!
-//! A subject without a context is looked for in the default one, and then in all others, as Confluent does.
+//! As in Confluent's registry, an unqualified subject is looked up in the default context first, and then in all other
+//! contexts.
 
 pub(crate) mod subjects;
 pub(crate) mod ids;
@@ -15,8 +18,8 @@ pub(crate) mod compatibility;
 use crate::core::names::Subject;
 use crate::core::state::State;
 
-/// The subjects that a request for `subject` can be about: its alias or itself, and then, if it names no context, the
-/// same name in every other context.
+/// The subjects to search for a request, in order: `subject` or the target of its alias, and, if that is unqualified,
+/// the same name in every other context.
 pub(crate) fn candidates(state: &State, subject: &Subject) -> Vec<Subject> {
     let target = state.target(subject);
     if !target.is_unqualified() {

@@ -1,12 +1,12 @@
-//! Records of the `_schemas` topic, in Confluent's format.
+//! The records of the `_schemas` topic, in Confluent's format.
 //!
-//! Keys are written byte for byte as Confluent writes them, because compaction compares bytes. Reading is generous:
-//! keys count by their value whatever the order of their properties, unknown properties are ignored, and an empty
-//! value is a tombstone (Karapace writes those). Types of records that this version does not know are passed over.
+//! Keys are written byte for byte as Confluent writes them, because log compaction compares bytes. Parsing is lenient:
+//! the order of a key's properties does not matter, unknown properties are ignored, and an empty value is a tombstone
+//! (Karapace writes empty values). Unknown record types are skipped.
 //!
-//! What only this registry says must be nothing to the others, and Confluent's reader stops at a type of key that it
-//! does not know. So it is the value of a NOOP, which nobody else reads, and its key has a blank that Confluent's has
-//! not: for compaction it is a key of its own.
+//! Data that is specific to this registry must not affect other registries, and Confluent's reader stops at an unknown
+//! key type. Such data is therefore stored as the value of a `NOOP` record, which other registries ignore. Its key
+//! contains an extra space, so that compaction treats it as distinct from Confluent's `NOOP` key.
 
 mod json;
 #[cfg(test)]
@@ -25,7 +25,7 @@ use crate::core::names::{Context, SchemaId, Scope, Subject, Version};
 /// One change of the registry's state.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Record {
-    /// A version of a subject; `None` removes it for good.
+    /// A version of a subject. `None` deletes the version permanently.
     Schema { subject: Subject, version: Version, value: Option<SchemaValue> },
     /// The configuration of a scope.
     Config { scope: Scope, value: Option<Box<Config>> },
@@ -33,37 +33,37 @@ pub(crate) enum Record {
     Mode { scope: Scope, mode: Option<Mode> },
     /// Soft-deletes all versions of a subject up to this one.
     DeleteSubject { subject: Subject, up_to: Version },
-    /// Forgets the soft-deleted versions of a scope.
+    /// Removes the soft-deleted versions of a scope.
     ClearSubject { scope: Scope },
-    /// A context exists, or no longer does.
+    /// Creates or deletes a context.
     Context { context: Context, exists: bool },
-    /// Changes nothing; its offset shows a writer where the log ends.
+    /// Changes nothing. Its offset tells the writer where the log ends.
     Noop,
-    /// The highest ids that were given in contexts whose schemas with these ids are deleted for good: nothing else in
-    /// the log tells once it is compacted.
+    /// The highest assigned id of each context in which the schema with that id was permanently deleted. After
+    /// compaction, no other record has that id.
     HighestIds(BTreeMap<Context, SchemaId>),
-    /// A type of record that other registries write and this one does not interpret.
+    /// A record type that other registries write and this registry ignores.
     Unknown,
 }
 
-/// What a version of a subject is.
+/// The value of a `SCHEMA` record.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SchemaValue {
     pub(crate) id: SchemaId,
     pub(crate) content: Arc<Content>,
-    /// Soft-deleted: hidden from listings, still readable by id.
+    /// Whether the version is soft-deleted: hidden from listings, but still readable by id.
     pub(crate) deleted: bool,
 }
 
-/// Where in the log a record is.
+/// The offset and timestamp of a record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) offset: i64,
-    /// Milliseconds since 1970, where the broker says.
+    /// Milliseconds since the Unix epoch, if the broker provides a timestamp.
     pub(crate) timestamp: Option<i64>,
 }
 
-/// The key and the value of a message.
+/// The serialized key and value of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Encoded {
     pub(crate) key: Vec<u8>,
@@ -71,7 +71,7 @@ pub(crate) struct Encoded {
     pub(crate) value: Option<Vec<u8>>,
 }
 
-/// Why a record of the log says nothing to this registry.
+/// Why a record of the log cannot be parsed.
 #[derive(Debug, Error)]
 pub(crate) enum Poison {
     #[error("it has no key")]
@@ -93,26 +93,26 @@ pub(crate) enum Poison {
 }
 
 impl Record {
-    /// Reads a message of the log.
+    /// Parses a message of the schemas topic.
     ///
     /// # Errors
     ///
-    /// With the reason why it says nothing; the log after it is read all the same.
+    /// Fails for a poison record. The reader skips such a record and continues.
     pub(crate) fn parse(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Self, Poison> {
         json::parse(key.ok_or(Poison::NoKey)?, value.filter(|bytes| !bytes.is_empty()))
     }
 
-    /// The message that says this; `None` for a record that is only ever read.
+    /// Serializes the record. Returns `None` for [`Record::Unknown`], which is never written.
     pub(crate) fn encode(&self) -> Option<Encoded> {
         json::encode(self)
     }
 
-    /// The key of that message.
+    /// Serializes only the key.
     pub(crate) fn key(&self) -> Option<Vec<u8>> {
         json::key(self)
     }
 
-    /// Whether the message has no value.
+    /// Whether the serialized record has no value.
     pub(crate) fn is_tombstone(&self) -> bool {
         match self {
             Self::Schema { value, .. } => value.is_none(),

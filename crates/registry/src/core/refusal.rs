@@ -1,19 +1,19 @@
-//! Why a request is refused, with Confluent's error codes.
+//! API errors, with Confluent's error codes.
 //!
-//! Clients decide by the code, people by the message. The HTTP status is the code's first three digits. What is wrong with
-//! a request before its subject matters is a `Fault` of the HTTP side.
-//! Messages begin as Confluent words them, because clients are known to match on that; what it leaves out follows.
+//! Clients act on the error code, whose first three digits are the HTTP status. Some clients also match on the message,
+//! so each message starts with Confluent's wording, and further detail follows. Errors of the HTTP layer, which occur
+//! before a subject is examined, are `HttpError`s.
 
 use thiserror::Error;
 
 use crate::core::names::{SchemaId, Subject, Version};
 
-/// What a registry answers instead of doing what was asked.
+/// An error response of the registry.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(crate) enum Refusal {
     #[error("Subject '{0}' not found.")]
     SubjectNotFound(Subject),
-    /// Confluent's answer to who deletes a setting that is not there.
+    /// Confluent's error for deleting a configuration or mode that is not set.
     #[error("Subject '{0}' not found. It has no {1} of its own to delete")]
     NothingSet(String, &'static str),
     #[error("Version {0} not found.")]
@@ -81,12 +81,12 @@ pub(crate) enum Refusal {
     UnsupportedField(String),
     #[error("Error in the backend data store: {0}")]
     Store(String),
-    /// The HTTP side adds what to do about it, which depends on the request.
+    /// The HTTP layer appends retry advice, which depends on the request.
     #[error("The write was not confirmed in time. It may or may not have been written: {0}")]
     Timeout(String),
     #[error("Error while forwarding the request to the leader: {0}")]
     Forwarding(String),
-    /// As [`Refusal::Timeout`], where the leader did not say what became of it.
+    /// Like [`ApiError::Timeout`], for a forwarded request to which the leader did not respond.
     #[error("Error while forwarding the request to the leader, which may or may not have applied it: {0}")]
     ForwardedInVain(String),
     #[error("{0}")]
@@ -95,7 +95,7 @@ pub(crate) enum Refusal {
     NotReady(String),
 }
 
-/// A client's own words as an answer repeats them: a text of any length would be an answer of any length.
+/// Truncates client input for an error message, so that the size of a response stays bounded.
 pub(crate) fn quoted(text: &str) -> String {
     text.chars().take(200).collect()
 }

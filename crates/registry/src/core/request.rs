@@ -1,4 +1,4 @@
-//! What clients send, read with nothing lost: a field that would be dropped is refused.
+//! Parses request bodies. An unknown field is rejected rather than silently dropped.
 
 use schema::contract::{Metadata, RuleSet};
 use serde::Deserialize;
@@ -10,17 +10,17 @@ use crate::core::mode::Mode;
 use crate::core::names::{SchemaId, Version};
 use crate::core::refusal::{Refusal, quoted};
 
-/// A schema to register, to look up or to compare.
+/// The body of a registration, a lookup or a compatibility check.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SchemaRequest {
     pub(crate) schema_type: SchemaType,
-    /// The text as the client wrote it; `None` means that of the version before.
+    /// The schema text as the client sent it. `None` reuses the text of the previous version.
     pub(crate) text: Option<String>,
     pub(crate) references: Vec<Reference>,
     pub(crate) contract: Contract,
     /// The version that the client expects its schema to get.
     pub(crate) version: Option<Version>,
-    /// The id that the schema has elsewhere.
+    /// The id of an imported schema.
     pub(crate) id: Option<SchemaId>,
 }
 
@@ -38,15 +38,15 @@ struct Body {
     other: Map<String, Value>,
 }
 
-/// What answers have and requests may repeat: it says nothing here.
+/// Response fields that clients may send back in a request. They are ignored.
 const ECHOES: [&str; 5] = ["subject", "guid", "ts", "deleted", "propagateSchemaTags"];
 
 impl SchemaRequest {
-    /// Reads the body of a request.
+    /// Parses a request body.
     ///
     /// # Errors
     ///
-    /// When it is not JSON, or has a field that would be lost.
+    /// Fails if the body is not valid JSON, or has an unknown or invalid field.
     pub(crate) fn parse(body: &[u8]) -> Result<Self, Refusal> {
         let body: Body = from_json(body)?;
         refuse_unknown(body.other.iter().filter(|(field, _)| !ECHOES.contains(&field.as_str())))?;
@@ -73,11 +73,11 @@ impl SchemaRequest {
     }
 }
 
-/// Reads the body of `PUT /config`.
+/// Parses the body of `PUT /config`.
 ///
 /// # Errors
 ///
-/// When it is not JSON, or says what no configuration can be.
+/// Fails if the body is not valid JSON, or has an unknown or invalid field.
 pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, Refusal> {
     let fields: Map<String, Value> = from_json(body)?;
     let update: ConfigUpdate = from_json(body)?;
@@ -87,7 +87,7 @@ pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, Refusal> {
     update.checked()
 }
 
-/// An update that says something in every field, for its names.
+/// An update in which every field is set. Serializing it yields the known field names.
 fn every_field() -> ConfigUpdate {
     let word = || Field::Value(String::new());
     ConfigUpdate {
@@ -107,11 +107,11 @@ fn every_field() -> ConfigUpdate {
     }
 }
 
-/// Reads the body of `PUT /mode`.
+/// Parses the body of `PUT /mode`.
 ///
 /// # Errors
 ///
-/// When it is not JSON, has a field that would be lost, or names no mode.
+/// Fails if the body is not valid JSON, has an unknown field, or has no valid mode.
 pub(crate) fn mode(body: &[u8]) -> Result<Mode, Refusal> {
     #[derive(Deserialize)]
     struct ModeBody {
@@ -128,7 +128,7 @@ fn from_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Refusal> {
     serde_json::from_slice(body).map_err(|error| Refusal::MalformedBody(quoted(&error.to_string())))
 }
 
-/// Refuses fields that nobody here knows, unless they say nothing.
+/// Rejects unknown fields, unless they are empty.
 fn refuse_unknown<'a>(mut fields: impl Iterator<Item = (&'a String, &'a Value)>) -> Result<(), Refusal> {
     match fields.find(|(_, value)| says_something(value)) {
         Some((field, _)) => Err(Refusal::UnsupportedField(quoted(field))),
@@ -136,7 +136,7 @@ fn refuse_unknown<'a>(mut fields: impl Iterator<Item = (&'a String, &'a Value)>)
     }
 }
 
-/// Clients send empty fields for what they do not use.
+/// Clients send `null`, `false` or empty collections for the features that they do not use.
 fn says_something(value: &Value) -> bool {
     match value {
         Value::Null | Value::Bool(false) => false,

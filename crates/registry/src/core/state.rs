@@ -1,25 +1,25 @@
-//! What the log says: contexts, subjects, their versions, ids, settings.
+//! The registry's in-memory state: contexts, subjects, versions, ids and settings.
 //!
-//! The state is a pure function of the records applied so far. Nothing else changes it, so that every registry that
-//! reads the same log answers alike. It decides nothing: see [`crate::core::decide`].
+//! The state is a pure function of the records applied so far, so all registries that read the same log give the same
+//! responses. This module makes no decisions: see [`crate::core::decide`].
 //!
 //! # Sharing and speculation
 //!
-//! A state is a handful of persistent maps: `clone` takes the same short time whatever is in it, and a clone that is
-//! changed copies only the few nodes that it touches. So nobody needs to hold a lock for longer than a clone:
+//! The state consists of persistent (copy-on-write) maps. `clone` takes constant time, and changing a clone copies only
+//! the affected nodes. No lock is therefore held for longer than a clone takes:
 //!
-//! * readers take a clone (or share one in an `Arc`) and ask it at leisure;
-//! * the reader of the log applies records to its own, which it then publishes;
-//! * a writer that commits several requests at once takes a clone, decides the first request on it, calls
-//!   [`State::foresee`] with the records of the decision, decides the next one on the result, and so on. When the
-//!   commit is done the reader of the log applies the same records from the log; when it fails, the clone is dropped.
+//! * Request handlers read from a clone, or share a clone in an `Arc`.
+//! * The log reader applies records to its own state, and publishes the result.
+//! * The log writer decides a batch of requests on a clone. After each decision it calls
+//!   [`State::apply_speculatively`], so that the next request sees the earlier records. After the commit, the log
+//!   reader applies the same records from the log. If the commit fails, the clone is simply dropped.
 //!
-//! While no clone is alive, changes are made in place: replaying a log copies nothing.
+//! While no clone exists, changes are made in place, so replaying the log copies nothing.
 //!
 //! # Indexes
 //!
-//! Every question of a request is a look-up in one of the maps or a walk over what it asks for (see `seek`). Nothing
-//! walks over all subjects, except listings that ask for all contexts.
+//! Every read is a map lookup or a range scan over its results (see `seek`). Only listings across all contexts scan all
+//! subjects.
 
 mod apply;
 mod entry;
@@ -44,7 +44,7 @@ pub(crate) use apply::Oddity;
 pub(crate) use entry::{Entry, Versions, Visibility};
 use index::Index;
 
-/// Small nodes: a write that others can see copies a few of them.
+/// The number of entries in a map node. Nodes are small, because a write to a shared map copies several nodes.
 const NODE: usize = 32;
 
 type Persistent<K, V> = Map<K, V, NODE>;
@@ -58,7 +58,7 @@ pub(crate) struct State {
     index: Index,
     configs: Persistent<Scope, Arc<Config>>,
     modes: Persistent<Scope, Mode>,
-    /// The bytes of keys that another registry wrote in its own way: a tombstone must repeat them.
+    /// Maps a key to its other serializations, which other registries wrote. A tombstone must be written for each.
     foreign_keys: Persistent<Vec<u8>, Arc<BTreeSet<Vec<u8>>>>,
     size: Size,
 }
@@ -69,13 +69,13 @@ impl std::fmt::Debug for State {
     }
 }
 
-/// A context's ids.
+/// The state of one context.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Space {
     highest_id: Option<SchemaId>,
-    /// The one that the log tells of even when the schema that had it is gone.
+    /// The highest id in a `HighestIds` record, which outlives the schema that had the id.
     kept_id: Option<SchemaId>,
-    /// Whether a record says that it exists; subjects do so too.
+    /// Whether a `CONTEXT` record exists. A context with subjects also exists without that record.
     declared: bool,
     subjects: u32,
 }
@@ -83,20 +83,20 @@ struct Space {
 /// Counts for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Size {
-    /// With a live version.
+    /// The number of subjects that have a live version.
     pub(crate) subjects: usize,
-    /// Live ones.
+    /// The number of live versions.
     pub(crate) versions: usize,
     pub(crate) schemas: usize,
 }
 
 impl State {
-    /// The keys under which other registries wrote what `encoded` is about.
+    /// The other serializations of `encoded`'s key, which other registries wrote.
     pub(crate) fn foreign_keys(&self, encoded: &Encoded) -> Vec<Vec<u8>> {
         self.foreign_keys.get(&encoded.key).into_iter().flat_map(|keys| keys.iter()).cloned().collect()
     }
 
-    /// The subjects that begin so and have at least one version to show, sorted.
+    /// The subjects that match `prefix` and `visibility`, sorted.
     pub(crate) fn subjects(&self, prefix: &SubjectPrefix, visibility: Visibility) -> Vec<&Subject> {
         let every = prefix.context.is_none().then(|| self.subjects.into_iter());
         let every = every.into_iter().flatten().filter(|(subject, _)| subject.name().starts_with(&prefix.name));
@@ -105,7 +105,7 @@ impl State {
         found.map(|(subject, _)| subject).collect()
     }
 
-    /// The subjects of one context whose names begin so, with all their versions.
+    /// The subjects of one context whose names start with `name`, with all their versions.
     fn beginning_with<'a>(
         &'a self,
         context: &Context,
@@ -119,7 +119,7 @@ impl State {
             .filter(move |(subject, _)| subject.context() == context)
     }
 
-    /// The versions of a subject, deleted or not; `None` if it never had one or all were deleted permanently.
+    /// The versions of a subject, including soft-deleted versions. Returns `None` if there are none.
     pub(crate) fn subject(&self, subject: &Subject) -> Option<&Versions> {
         self.subjects.get(subject).map(|versions| &**versions)
     }
@@ -134,30 +134,30 @@ impl State {
         entries.filter(move |entry| visibility.shows(entry.deleted))
     }
 
-    /// One version of a subject, deleted or not.
+    /// One version of a subject, even if it is soft-deleted.
     pub(crate) fn version(&self, subject: &Subject, version: Version) -> Option<&Entry> {
         self.subject(subject)?.get(version)
     }
 
-    /// Whether a subject has a version to show.
+    /// Whether the subject exists and matches `visibility`.
     pub(crate) fn has(&self, subject: &Subject, visibility: Visibility) -> bool {
         self.subject(subject).is_some_and(|versions| versions.are_shown(visibility))
     }
 
-    /// The version for the next new schema of a subject: soft-deleted ones stay reserved.
+    /// The number of the subject's next version. The numbers of soft-deleted versions stay reserved.
     pub(crate) fn next_version(&self, subject: &Subject) -> Option<Version> {
         let last = self.versions(subject, Visibility::All).next_back();
         last.map_or(Some(Version::FIRST), |entry| entry.version.next())
     }
 
-    /// The contexts that have subjects or were made, the default one among them, sorted.
+    /// The default context, and the contexts that have subjects or a `CONTEXT` record, sorted.
     pub(crate) fn contexts(&self) -> Vec<Context> {
         let known = self.contexts.into_iter().filter(|(_, space)| space.declared || space.subjects > 0);
         let others = known.map(|(context, _)| context.clone()).filter(|context| !context.is_default());
         std::iter::once(Context::DEFAULT).chain(others).collect()
     }
 
-    /// Whether the log says that the context exists, apart from its subjects.
+    /// Whether the context has a `CONTEXT` record.
     pub(crate) fn is_declared(&self, context: &Context) -> bool {
         self.contexts.get(context).is_some_and(|space| space.declared)
     }
@@ -167,9 +167,9 @@ impl State {
         self.schemas.get(&(context.clone(), id))
     }
 
-    /// The id of this schema in a context; the lowest, if another registry gave it several.
+    /// The id of this schema in a context. If another registry assigned several ids, returns the lowest.
     ///
-    /// The identity alone does not tell: the same text may be a schema of two types.
+    /// The identity hash alone is not enough, because the same text can be a schema of two types.
     pub(crate) fn id_of(&self, context: &Context, content: &Content) -> Option<SchemaId> {
         let ids = self.ids_of(content.identity()).filter(|(of, _)| *of == context).map(|(_, id)| id);
         ids.into_iter().find(|id| self.schema(context, *id).is_some_and(|known| **known == *content))
@@ -180,7 +180,7 @@ impl State {
         self.index.ids(identity)
     }
 
-    /// Where the schema with this id is used, sorted.
+    /// The versions that have this schema id, with their subjects, sorted.
     pub(crate) fn uses<'a>(
         &'a self,
         context: &Context,
@@ -190,7 +190,7 @@ impl State {
         uses.filter_map(|(subject, version)| Some((subject, self.version(subject, version)?)))
     }
 
-    /// The versions that refer to this version of this subject, and their subjects, sorted.
+    /// The versions that reference the given version, with their subjects, sorted.
     pub(crate) fn referrers<'a>(
         &'a self,
         subject: &Subject,
@@ -205,8 +205,8 @@ impl State {
         self.contexts.get(context)?.highest_id
     }
 
-    /// What must be in the log beside `removals` of versions, so that no id is given again when these are all that it
-    /// says of them. `None` if the highest ids stay known without.
+    /// The `HighestIds` record to write with `removals`, so that no id is reused after compaction. Returns `None` if
+    /// the log retains the highest ids anyway.
     pub(crate) fn highest_ids_without(&self, removals: &[Record]) -> Option<Record> {
         let removed = removals.iter().filter_map(|record| match record {
             Record::Schema { subject, version, .. } => Some((subject.context(), self.version(subject, *version)?.id)),
@@ -219,33 +219,34 @@ impl State {
         if fresh.is_empty() {
             return None;
         }
-        // One record has them all, and takes the place of the one before.
+        // The new record replaces the previous record, so it must cover all contexts.
         let known = self.contexts.into_iter().filter_map(|(context, space)| Some((context.clone(), space.kept_id?)));
         Some(Record::HighestIds(known.chain(fresh).collect()))
     }
 
-    /// The id for the next new schema of a context; `None` when there are no more.
+    /// The id for the next new schema in a context, or `None` if the ids are exhausted.
     pub(crate) fn next_id(&self, context: &Context) -> Option<SchemaId> {
         self.highest_id(context).map_or(Some(SchemaId::FIRST), SchemaId::next)
     }
 
-    /// The configuration of exactly this scope.
+    /// The configuration of exactly this scope, without inheritance.
     pub(crate) fn config(&self, scope: &Scope) -> Option<&Config> {
         self.configs.get(scope).map(|config| &**config)
     }
 
-    /// The mode of exactly this scope.
+    /// The mode of exactly this scope, without inheritance.
     pub(crate) fn mode(&self, scope: &Scope) -> Option<Mode> {
         self.modes.get(scope).copied()
     }
 
-    /// The scopes with a mode that are subjects covered by `scope`.
+    /// The subject scopes within `scope` that have a mode.
     pub(crate) fn modes_within<'a>(&'a self, scope: &'a Scope) -> impl Iterator<Item = &'a Scope> {
         let subjects = self.modes.into_iter().map(|(one, _)| one);
         subjects.filter(move |one| matches!(one, Scope::Subject(subject) if scope.covers(subject)))
     }
 
-    /// The subject that requests for this one are about: another one, if its configuration has an alias.
+    /// Resolves an alias: returns the subject named by the `alias` in this subject's configuration, or else this
+    /// subject.
     pub(crate) fn target(&self, subject: &Subject) -> Subject {
         let alias = self.config(&Scope::Subject(subject.clone())).and_then(|config| config.alias.as_deref());
         let target = alias.filter(|alias| !alias.is_empty());
@@ -253,12 +254,12 @@ impl State {
         target.unwrap_or_else(|| subject.clone())
     }
 
-    /// The subjects whose alias is this one.
+    /// The subjects that are aliases of this subject.
     pub(crate) fn aliases_of<'a>(&'a self, subject: &'a Subject) -> impl Iterator<Item = &'a Subject> {
         self.index.aliases(subject)
     }
 
-    /// How many subjects, versions and schemas there are.
+    /// The numbers of subjects, versions and schemas.
     pub(crate) fn size(&self) -> Size {
         self.size
     }

@@ -1,4 +1,5 @@
-//! Claims about the registry that need no Kafka: requests are decided on a state, and their records applied to it.
+//! Tests of the registry's logic without Kafka: each request is decided on a state, and its records are applied to that
+//! state.
 
 mod harness;
 mod register;

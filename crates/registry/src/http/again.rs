@@ -1,7 +1,7 @@
-//! What a client does about a write of which it is not known whether it happened.
+//! Tells a client whether to retry a write whose outcome is unknown.
 //!
-//! Asking again is right for what comes to the same when it is done twice. A deletion does too, but its second answer
-//! is a refusal, which means success; and `latest` is another version the second time.
+//! Idempotent requests are safe to retry. A delete is safe too, but its retry gets an error if the first attempt
+//! succeeded. Deleting `latest` is not safe, because the retry may select another version.
 
 use hyper::Method;
 
@@ -11,7 +11,7 @@ use super::route::Endpoint;
 use crate::core::names::Scope;
 use crate::core::refusal::Refusal;
 
-/// `fault`, with the advice for the request that met it.
+/// Appends retry advice to `error` if the outcome of the write is unknown.
 pub(super) fn advised(fault: Fault, asked: &Asked) -> Fault {
     let unconfirmed = |refusal| match refusal {
         Refusal::Timeout(why) => Refusal::Timeout(format!("{why}. {}", advice(asked))),
@@ -48,7 +48,7 @@ fn advice(asked: &Asked) -> String {
     format!("Sending the same request again is safe; the response {done} then means that the first attempt succeeded")
 }
 
-/// What is set for all has a default to go back to, so that it can be deleted again and again.
+/// The global scope falls back to a default setting, so deleting its setting succeeds repeatedly.
 fn is_of_all(asked: &Asked) -> bool {
     asked.scope().is_ok_and(|scope| scope == Scope::Global)
 }

@@ -1,4 +1,4 @@
-//! The endpoints: a request that passed the gate, and the function that answers it.
+//! Dispatches each request that passed the middleware to its handler.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -24,10 +24,10 @@ use crate::core::state::State;
 use crate::service::{Role, Service};
 use crate::turns::{Turns, processors};
 
-/// The `OpenAPI` text of all endpoints. It is written by hand, and tests hold the server against it.
+/// The `OpenAPI` document. It is written by hand, and tests compare the server with it.
 pub(super) const OPENAPI: &str = include_str!("openapi.json");
 
-/// The endpoints of a registry.
+/// The state that the request handlers share.
 #[derive(Debug)]
 pub(crate) struct Api {
     service: Arc<Service>,
@@ -40,7 +40,6 @@ pub(crate) struct Api {
 }
 
 impl Api {
-    /// The endpoints of `service`.
     pub(crate) fn new(config: &ServerConfig, service: &Arc<Service>, status: Status) -> Self {
         Self {
             service: Arc::clone(service),
@@ -53,7 +52,7 @@ impl Api {
         }
     }
 
-    /// Answers a request.
+    /// Handles a request.
     pub(crate) async fn reply(&self, asked: &Asked) -> Result<Reply, Fault> {
         if asked.endpoint.needs_the_log()
             && let Some(reason) = health::not_ready(&self.service, &self.status)
@@ -97,27 +96,27 @@ impl Api {
         }
     }
 
-    /// What answers.
     pub(super) fn service(&self) -> &Service {
         &self.service
     }
 
-    /// Whose answers are given.
+    /// The Confluent release whose responses the registry imitates.
     pub(super) fn level(&self) -> ApiLevel {
         self.level
     }
 
-    /// A schema as clients of that release know it.
+    /// Converts a response to the format of the configured API level.
     pub(super) fn shaped(&self, answer: SchemaAnswer) -> SchemaAnswer {
         self.level.shaped(answer)
     }
 
-    /// Asks a question that is answered in no time.
+    /// Runs a fast read on the current task.
     pub(super) fn read<T>(&self, question: impl FnOnce(&State, &Engine) -> T) -> T {
         self.service.read(|state| question(state, &self.engine))
     }
 
-    /// Asks a question that takes a parser: when it is its turn, and where it keeps nobody waiting.
+    /// Runs a CPU-bound read, such as one that parses schemas, on the blocking thread pool, under the concurrency
+    /// limit.
     pub(super) async fn check<T: Send + 'static>(
         &self,
         question: impl FnOnce(&State, &Engine) -> Result<T, Refusal> + Send + 'static,
@@ -126,8 +125,10 @@ impl Api {
         Ok(self.checks.run(move || question(&state, &engine)).await??)
     }
 
-    /// Does what a decision asks for that takes a parser. It is decided ahead, where that keeps nobody waiting: what is
-    /// refused or known already comes no further, and the decision that counts finds the schemas parsed.
+    /// Runs a write that parses schemas.
+    ///
+    /// A dry run on the blocking thread pool comes first. A request that is rejected or writes nothing ends there, and
+    /// for other requests the log writer finds the parsed schemas in the cache.
     pub(super) async fn write_checked<T: Send + 'static>(
         &self,
         decide: impl Fn(&State, &Engine) -> Outcome<T> + Send + Sync + 'static,
@@ -136,7 +137,7 @@ impl Api {
         let ahead = Arc::clone(&decide);
         match self.check(move |state, engine| ahead(state, engine)).await {
             Ok(decision) if decision.records.is_empty() => return Ok(decision.answer),
-            // A follower may not know yet what would make the leader accept.
+            // A follower's state may be stale, so the leader may accept a request that the follower would reject.
             Err(fault) if self.service.role() == Role::Leader || !matches!(fault, Fault::Refused(_)) => {
                 return Err(fault);
             }
@@ -146,7 +147,7 @@ impl Api {
         Ok(self.service.commit(move |state: &State| decide(state, &engine)).await?)
     }
 
-    /// Does what a decision asks for that takes no parser.
+    /// Runs a write that parses no schemas.
     pub(super) async fn write<T: Send + 'static>(
         &self,
         decide: impl Fn(&State) -> Outcome<T> + Send + 'static,

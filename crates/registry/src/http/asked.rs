@@ -1,4 +1,4 @@
-//! A request that passed the gate, in the registry's terms: subjects in their contexts, versions, ids, parameters.
+//! Parses the path and query of a request into subjects, versions, ids and options.
 
 use hyper::Method;
 use hyper::body::Bytes;
@@ -13,43 +13,43 @@ use crate::core::read::ids::IdQuery;
 use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::Visibility;
 
-/// A request.
+/// A routed and authorized request.
 #[derive(Debug)]
 pub(crate) struct Asked {
     pub(crate) endpoint: Endpoint,
     pub(crate) method: Method,
-    /// What stands behind `/contexts/` in front of the path; without that, the default one.
+    /// The context in the path prefix `/contexts/{context}`, or else the default context.
     pub(crate) context: Context,
-    /// Whether that was written.
+    /// Whether the path has that prefix.
     pub(crate) in_context: bool,
-    /// What the path says where its pattern varies.
+    /// The decoded path parameters, in order.
     pub(crate) parameters: Vec<String>,
     pub(crate) query: Query,
     pub(crate) body: Bytes,
 }
 
 impl Asked {
-    /// The subject that the path names.
+    /// The subject in the path.
     pub(super) fn subject(&self) -> Result<Subject, Refusal> {
         Subject::within(&self.context, self.parameter(0))
     }
 
-    /// The subject and the version that the path names.
+    /// The subject and version in the path.
     pub(super) fn version(&self) -> Result<(Subject, VersionSelector), Refusal> {
         Ok((self.subject()?, self.parameter(1).parse()?))
     }
 
-    /// What a configuration or a mode is for: a subject, or without one the context.
+    /// The scope of a `/config` or `/mode` request: the subject in the path, or else the context.
     pub(super) fn scope(&self) -> Result<Scope, Refusal> {
         Scope::within(&self.context, self.parameters.first().map(String::as_str))
     }
 
-    /// The context that the path names at its end.
+    /// The context in the path of `DELETE /contexts/{context}`.
     pub(super) fn named_context(&self) -> Result<Context, Refusal> {
         self.parameter(0).parse()
     }
 
-    /// The id that the path names, and where to look for it.
+    /// The schema id in the path, with the context and subject in which to look it up.
     pub(super) fn id(&self) -> Result<IdQuery, Fault> {
         let text = self.parameter(0);
         let number = text.parse::<i32>().map_err(|_| Fault::NotAValue { what: "schema id", text: quoted(text) })?;
@@ -60,7 +60,8 @@ impl Asked {
         Ok(IdQuery { id, context: self.context.clone(), subject })
     }
 
-    /// What `subjectPrefix` narrows a list to; without it, everything in the context of the path or in all.
+    /// The parameter `subjectPrefix`. The default matches all subjects of the path's context, or of all contexts if the
+    /// path has none.
     pub(super) fn prefix(&self) -> SubjectPrefix {
         match (self.query.text("subjectPrefix"), self.in_context) {
             (None, false) => SubjectPrefix::all(),
@@ -72,7 +73,7 @@ impl Asked {
         }
     }
 
-    /// What `deleted` and `deletedOnly` ask for.
+    /// The parameters `deleted` and `deletedOnly`.
     pub(super) fn visibility(&self) -> Visibility {
         match (self.query.flag("deletedOnly"), self.query.flag("deleted")) {
             (true, _) => Visibility::Deleted,
@@ -81,29 +82,29 @@ impl Asked {
         }
     }
 
-    /// What `deleted` asks for where there is no `deletedOnly`.
+    /// The parameter `deleted`, for endpoints that do not support `deletedOnly`.
     pub(super) fn live_or_all(&self) -> Visibility {
         if self.query.flag("deleted") { Visibility::All } else { Visibility::Live }
     }
 
-    /// What `format` and `referenceFormat` ask for.
+    /// The parameters `format` and `referenceFormat`.
     pub(super) fn presentation(&self) -> Presentation {
         let qualified = self.query.text("referenceFormat");
         let qualified = qualified.is_some_and(|format| format.eq_ignore_ascii_case("qualified"));
         Presentation::new(self.query.text("format"), qualified)
     }
 
-    /// Whether the answer shows a schema in another form than the log has it, which takes a parser.
+    /// Whether a format is requested, so that the schema must be parsed.
     pub(super) fn reshapes(&self) -> bool {
         self.presentation().reshapes()
     }
 
-    /// What `offset` and `limit` ask for.
+    /// The parameters `offset` and `limit`.
     pub(super) fn page(&self, highest: Option<usize>) -> Result<Page, Fault> {
         Ok(Page::new(self.query.number("offset")?, self.query.number("limit")?, highest))
     }
 
-    /// What the path says at its nth varying place.
+    /// The path parameter at `index`.
     pub(super) fn parameter(&self, index: usize) -> &str {
         self.parameters.get(index).map_or("", String::as_str)
     }

@@ -1,4 +1,4 @@
-//! Bodies of requests: read up to a limit and within a time, or thrown away.
+//! Reads request bodies with a size limit and a timeout, or discards them.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use tokio::time::timeout;
 use super::fault::Fault;
 use super::settings::HttpSettings;
 
-/// How long a body that nobody wants is listened to.
+/// The maximum time spent on discarding a body.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Reads a body. One that says it is too large is not begun, and of one that turns out to be, no more than the limit
-/// is kept.
+/// Reads a request body. A body whose declared length exceeds the limit is rejected unread, and no more than the limit
+/// is ever buffered.
 pub(crate) async fn read<B>(request: &mut Request<B>, settings: &HttpSettings) -> Result<Bytes, Fault>
 where
     B: Body<Data = Bytes> + Unpin,
@@ -34,9 +34,9 @@ where
     }
 }
 
-/// Throws away what is left of a body, so that a client that writes all of it before it reads gets to the answer.
+/// Discards the rest of a body, so that a client that sends the whole body before reading receives the response.
 ///
-/// A client that waits to be told to go on is not told.
+/// Does nothing for `Expect: 100-continue`, because reading would ask the client to send the body.
 pub(crate) async fn discard<B>(request: &mut Request<B>)
 where
     B: Body<Data = Bytes> + Unpin,
@@ -46,6 +46,6 @@ where
     }
     let body = request.body_mut();
     let to_its_end = async { while let Some(Ok(_)) = body.frame().await {} };
-    // Whether it ended or not, the answer comes next; hyper closes the connection in front of an unread rest.
+    // The response is sent even after a timeout. If part of the body is still unread, hyper then closes the connection.
     drop(timeout(PATIENCE, to_its_end).await);
 }

@@ -1,4 +1,4 @@
-//! The Kafka cluster's id, asked for once.
+//! Fetches and caches the id of the Kafka cluster.
 
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -12,18 +12,18 @@ use super::reply::Reply;
 use crate::ServerConfig;
 use crate::log::client_config;
 
-/// How long the cluster may take to say who it is.
+/// The timeout for fetching the cluster id.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// How long it is not asked again after that was in vain.
+/// The minimum interval between two attempts.
 const REST: Duration = Duration::from_secs(10);
 
-/// The cluster behind a registry.
+/// Serves `GET /v1/metadata/id`.
 #[derive(Debug)]
 pub(super) struct Cluster {
     config: ServerConfig,
     id: OnceLock<String>,
-    /// When it was asked last; held while it is asked.
+    /// The start of the last attempt. The lock is held during an attempt.
     asked: Mutex<Option<Instant>>,
 }
 
@@ -35,7 +35,7 @@ impl Cluster {
     /// `GET /v1/metadata/id`
     pub(super) async fn reply(&self) -> Reply {
         if self.id.get().is_none() {
-            // However many ask at once, each is answered in this time.
+            // The timeout includes the wait for the lock, so it also bounds concurrent requests.
             drop(timeout(PATIENCE, self.look_up()).await);
         }
         let clusters = json!({

@@ -1,4 +1,4 @@
-//! `/compatibility`: would a schema fit.
+//! The handler of `/compatibility`.
 
 use super::api::Api;
 use super::asked::Asked;

@@ -1,4 +1,4 @@
-//! `/config`: how the schemas of a subject, of a context or of all are treated.
+//! The handler of `/config`: the configuration of a subject, of a context or of the whole registry.
 
 use hyper::Method;
 
@@ -10,7 +10,7 @@ use crate::core::decide::settings as decide;
 use crate::core::read::settings::{self, Fallback};
 use crate::core::request;
 
-/// `GET`, `PUT` and `DELETE`, for all subjects and for one
+/// `GET`, `PUT` and `DELETE` of `/config` and `/config/{subject}`
 pub(super) async fn answer(api: &Api, asked: &Asked) -> Result<Reply, Fault> {
     let scope = asked.scope()?;
     match asked.method {
@@ -27,7 +27,7 @@ pub(super) async fn answer(api: &Api, asked: &Asked) -> Result<Reply, Fault> {
     }
 }
 
-/// What `defaultToGlobal` asks for.
+/// The parameter `defaultToGlobal`.
 pub(super) fn fallback(asked: &Asked) -> Fallback {
     if asked.query.flag("defaultToGlobal") { Fallback::Effective } else { Fallback::None }
 }

@@ -1,4 +1,4 @@
-//! `/contexts`: the name spaces of subjects and ids.
+//! The handlers of `/contexts`.
 
 use super::api::Api;
 use super::asked::Asked;

@@ -1,7 +1,8 @@
-//! Why a request is not answered, before or instead of the registry's own refusal.
+//! Errors of the HTTP layer: unknown paths and methods, unsupported media types, failed authentication and exceeded
+//! limits.
 //!
-//! What the registry itself refuses is a [`Refusal`]; this is what happens around it: paths, methods, media types,
-//! passwords and limits. Both leave as Confluent's `{"error_code": .., "message": ..}`, in Confluent's words first.
+//! [`HttpError`] also wraps the [`ApiError`]s of the registry's logic. Both are sent in Confluent's format,
+//! `{"error_code": .., "message": ..}`, and their messages start with Confluent's wording.
 
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use thiserror::Error;
 use crate::core::refusal::Refusal;
 use crate::turns::Undone;
 
-/// A request that was not answered.
+/// Any error response.
 #[derive(Debug, Error)]
 pub(crate) enum Fault {
     #[error(transparent)]
@@ -92,7 +93,7 @@ impl Fault {
         }
     }
 
-    /// The HTTP status that goes with the code: its first three digits.
+    /// The HTTP status: the first three digits of the error code.
     pub(crate) fn status(&self) -> u16 {
         let code = self.code();
         let status = if code >= 1000 { code / 100 } else { code };

@@ -1,6 +1,7 @@
-//! What every request passes on its way in and out: limits, paths, passwords, media types, the body, and the counts.
+//! The steps that every request passes: rate limiting, routing, authorization, content negotiation, forwarding and
+//! metrics.
 //!
-//! The cheap questions come first, and the body of a request is not read before all of them are answered.
+//! The cheapest checks run first, and the body is read only after all checks have passed.
 
 use std::net::IpAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -33,13 +34,13 @@ use crate::core::refusal::Refusal;
 use crate::forward::{APPLIED, FORWARDED};
 use crate::service::Turn;
 
-/// The longest path with its query that is looked at.
+/// The maximum length of the path and query.
 const URI_LIMIT: usize = 16 * 1024;
 
-/// How often a registry tries itself what another one took over again meanwhile.
+/// How often a write is attempted while leadership keeps moving between this registry and another.
 const ATTEMPTS: u32 = 5;
 
-/// The way in.
+/// The entry point for every request.
 #[derive(Debug)]
 pub(crate) struct Gate {
     settings: HttpSettings,
@@ -49,7 +50,7 @@ pub(crate) struct Gate {
     api: Api,
 }
 
-/// What was decided about a request before its body was read.
+/// The results of the checks that run before the body is read.
 struct Admitted {
     found: Found,
     query: Query,
@@ -57,7 +58,6 @@ struct Admitted {
 }
 
 impl Gate {
-    /// A way in for these users.
     pub(crate) fn new(settings: HttpSettings, users: Option<Users>, api: Api) -> Self {
         let rate_limit = settings.rate_limit.map(RateLimit::new);
         Self { settings, users, rate_limit, requests: Arc::default(), api }
@@ -71,7 +71,7 @@ impl Gate {
         self.users.as_ref()
     }
 
-    /// Answers a request, whatever it is.
+    /// Handles a request, and converts any error to a response.
     pub(crate) async fn answer<B>(&self, mut request: Request<B>, address: IpAddr) -> Answer
     where
         B: Body<Data = Bytes> + Unpin,
@@ -122,7 +122,7 @@ impl Gate {
         self.settled(request, &asked, media_type).await
     }
 
-    /// Has the request answered by whoever can: this registry, or the one that leads.
+    /// Handles the request locally, or forwards it if it is a write and another registry is the leader.
     async fn settled<B>(&self, request: &Request<B>, asked: &Asked, media_type: MediaType) -> Result<Answer, Fault> {
         let is_forwarded = request.headers().contains_key(FORWARDED);
         for _ in 0..ATTEMPTS {
@@ -142,14 +142,14 @@ impl Gate {
         Err(Refusal::UnknownLeader(why.to_owned()).into())
     }
 
-    /// Says to the registry that forwarded a request how far it has to read to know what was written.
+    /// Adds the log offset that the forwarding registry must reach to see the write.
     fn with_offset(&self, mut answer: Answer) -> Answer {
         let offset = self.api.service().replica.progress().next_offset;
         answer.headers_mut().insert(APPLIED, HeaderValue::from(offset));
         answer
     }
 
-    /// Everything that can be said without the body.
+    /// Runs the checks that do not need the body.
     async fn admit<B>(&self, request: &Request<B>, found: Found) -> Result<Admitted, Fault> {
         let query = Query::parse(request.uri().query())?;
         let access = needed(&found, request.method(), &query)?;
@@ -169,7 +169,7 @@ impl Gate {
         Ok(Admitted { found, query, media_type })
     }
 
-    /// Whether who asks may ask for that.
+    /// Authenticates the user, and checks that the user's role grants `access`.
     async fn check_user<B>(&self, request: &Request<B>, access: Access, found: &Found) -> Result<(), Fault> {
         let Some(users) = self.users.as_ref().filter(|_| access > Access::Open) else { return Ok(()) };
         let header = request.headers().get(AUTHORIZATION).and_then(|value| value.to_str().ok());
@@ -193,12 +193,11 @@ impl Gate {
 }
 
 impl Admitted {
-    /// The request in the registry's terms.
     fn asked(self, method: &Method, body: Bytes) -> Result<Asked, Refusal> {
         let Found { route, context, parameters } = self.found;
         Ok(Asked {
             endpoint: route.endpoint,
-            // To a handler HEAD is GET; hyper keeps the body of the answer back.
+            // Handlers treat `HEAD` as `GET`, and hyper omits the response body.
             method: if method == Method::HEAD { Method::GET } else { method.clone() },
             in_context: context.is_some(),
             context: context.map_or(Ok(Context::DEFAULT), |context| context.parse())?,
@@ -209,7 +208,7 @@ impl Admitted {
     }
 }
 
-/// What a request needs to be allowed, if its path takes its method.
+/// The access level that a request requires. Fails if the route does not support the method.
 fn needed(found: &Found, method: &Method, query: &Query) -> Result<Access, Fault> {
     let wanted = if method == Method::HEAD { &Method::GET } else { method };
     let methods = found.route.methods.iter();
@@ -217,7 +216,7 @@ fn needed(found: &Found, method: &Method, query: &Query) -> Result<Access, Fault
         .clone()
         .find(|(known, _)| known == wanted)
         .ok_or_else(|| Fault::MethodNotAllowed { allowed: allowed(found) })?;
-    // What is deleted for good cannot be had back.
+    // A permanent delete cannot be undone, so it requires the admin role.
     let for_good = method == Method::DELETE && query.flag("permanent");
     Ok(if for_good { Access::Admin } else { *access })
 }
@@ -250,13 +249,13 @@ fn allowed(found: &Found) -> String {
     names.join(", ")
 }
 
-/// The name of a method for the metrics: what clients make up is not counted by name.
+/// The metrics label of a method. Other methods share one label, so that clients cannot create new series.
 fn name(method: &Method) -> &'static str {
     let known = ["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS"];
     known.into_iter().find(|name| *name == method.as_str()).unwrap_or("other")
 }
 
-/// Turns a mistake of ours into an answer: the connection and everybody else's requests go on.
+/// Converts a panic in a handler to an error response, so that the connection and other requests are unaffected.
 async fn unless_it_panics<T>(work: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
     let mut work = pin!(work);
     std::future::poll_fn(|context| {

@@ -1,4 +1,4 @@
-//! Liveness, readiness and the numbers of the log, at our paths and at those of other registries.
+//! The liveness and readiness endpoints, including those of other registry implementations, and the metrics of the log.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +13,7 @@ use super::reply::Reply;
 use crate::core::state::State;
 use crate::service::{Role, Service};
 
-/// What the registry is doing before it is ready.
+/// Describes the current startup phase, for responses before the registry is ready.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Status(Arc<Mutex<&'static str>>);
 
@@ -27,12 +27,12 @@ impl Status {
     }
 }
 
-/// `GET /health/live`: the process answers.
+/// `GET /health/live`: succeeds whenever the process is running.
 pub(super) fn live() -> Reply {
     Reply::json(&json!({ "status": "live" }))
 }
 
-/// `GET /health/ready`: the log has been read to its end once, so that answers are right.
+/// `GET /health/ready`: succeeds once the log has been read to its end, so that responses are correct.
 pub(super) fn ready(service: &Service, status: &Status) -> Reply {
     match not_ready(service, status) {
         Some(reason) => {
@@ -47,7 +47,7 @@ pub(super) fn ready(service: &Service, status: &Status) -> Reply {
     }
 }
 
-/// `GET /_health`, as Karapace answers it.
+/// `GET /_health`, in Karapace's format.
 pub(super) fn karapace(service: &Service, status: &Status, begun: Instant) -> Reply {
     let reason = not_ready(service, status);
     let body = json!({
@@ -60,13 +60,13 @@ pub(super) fn karapace(service: &Service, status: &Status, begun: Instant) -> Re
     Reply::json(&body).with_status(code)
 }
 
-/// `GET /master_available`, as Karapace answers it.
+/// `GET /master_available`, in Karapace's format.
 pub(super) fn master_available(service: &Service, status: &Status) -> Reply {
     let is_known = service.role() != Role::Follower(None);
     Reply::json(&json!({ "master_available": is_known && not_ready(service, status).is_none() }))
 }
 
-/// Why the registry cannot answer yet.
+/// The reason why the registry is not ready, or `None` if it is ready.
 pub(super) fn not_ready(service: &Service, status: &Status) -> Option<String> {
     let progress = service.replica.progress();
     if progress.caught_up {

@@ -1,8 +1,8 @@
-//! Connections that wait for a request, and which of them makes room when there is none.
+//! Tracks idle connections, and evicts the oldest when the connection limit is reached.
 //!
-//! Clients keep connections for later, and some open them and say nothing. When every place is taken, whoever comes
-//! next, a health check perhaps, takes the place of the connection that has waited the longest: its client opens
-//! another one when it has something to ask. A connection with a request or an answer under way is left alone.
+//! Clients keep connections open for reuse, and some never send a request. At the limit, a new connection, such as a
+//! health check, replaces the connection that has been idle the longest. That connection's client reconnects for its
+//! next request. A connection with a request or response in flight is never evicted.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
-/// All connections of a server that wait for a request.
+/// The idle connections of a server.
 #[derive(Debug, Default)]
 pub(super) struct Idle {
     waiting: Mutex<Waiting>,
@@ -19,21 +19,21 @@ pub(super) struct Idle {
 #[derive(Debug, Default)]
 struct Waiting {
     last: u64,
-    /// By the order in which they began to wait.
+    /// The eviction signal of each connection, in the order in which the connections became idle.
     connections: BTreeMap<u64, Arc<Notify>>,
 }
 
-/// One connection among them.
+/// Tracks whether one connection is idle.
 #[derive(Debug)]
 pub(super) struct Place {
     all: Arc<Idle>,
-    /// Where it is in the order; `None` while it is not to be ended.
+    /// The connection's key in the idle queue, or `None` while a request is in flight.
     number: Mutex<Option<u64>>,
     end: Arc<Notify>,
     is_writing: Arc<AtomicBool>,
 }
 
-/// A request under way on a connection.
+/// Marks a connection as busy until it is dropped.
 #[derive(Debug)]
 pub(super) struct Busy<'a>(&'a Place);
 
@@ -42,7 +42,7 @@ impl Idle {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks the connection that has waited the longest to end.
+    /// Signals the connection that has been idle the longest to close.
     pub(super) fn end_one(&self) {
         if let Some((_, end)) = self.lock().connections.pop_first() {
             end.notify_one();
@@ -58,18 +58,18 @@ impl Place {
         place
     }
 
-    /// Where whoever writes to the network says whether something is on its way still.
+    /// The flag that the stream sets while a write is blocked.
     pub(super) fn is_writing(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_writing)
     }
 
-    /// A request has begun; it ends with what is returned.
+    /// Marks the connection as busy until the returned guard is dropped.
     pub(super) fn begin(&self) -> Busy<'_> {
         self.leave();
         Busy(self)
     }
 
-    /// Waits until the connection is to end, and nothing would be lost.
+    /// Waits until the connection is evicted and can be closed without losing a request or response.
     pub(super) async fn ended(&self) {
         loop {
             self.end.notified().await;

@@ -1,4 +1,4 @@
-//! Writes on a registry that does not lead: the request as the leader gets it, and its answer as the client gets it.
+//! Converts a client's request for forwarding to the leader, and the leader's response for the client.
 
 use http_body_util::Full;
 use hyper::body::Bytes;
@@ -7,7 +7,7 @@ use hyper::{Request, Response, StatusCode};
 use super::reply::Answer;
 use crate::forward::{self, Forwarded};
 
-/// A client's request with its body, which was read already.
+/// Copies a request whose body has already been read.
 pub(super) fn passed_on<B>(request: &Request<B>, body: &Bytes) -> Forwarded {
     Forwarded {
         method: request.method().clone(),
@@ -17,7 +17,6 @@ pub(super) fn passed_on<B>(request: &Request<B>, body: &Bytes) -> Forwarded {
     }
 }
 
-/// What the leader said.
 pub(super) fn answered(answer: forward::Answer) -> Answer {
     let mut response = Response::new(Full::new(Bytes::from(answer.body)));
     *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);

@@ -1,20 +1,20 @@
-//! Media types: what bodies are read as, and as what they are answered.
+//! Content negotiation: checks the media type of a request, and selects the media type of its response.
 
 use hyper::HeaderMap;
 use hyper::header::{ACCEPT, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
 
 use super::fault::Fault;
 
-/// Confluent's own media types and their plain relative, the preferred first.
+/// The supported media types of responses, in order of preference.
 const ANSWERS: [&str; 3] =
     ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json"];
 
-/// The media type of an answer.
+/// The media type of a response, as an index into [`RESPONSE_TYPES`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MediaType(usize);
 
 impl MediaType {
-    /// The best of ours that the client accepts; the first where it likes several alike.
+    /// Selects the supported type with the highest quality in the `Accept` header. Ties go to the earlier type.
     pub(crate) fn accepted(headers: &HeaderMap) -> Result<Self, Fault> {
         let mut values = headers.get_all(ACCEPT).iter().peekable();
         if values.peek().is_none() {
@@ -22,26 +22,26 @@ impl MediaType {
         }
         let text: Vec<&str> = values.filter_map(|value| value.to_str().ok()).collect();
         let best = (0..ANSWERS.len()).map(|index| (quality(&text, ANSWERS[index]), index));
-        // Of equals `max_by` takes the last, hence the reversal.
+        // `max_by_key` returns the last of equal elements, hence the reversal.
         let (quality, index) = best.rev().max_by_key(|(quality, _)| *quality).unwrap_or_default();
         if quality == 0 { Err(Fault::NotAcceptable) } else { Ok(Self(index)) }
     }
 
-    /// Tells it from the others.
+    /// A number that identifies the media type, for the `ETag`.
     pub(crate) fn number(self) -> u8 {
         u8::try_from(self.0).unwrap_or(u8::MAX)
     }
 
-    /// As a header.
+    /// The value of the `Content-Type` header.
     pub(crate) fn header(self) -> HeaderValue {
         HeaderValue::from_static(ANSWERS[self.0])
     }
 }
 
-/// Refuses bodies that do not say they are JSON.
+/// Rejects a body whose `Content-Type` is neither JSON nor `application/octet-stream`, or that has a content encoding.
 ///
-/// A body without a type is taken as bytes, as Jersey does, but not from a web page: what a browser sends to another
-/// origin without asking first is either typed otherwise or without a type.
+/// As in Jersey, a body without a type is accepted as bytes, unless the request has an `Origin` header. This prevents
+/// cross-site request forgery: without a CORS preflight, a browser can send only an unsupported type or no type.
 pub(crate) fn check_body(headers: &HeaderMap) -> Result<(), Fault> {
     if let Some(encoding) = headers.get(CONTENT_ENCODING).filter(|encoding| *encoding != "identity") {
         return Err(Fault::UnsupportedEncoding(lossy(encoding)));
@@ -60,7 +60,7 @@ fn lossy(value: &HeaderValue) -> String {
     String::from_utf8_lossy(value.as_bytes()).into_owned()
 }
 
-/// How much a client wants a media type, in thousandths: what its most specific range for it says.
+/// The quality of a media type in thousandths, from the most specific matching range in the `Accept` header.
 fn quality(accept: &[&str], media_type: &str) -> u32 {
     let ranges = accept.iter().flat_map(|value| value.split(','));
     let matching = ranges.filter_map(|range| {
@@ -78,7 +78,7 @@ fn specificity(range: &str, media_type: &str) -> Option<u8> {
     }
     match range {
         "application/*" => Some(1),
-        // Java's own HTTP client sends a lone star as well.
+        // Java's built-in HTTP client also sends a single `*`.
         "*/*" | "*" => Some(0),
         _ => None,
     }
@@ -86,7 +86,7 @@ fn specificity(range: &str, media_type: &str) -> Option<u8> {
 
 fn thousandths(text: &str) -> u32 {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    // Java's own HTTP client writes `.2`.
+    // Java's built-in HTTP client omits the leading zero, as in `.2`.
     if !whole.is_empty() && whole != "0" {
         return if whole == "1" { 1000 } else { 0 };
     }

@@ -17,17 +17,17 @@ use super::reply::Reply;
 /// The upper bounds of the latency buckets, in seconds.
 const BOUNDS: [f64; 13] = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
-/// What was asked: the pattern of the path and the method.
+/// The labels of a series: the route pattern and the method.
 type Asked = (&'static str, &'static str);
 
-/// Requests by route, and those that are not answered yet.
+/// The counts and latencies of completed requests, and the number of requests in flight.
 #[derive(Debug, Default)]
 pub(crate) struct Requests {
     answered: Mutex<BTreeMap<Asked, Series>>,
     under_way: AtomicU64,
 }
 
-/// A request that counts as under way as long as this lives: it may end without an answer.
+/// Counts a request as in flight until it is dropped, which also covers cancelled requests.
 #[derive(Debug)]
 pub(crate) struct UnderWay<'a>(&'a AtomicU64);
 
@@ -44,13 +44,13 @@ struct Series {
 }
 
 impl Requests {
-    /// Notes a request that begins.
+    /// Records the start of a request.
     pub(crate) fn begin(&self) -> UnderWay<'_> {
         self.under_way.fetch_add(1, Ordering::Relaxed);
         UnderWay(&self.under_way)
     }
 
-    /// Notes a request that was answered.
+    /// Records a completed request.
     pub(crate) fn note(&self, route: &'static str, method: &'static str, status: u16, took: Duration) {
         let mut requests = self.answered.lock().unwrap_or_else(PoisonError::into_inner);
         let empty = || Series { statuses: BTreeMap::new(), latency: Histogram::new(BOUNDS) };

@@ -1,4 +1,4 @@
-//! `/mode`: what may be written to a subject, to a context or to all.
+//! The handler of `/mode`: the mode of a subject, of a context or of the whole registry.
 
 use hyper::Method;
 
@@ -11,7 +11,7 @@ use crate::core::decide::settings::{self as decide, Insistence, Reach};
 use crate::core::read::settings;
 use crate::core::request;
 
-/// `GET`, `PUT` and `DELETE`, for all subjects and for one
+/// `GET`, `PUT` and `DELETE` of `/mode` and `/mode/{subject}`
 pub(super) async fn answer(api: &Api, asked: &Asked) -> Result<Reply, Fault> {
     let scope = asked.scope()?;
     match asked.method {

@@ -1,18 +1,18 @@
-//! The query of a request: parameters by name, with Jersey's idea of what a flag and a number are.
+//! Parses query strings. Booleans and numbers are interpreted as by Jersey, the framework of Confluent's registry.
 //!
-//! Parameters that nobody asks for are ignored, as Confluent does, so that newer clients work.
+//! As in Confluent's registry, unknown parameters are ignored, so that newer clients work.
 
 use std::borrow::Cow;
 
 use super::fault::Fault;
 use crate::core::refusal::quoted;
 
-/// The parameters of a request.
+/// The query parameters of a request.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Query(Vec<(String, String)>);
 
 impl Query {
-    /// Reads what follows the `?`.
+    /// Parses a query string, without the leading `?`.
     pub(crate) fn parse(query: Option<&str>) -> Result<Self, Fault> {
         let pairs = query.unwrap_or_default().split('&').filter(|pair| !pair.is_empty());
         pairs.map(pair).collect::<Option<_>>().map(Self).ok_or(Fault::UnreadableQuery)
@@ -28,12 +28,12 @@ impl Query {
         self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
-    /// Whether a parameter is `true`, in any case; everything else is false.
+    /// Whether a parameter is `true`, ignoring case. Any other value is false.
     pub(crate) fn flag(&self, name: &str) -> bool {
         self.text(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
-    /// A whole number that may be absent.
+    /// An optional parameter that must be a 32-bit integer.
     pub(crate) fn number(&self, name: &'static str) -> Result<Option<i64>, Fault> {
         let text = self.text(name).filter(|text| !text.is_empty());
         text.map(|text| text.parse::<i32>().map(i64::from).map_err(|_| Fault::NotANumber { name, text: quoted(text) }))
@@ -46,7 +46,7 @@ fn pair(text: &str) -> Option<(String, String)> {
     Some((decoded(name)?, decoded(value)?))
 }
 
-/// In a query, unlike in a path, a plus is a space.
+/// Percent-decodes a name or value. In a query, unlike in a path, `+` means a space.
 fn decoded(text: &str) -> Option<String> {
     let text = if text.contains('+') { Cow::Owned(text.replace('+', " ")) } else { Cow::Borrowed(text) };
     percent_encoding::percent_decode_str(&text).decode_utf8().ok().map(Cow::into_owned)

@@ -1,4 +1,4 @@
-//! How often an address may ask.
+//! Limits the request rate of each client address.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::fault::Fault;
 
-/// A bucket of requests per address: it holds a second's worth and is filled as time passes.
+/// A token bucket for each address. A bucket refills continuously, and holds at most one second of requests.
 #[derive(Debug)]
 pub(crate) struct RateLimit {
     per_second: f64,
@@ -21,23 +21,22 @@ struct Bucket {
     seen: Instant,
 }
 
-/// Addresses that are remembered at once. A full bucket says nothing, so it is the first to be forgotten.
+/// The maximum number of tracked addresses. Full buckets are evicted first, because they are the same as new buckets.
 const MOST_ADDRESSES: usize = 10_000;
 
 impl RateLimit {
-    /// A limit of so many requests in a second.
     pub(crate) fn new(per_second: NonZeroU32) -> Self {
         Self { per_second: f64::from(per_second.get()), buckets: Mutex::default() }
     }
 
-    /// Takes one request from the bucket of an address.
+    /// Takes one token from the bucket of an address, or fails if the bucket is empty.
     pub(crate) fn take(&self, address: IpAddr, now: Instant) -> Result<(), Fault> {
         let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
         if buckets.len() >= MOST_ADDRESSES {
             buckets.retain(|_, bucket| self.filled(*bucket, now) < self.per_second);
         }
         if buckets.len() >= MOST_ADDRESSES {
-            // Every one of them is at its limit: that is an attack, and forgetting is all that is left.
+            // This many active addresses indicate an attack. Clearing the buckets is the only way to bound memory.
             buckets.clear();
         }
         let bucket = buckets.entry(network(address)).or_insert(Bucket { left: self.per_second, seen: now });
@@ -57,7 +56,7 @@ impl RateLimit {
     }
 }
 
-/// One customer has one IPv4 address or one IPv6 network of 64 bits.
+/// The key of an address's bucket: the IPv4 address, or the IPv6 /64 network, which usually belongs to one customer.
 fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(v6) => IpAddr::V6(Ipv6Addr::from_bits(v6.to_bits() & !u128::from(u64::MAX))),

@@ -1,4 +1,4 @@
-//! Answers on their way out: a status, a body, and the headers that go with them.
+//! Builds HTTP responses, with their status, content type and caching headers.
 
 use std::hash::{DefaultHasher, Hasher as _};
 
@@ -14,10 +14,10 @@ use super::fault::Fault;
 use super::media::MediaType;
 use super::settings::ApiLevel;
 
-/// An answer as the server sends it.
+/// A complete HTTP response.
 pub(crate) type Answer = Response<Full<Bytes>>;
 
-/// What an endpoint answers.
+/// The result of a handler, before content negotiation.
 #[derive(Debug)]
 pub(crate) struct Reply {
     status: StatusCode,
@@ -28,22 +28,23 @@ pub(crate) struct Reply {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
-    /// The registry's JSON, or the text of a schema, in the media type that the client prefers.
+    /// JSON or a schema text, in the negotiated media type.
     Registry,
-    /// Something of its own.
+    /// A fixed media type.
     Other(&'static str),
     /// No body.
     Nothing,
 }
 
 impl Reply {
-    /// A value as JSON.
+    /// A JSON body.
     pub(crate) fn json(value: &impl Serialize) -> Self {
         let body = serde_json::to_vec(value).expect("answers have string keys and no failing parts");
         Self::registry(body.into())
     }
 
-    /// The text of a schema. It leaves as the registry's media type even where it is not JSON: clients ask for that.
+    /// A schema text. It is sent with the negotiated media type even if it is not JSON, because clients request that
+    /// type.
     pub(crate) fn text(text: &str) -> Self {
         Self::registry(Bytes::copy_from_slice(text.as_bytes()))
     }
@@ -52,27 +53,26 @@ impl Reply {
         Self { status: StatusCode::OK, body, kind: Kind::Registry, lasting: false }
     }
 
-    /// A body of another media type.
+    /// A body with a fixed media type.
     pub(crate) fn other(media_type: &'static str, body: impl Into<Bytes>) -> Self {
         Self { status: StatusCode::OK, body: body.into(), kind: Kind::Other(media_type), lasting: false }
     }
 
-    /// Done, and nothing to say.
+    /// A response with status 204.
     pub(crate) fn no_content() -> Self {
         Self { status: StatusCode::NO_CONTENT, body: Bytes::new(), kind: Kind::Nothing, lasting: false }
     }
 
-    /// The same answer under another status.
     pub(crate) fn with_status(self, status: StatusCode) -> Self {
         Self { status, ..self }
     }
 
-    /// Says that the answer seldom changes, so that clients may ask whether it has.
+    /// Adds an `ETag` to a response that rarely changes, so that clients can send conditional requests.
     pub(crate) fn lasting(self) -> Self {
         Self { lasting: true, ..self }
     }
 
-    /// The answer to a client that asked with these headers.
+    /// Builds the HTTP response for a request with these headers. The status is 304 if `If-None-Match` matches.
     pub(crate) fn into_answer(self, headers: &HeaderMap, media_type: MediaType) -> Answer {
         let tag = self.lasting.then(|| tag(&self.body, media_type));
         if let Some(tag) = tag.as_ref().filter(|tag| has(headers, tag)) {
@@ -98,7 +98,7 @@ impl Reply {
 }
 
 impl Fault {
-    /// The answer in Confluent's shape.
+    /// Builds the error response in Confluent's format.
     pub(crate) fn into_answer(self, level: ApiLevel, media_type: MediaType) -> Answer {
         #[derive(Serialize)]
         struct Body {
@@ -126,7 +126,7 @@ impl Fault {
     }
 }
 
-/// What tells one body from another. Equal bodies have equal tags on every instance of the same build.
+/// Computes the `ETag` of a body. Equal bodies have equal tags on all instances of the same build.
 fn tag(body: &[u8], media_type: MediaType) -> HeaderValue {
     let mut hasher = DefaultHasher::new();
     hasher.write(body);

@@ -1,11 +1,11 @@
-//! What paths there are: each endpoint, its methods, and what a user must be allowed to do to use it.
+//! The routing table: the path and methods of each endpoint, and the access level that each method requires.
 //!
-//! One table is the router, the labels of the metrics, the `Allow` headers and the permissions, so that they cannot
-//! differ; a test holds it against the `OpenAPI` text. It knows nothing of what an endpoint answers.
+//! Routing, metrics labels, `Allow` headers and authorization all use this one table, so they cannot diverge. A test
+//! compares the table with the `OpenAPI` document. The handlers are in other modules.
 
 use hyper::Method;
 
-/// Something that can be asked for.
+/// An endpoint of the REST API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Endpoint {
     Root,
@@ -45,7 +45,7 @@ pub(crate) enum Endpoint {
 }
 
 impl Endpoint {
-    /// Whether an answer is wrong before the log was read.
+    /// Whether the endpoint is unavailable until the log has been read.
     pub(crate) fn needs_the_log(self) -> bool {
         use Endpoint::{
             ClusterId, Deployment, KarapaceHealth, Live, MasterAvailable, Metrics, OpenApi, Ready, Root, SchemaTypes,
@@ -67,23 +67,23 @@ impl Endpoint {
         )
     }
 
-    /// Whether it answers as what it is, whatever a client would rather have: it is for people and their tools.
+    /// Whether the endpoint works with any `Accept` header, because it serves operators and monitoring tools.
     pub(crate) fn has_its_own_media_type(self) -> bool {
         use Endpoint::{KarapaceHealth, Live, MasterAvailable, Metrics, OpenApi, Ready, StatusReady};
         matches!(self, OpenApi | Metrics | Live | Ready | StatusReady | KarapaceHealth | MasterAvailable)
     }
 }
 
-/// What a user has to be allowed to do.
+/// The access level that a request requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Access {
-    /// Nothing: anybody may ask.
+    /// No authentication.
     Open,
-    /// To read, and to compare without storing.
+    /// Reads and compatibility checks.
     Read,
-    /// To register schemas, and to delete them so that they can be had back.
+    /// Registrations and soft deletes.
     Write,
-    /// To change configurations and modes, and to delete for good.
+    /// Changes of configurations and modes, and permanent deletes.
     Admin,
 }
 
@@ -91,12 +91,12 @@ pub(crate) enum Access {
 #[derive(Debug)]
 pub(crate) struct Route {
     pub(crate) endpoint: Endpoint,
-    /// The path with `{name}` for what varies, as `OpenAPI` and the metrics write it.
+    /// The path with `{name}` for each parameter, as in the `OpenAPI` document and the metrics labels.
     pub(crate) pattern: &'static str,
     pub(crate) methods: &'static [(Method, Access)],
 }
 
-/// The route that a path names, and what it says where the route varies.
+/// The route that matches a path, with the path's context prefix and parameters.
 #[derive(Debug)]
 pub(crate) struct Found {
     pub(crate) route: &'static Route,
@@ -110,7 +110,7 @@ const LOOK_UP: &[(Method, Access)] = &[(Method::POST, Access::Read)];
 const SETTING: &[(Method, Access)] =
     &[(Method::GET, Access::Read), (Method::PUT, Access::Admin), (Method::DELETE, Access::Admin)];
 
-/// All paths.
+/// All routes.
 pub(crate) static ROUTES: &[Route] = &[
     route(Endpoint::Id, "/schemas/ids/{id}", READ),
     route(Endpoint::Root, "/", &[(Method::GET, Access::Read), (Method::POST, Access::Read)]),
@@ -160,10 +160,10 @@ const fn route(endpoint: Endpoint, pattern: &'static str, methods: &'static [(Me
     Route { endpoint, pattern, methods }
 }
 
-/// Finds what a path names, `/contexts/{context}` in front of it or not. The path is still percent-encoded.
+/// Matches a percent-encoded path, which may have the prefix `/contexts/{context}`.
 pub(crate) fn find(path: &str) -> Option<Found> {
     let segments: Vec<&str> = path.strip_prefix('/')?.split('/').collect();
-    // A slash at the end says nothing.
+    // Ignore a trailing slash.
     let segments = segments.strip_suffix(&[""]).unwrap_or(&segments);
     if let Some((route, parameters)) = matching(segments) {
         return Some(Found { route, context: None, parameters });
@@ -194,7 +194,7 @@ fn parts(pattern: &'static str) -> impl Iterator<Item = &'static str> {
     pattern.split('/').filter(|part| !part.is_empty())
 }
 
-/// The text that a path segment stands for; `None` if that is not UTF-8.
+/// Percent-decodes a path segment. Returns `None` if the result is not UTF-8.
 fn decoded(segment: &str) -> Option<String> {
     percent_encoding::percent_decode_str(segment).decode_utf8().ok().map(std::borrow::Cow::into_owned)
 }

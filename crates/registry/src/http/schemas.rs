@@ -1,4 +1,4 @@
-//! `/schemas`: by id and by GUID, whatever the subject; and all of them.
+//! The handlers of `/schemas`, which list schemas and read them by id or GUID.
 
 use super::api::Api;
 use super::asked::Asked;
@@ -21,7 +21,8 @@ pub(super) async fn list(api: &Api, asked: &Asked) -> Answer {
         rule_type: asked.query.text("ruleType").filter(|rule_type| !rule_type.is_empty()).map(str::to_owned),
         page: asked.page(Some(Listing::LIMIT))?,
     };
-    // A thousand schemas take their time, and everybody else's requests go on meanwhile.
+    // Serializing up to 1,000 schemas is slow, so it runs on the blocking thread pool, where it delays no other
+    // request.
     let level = api.level();
     let shown = move |state: &_, _: &_| -> Vec<_> {
         schemas(state, &listing).into_iter().map(|answer| level.shaped(answer)).collect()
@@ -32,7 +33,7 @@ pub(super) async fn list(api: &Api, asked: &Asked) -> Answer {
 /// `GET /schemas/ids/{id}`
 pub(super) async fn by_id(api: &Api, asked: &Asked) -> Answer {
     let found = api.shaped(found(api, asked).await?);
-    // Releases up to 7 answer the schema alone, whichever subject it is asked for.
+    // Confluent 7 and earlier omit the subject and version, even if the request names a subject.
     let found = match api.level() {
         ApiLevel::Seven => SchemaAnswer { subject: None, version: None, ..found },
         ApiLevel::Eight => found,

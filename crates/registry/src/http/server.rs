@@ -1,7 +1,7 @@
-//! Connections: served up to a number, encrypted if there is a certificate, and ended in good order.
+//! The HTTP server: accepts connections up to a limit, terminates TLS, and shuts down gracefully.
 //!
-//! HTTP/1.1 with keep-alive. A connection that says nothing, says it too slowly, or does not take its
-//! answers is closed.
+//! The protocol is HTTP/1.1 with keep-alive. A connection is closed if it is idle, sends its headers too slowly, or
+//! does not read its responses.
 
 use std::convert::Infallible;
 use std::io;
@@ -24,26 +24,26 @@ use super::settings::HttpSettings;
 use super::stall::Unstalled;
 use crate::tls::Tls;
 
-/// The longest head of a request that is read. A head beyond it is answered with 431 by hyper.
+/// The maximum size of the request line and headers. hyper rejects a larger request with status 431.
 const HEAD_LIMIT: usize = 32 * 1024;
 
-/// How long a client may take to agree on encryption.
+/// The timeout of the TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often the files of certificates and users are looked at.
+/// How often the certificate and the users file are checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How long a connection may take to make room before another one is asked to.
+/// How long to wait for an evicted connection to close before evicting another.
 const ROOM_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// A server that has not begun to accept.
+/// A server that is bound, but does not accept connections yet.
 pub(crate) struct Server {
     pub(crate) listener: TcpListener,
     pub(crate) gate: Arc<Gate>,
     pub(crate) tls: Option<Arc<Tls>>,
 }
 
-/// What each connection needs.
+/// The state that all connections share.
 struct Acceptance {
     gate: Arc<Gate>,
     tls: Option<Arc<Tls>>,
@@ -53,7 +53,7 @@ struct Acceptance {
 }
 
 impl Server {
-    /// Accepts connections until told to stop, and then lets requests under way end.
+    /// Accepts connections until shutdown is signalled, and then waits for the requests in flight.
     pub(crate) async fn run(self, mut stopped: watch::Receiver<bool>) -> io::Result<()> {
         let Self { listener, gate, tls } = self;
         let places = Arc::new(Semaphore::new(gate.settings().max_connections));
@@ -62,14 +62,15 @@ impl Server {
         let graceful = GracefulShutdown::new();
         let reloading = tokio::spawn(keep_files_current(Arc::clone(&acceptance)));
         loop {
-            // One client at a time waits here for a place; others wait in the system's queue, not in this process.
+            // Only one accepted connection waits here for a permit. Other connections wait in the kernel's listen
+            // backlog.
             let next = async {
                 let accepted = listener.accept().await?;
                 Ok((accepted, acceptance.place().await))
             };
             let accepted = tokio::select! {
                 next = next => next,
-                // The sender lives as long as `serve`: its end is a reason to stop as well.
+                // `serve` owns the sender, so a closed channel also means shutdown.
                 _ = stopped.wait_for(|stopped| *stopped) => break,
             };
             match accepted {
@@ -87,7 +88,7 @@ impl Server {
 }
 
 impl Acceptance {
-    /// A place for one more connection. Where there is none, those that wait for a request are ended one by one.
+    /// Acquires a permit for a new connection. At the limit, evicts idle connections one by one.
     async fn place(&self) -> OwnedSemaphorePermit {
         let closed = "the semaphore is never closed";
         if let Ok(place) = Arc::clone(&self.places).try_acquire_owned() {
@@ -108,7 +109,7 @@ impl Acceptance {
         watcher: Watcher,
         place: OwnedSemaphorePermit,
     ) {
-        // Answers are small and complete: waiting to join them with the next only delays them.
+        // Responses are small and written whole, so Nagle's algorithm would only delay them.
         drop(stream.set_nodelay(true));
         let Some(tls) = &self.tls else {
             return self.converse(stream, peer, watcher, place).await;
@@ -135,7 +136,7 @@ impl Acceptance {
         let stream = TokioIo::new(Unstalled::new(stream, gate.settings().idle_timeout, place.is_writing()));
         let connection = self.builder.serve_connection(stream, service);
         tokio::select! {
-            // In this order: what has arrived already is answered.
+            // Poll the connection first, so that a request that has already arrived is handled.
             biased;
             ended = watcher.watch(connection) => if let Err(error) = ended {
                 tracing::debug!(%peer, "a connection ended early: {error}");
@@ -150,13 +151,14 @@ fn builder(settings: &HttpSettings) -> Builder<TokioExecutor> {
     builder
         .http1()
         .timer(TokioTimer::new())
-        // Also ends connections that are kept alive without a request.
+        // This timeout also closes idle keep-alive connections.
         .header_read_timeout(settings.idle_timeout)
         .max_buf_size(HEAD_LIMIT);
     builder
 }
 
-/// A failed accept is the client's, or this process is out of files, which only time can change.
+/// Backs off after a failed `accept`, unless the client caused it. The process has probably run out of file
+/// descriptors.
 async fn rest_after(error: &io::Error) {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
     if !matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset) {
@@ -178,7 +180,7 @@ async fn keep_files_current(acceptance: Arc<Acceptance>) {
     }
 }
 
-/// A file that is looked at again and again, and what was last said of it.
+/// Logs the reloads of one file.
 struct Watched {
     what: &'static str,
     said: Option<String>,
@@ -189,7 +191,8 @@ impl Watched {
         Self { what, said: None }
     }
 
-    /// A file that cannot be used is tried each time, since a permission may be all that it lacks, and said once.
+    /// A failed reload is retried at every interval, because the file may only lack a permission. The same error is
+    /// logged once.
     fn report(&mut self, reloaded: Result<bool, String>) {
         let what = self.what;
         match reloaded {

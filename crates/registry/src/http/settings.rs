@@ -1,4 +1,4 @@
-//! How the HTTP side of a registry runs.
+//! The settings of the HTTP server.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -7,45 +7,48 @@ use std::time::Duration;
 use crate::core::answer::SchemaAnswer;
 use crate::tls::TlsFiles;
 
-/// How a registry is served over HTTP.
+/// The settings of the registry's HTTP server.
 #[derive(Clone, Debug)]
 pub struct HttpSettings {
-    /// Encryption. Default: none.
+    /// The certificate and key for HTTPS. Default: none.
     pub tls: Option<TlsFiles>,
-    /// The file of users; without one, everybody may do everything. Default: none.
+    /// The users file. Without it, authentication is off and every client has full access. Default: none.
     pub users: Option<PathBuf>,
-    /// Whether everything that changes something is refused. Default: no.
+    /// Whether all writes are rejected. Default: false.
     pub read_only: bool,
-    /// Whose answers are given. Default: [`ApiLevel::Eight`].
+    /// The Confluent release whose responses the registry imitates. Default: [`ApiLevel::Eight`].
     pub api_level: ApiLevel,
-    /// The largest body of a request, in bytes. Default: 4 MiB, four times what a topic takes unless told otherwise.
+    /// The maximum size of a request body, in bytes. Default: 4 MiB, four times the default message size limit of a
+    /// topic.
     pub max_body: usize,
-    /// How many connections are served at once. Beyond them, one more takes the place of the one that has waited the
-    /// longest for a request. Default: 4096.
+    /// The maximum number of open connections. At the limit, a new connection replaces the connection that has been
+    /// idle the longest. Default: 4096.
     pub max_connections: usize,
-    /// How many requests one address may send in a second. Default: as many as it likes.
+    /// The maximum number of requests per second from one address. Default: unlimited.
     pub rate_limit: Option<NonZeroU32>,
-    /// How many checks of schemas may wait for a processor before more are refused with 503. Default: 256.
+    /// The maximum number of schema checks that wait for a CPU. Further checks are rejected with status 503. Default:
+    /// 256.
     pub max_waiting_checks: usize,
-    /// How long a connection may be silent, leave an answer untaken, and take for the head of a request. Default: 60 s.
+    /// The timeout for an idle connection, for reading the request headers, and for a blocked write of a response.
+    /// Default: 60 s.
     pub idle_timeout: Duration,
-    /// How long the body of a request may take. Default: 30 s.
+    /// The timeout for reading a request body. Default: 30 s.
     pub body_timeout: Duration,
 }
 
-/// Which of Confluent's releases the answers are of.
+/// The Confluent release whose responses the registry imitates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ApiLevel {
-    /// Up to 7: an incompatible schema has the `error_code` 409, an Avro schema has no `schemaType`, and none has a `guid`,
-    /// a `ts` and a mark of deletion.
+    /// Confluent 7 and earlier: an incompatible schema has the `error_code` 409, an Avro schema has no `schemaType`,
+    /// and no schema has `guid`, `ts` or `deleted`.
     Seven,
-    /// From 8: an incompatible schema has the `error_code` 40901, and every schema has a `schemaType`.
+    /// Confluent 8 and later: an incompatible schema has the `error_code` 40901, and every schema has a `schemaType`.
     #[default]
     Eight,
 }
 
 impl ApiLevel {
-    /// A schema as clients of this release know it.
+    /// Converts a response to the format of this release.
     pub(crate) fn shaped(self, answer: SchemaAnswer) -> SchemaAnswer {
         match self {
             Self::Seven => answer.before_8(),

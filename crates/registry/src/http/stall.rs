@@ -1,7 +1,7 @@
-//! Connections whose client does not take its answers.
+//! A write timeout, for connections whose client does not read its responses.
 //!
-//! An answer that cannot be written waits in memory and keeps its connection's place. hyper limits how long a client may
-//! be silent, not how long it may be deaf: that is done here, below hyper, where bytes go to the network.
+//! A blocked response holds memory and a connection permit. hyper has a read timeout but no write timeout, so this
+//! module wraps the stream underneath hyper.
 
 use std::io;
 use std::pin::Pin;
@@ -13,14 +13,14 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-/// A stream that fails when nothing of what is written leaves for some time.
+/// A stream whose writes fail after making no progress for `timeout`.
 #[derive(Debug)]
 pub(super) struct Unstalled<S> {
     stream: S,
     patience: Duration,
-    /// Since when nothing left.
+    /// The timer, which runs while a write is blocked.
     stalled: Option<Pin<Box<Sleep>>>,
-    /// Says the same to others.
+    /// Set while a write is blocked, so that the connection is not evicted as idle.
     is_writing: Arc<AtomicBool>,
 }
 

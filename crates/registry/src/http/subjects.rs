@@ -1,4 +1,4 @@
-//! `/subjects`: register, look up, read and delete versions.
+//! The handlers of `/subjects`, which register, look up, read and delete versions.
 
 use super::api::Api;
 use super::asked::Asked;
@@ -40,7 +40,7 @@ pub(super) async fn register(api: &Api, asked: &Asked) -> Answer {
     };
     let registered = api.write_checked(move |state, engine| decide_registration(state, engine, &registration));
     let mut registered = registered.await?;
-    // What was just written has its time from the log.
+    // A new version gets its timestamp from the log, so the timestamp is known only after the write.
     registered.ts = registered.ts.or_else(|| api.read(|state, _| subjects::written_at(state, &subject, &registered)));
     if asked.reshapes() {
         let (selector, presentation) =

@@ -1,10 +1,11 @@
-//! Who leads: what a writer says of itself in the log when it opens it.
+//! Leader claims: the records by which a registry announces that it has become the leader.
 //!
-//! The claim travels in the headers of the NOOP record that shows a new leader where the log ends. So it is ordered
-//! with everything else in the log, costs no record of its own, and nobody but us sees it: other registries know NOOP
-//! and read no headers. A record with a key type of our own would not do: Confluent's reader stops at one.
+//! A claim is stored in the headers of the `NOOP` record that a new leader writes to find the end of the log. It is
+//! therefore ordered with all other records and needs no extra record. Other registry implementations accept `NOOP`
+//! records and ignore headers, whereas a new key type would stop Confluent's reader.
 //!
-//! A claim says where writes go. It keeps nobody from writing; the fencing of the transactional id does.
+//! A claim only tells followers where to forward writes. Mutual exclusion comes from the fencing of the transactional
+//! id.
 
 use std::fmt::Write as _;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
@@ -14,12 +15,12 @@ use rdkafka::message::{Header, Headers, OwnedHeaders};
 const URL: &str = "topology-leader";
 const INSTANCE: &str = "topology-instance";
 
-/// A registry among those on one topic.
+/// One of the registry processes that share a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Instance {
-    /// Where the others reach it.
+    /// The advertised URL.
     pub(crate) url: Box<str>,
-    /// Another one for every start of a process.
+    /// A random id, which changes at every start of the process.
     pub(crate) id: Box<str>,
 }
 
@@ -27,7 +28,7 @@ impl Instance {
     pub(crate) fn new(url: &str) -> Self {
         let mut id = String::new();
         for _ in 0..2 {
-            // Each `RandomState` is random; 128 bits of it do not repeat.
+            // Each `RandomState` has different keys, and 128 random bits do not collide.
             write!(id, "{:016x}", RandomState::new().build_hasher().finish()).expect("writing to a String cannot fail");
         }
         Self { url: url.trim_end_matches('/').into(), id: id.into() }
@@ -40,7 +41,7 @@ impl Instance {
     }
 }
 
-/// An instance that opened the log for writing, and where in the log it says so.
+/// An instance's claim to be the leader, with the offset of its record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Claim {
     pub(crate) instance: Instance,
@@ -48,7 +49,7 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    /// Reads the claim in a record's headers, if there is one.
+    /// Parses the claim in a record's headers, if there is one.
     pub(crate) fn read(headers: &impl Headers, offset: i64) -> Option<Self> {
         let text = |name: &str| {
             let value = headers.iter().find(|header| header.key == name)?.value?;

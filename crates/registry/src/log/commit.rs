@@ -1,15 +1,14 @@
-//! Decides what clients ask for and writes it, on a thread of its own, many requests to a transaction.
+//! Decides write requests and commits them in batches, on a dedicated thread.
 //!
-//! While one transaction is under way, requests gather; the next transaction takes all of them. Each is decided on a
-//! state that has the records of those before it already, so that together they are what they would have been one
-//! after another. Nobody gets an answer before the commit: not even a refusal, which may be due to a record that is
-//! not written in the end.
+//! Requests queue up while a transaction is in flight, and the next transaction takes them all. Each request is decided
+//! on a state that includes the records of the earlier requests, so a batch has the same effect as serial execution. No
+//! response is sent before the commit. That includes errors, which may depend on a record that is never committed.
 //!
-//! When a transaction is not confirmed, the log tells what became of it: once a newer claim has been read, its records
-//! have been read before, or never will be. Then the requests are answered, or decided again.
+//! If a commit is not confirmed, the log reveals its outcome: once the reader has seen a newer leader claim, it has
+//! either read the transaction's records or never will. The requests are then completed, or decided again.
 //!
-//! Only a leader writes: the registry whose claim is the last one in the log. Others refuse with 50004, for which the
-//! HTTP side asks the leader (see `forward`).
+//! Only the leader writes, which is the registry with the last claim in the log. A follower fails with error 50004, and
+//! the HTTP layer then forwards the request (see `forward`).
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -29,20 +28,20 @@ use crate::core::refusal::Refusal;
 use crate::core::state::State;
 use crate::{Error, ServerConfig};
 
-/// How many requests one transaction takes at the most: its records are decided one after another.
+/// The maximum number of requests in one transaction. They are decided serially, so this bounds the latency.
 const MOST: usize = 500;
 
-/// How often requests are decided again because their transaction came to nothing.
+/// How often a batch is attempted when its transaction is aborted.
 const ATTEMPTS: u32 = 3;
 
-/// The only way to change the log. The thread ends when this is dropped.
+/// The handle of the writer thread, through which all writes pass. Dropping the handle stops the thread.
 #[derive(Debug)]
 pub(crate) struct Committer {
     orders: Sender<Order>,
     me: Instance,
     replica: Arc<Replica>,
     leads: Arc<AtomicBool>,
-    /// Closed when the thread has ended.
+    /// Closed when the thread exits.
     thread: watch::Receiver<()>,
 }
 
@@ -52,9 +51,11 @@ enum Order {
 }
 
 impl Committer {
+    /// Starts the writer thread.
+    ///
     /// # Errors
     ///
-    /// When no thread can be started.
+    /// Fails if the thread cannot be spawned.
     pub(crate) fn start(config: &ServerConfig, me: &Instance, replica: &Arc<Replica>) -> Result<Self, Error> {
         let (orders, receiver) = mpsc::channel();
         let leads = Arc::new(AtomicBool::new(false));
@@ -75,19 +76,19 @@ impl Committer {
         Ok(Self { orders, me: me.clone(), replica: Arc::clone(replica), leads, thread })
     }
 
-    /// Waits until nothing can be written any more, which only a mistake in this crate brings about.
+    /// Waits until the writer thread exits, which happens only because of a bug in this crate.
     pub(crate) async fn failure(&self) {
         let mut thread = self.thread.clone();
         while thread.changed().await.is_ok() {}
     }
 
-    /// Whether this registry is the one that writes, as far as it knows.
+    /// Whether this registry is the leader, as far as it knows.
     pub(crate) fn leads(&self) -> bool {
-        // Another one's claim may have been read before a write of this one met its fence.
+        // The reader may see another registry's claim before a write of this registry is fenced.
         self.leads.load(Ordering::Acquire) && self.replica.claim().is_some_and(|claim| claim.instance == self.me)
     }
 
-    /// Decides, writes what was decided, and gives the answer once the reader has applied it.
+    /// Decides a request, commits its records, and returns the response once the reader has applied them.
     pub(crate) async fn write<T: Send + 'static>(
         &self,
         decide: impl Fn(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
@@ -99,7 +100,7 @@ impl Committer {
         answer.await.unwrap_or_else(|_| Err(ended()))
     }
 
-    /// Makes this registry the leader and its state current, if the last claim is still the one at `over`.
+    /// Makes this registry the leader and catches up with the log, if the last claim is still at the offset `expected`.
     pub(crate) async fn claim(&self, over: Option<i64>) -> Result<(), Failure> {
         let (reply, answer) = oneshot::channel();
         self.orders.send(Order::Claim { over, reply }).map_err(|_| Failure::Late)?;
@@ -107,13 +108,13 @@ impl Committer {
     }
 }
 
-/// A request that waits for its turn, whatever its answer is.
+/// A queued write request, with its response type erased.
 trait Job: Send {
-    /// Whether nobody waits for the answer any more.
+    /// Whether the caller has stopped waiting for the response.
     fn is_abandoned(&self) -> bool;
-    /// Decides, and gives what has to be written before the answer; forgets what was decided before.
+    /// Decides the request, and returns the records to commit before responding. Replaces any earlier decision.
     fn decide(&mut self, state: &State) -> Vec<Record>;
-    /// Answers what was decided.
+    /// Sends the result of the last decision.
     fn answer(&mut self);
     fn refuse(&mut self, refusal: Refusal);
 }
@@ -127,7 +128,7 @@ struct Request<T, F> {
 impl<T: Send, F: Fn(&State) -> Result<Decision<T>, Refusal> + Send> Request<T, F> {
     fn reply(&mut self, answer: Result<T, Refusal>) {
         if let Some(reply) = self.reply.take() {
-            // A client that went away does not stop a write that has begun.
+            // A write that has started completes even if its client has disconnected.
             drop(reply.send(answer));
         }
     }
@@ -160,21 +161,21 @@ impl<T: Send, F: Fn(&State) -> Result<Decision<T>, Refusal> + Send> Job for Requ
     }
 }
 
-/// How long a registry that was fenced waits for the claim of the one that did it, which may have died since.
+/// How long a fenced registry waits for the claim of the new leader, which may have died since.
 const CLAIM_PATIENCE: Duration = Duration::from_secs(2);
 
-/// How long a registry whose write failed looks whether another one leads, before it takes the lead again.
+/// How long a registry waits for another leader's claim after a failed write, before it claims leadership again.
 const RIVAL_PATIENCE: Duration = Duration::from_millis(500);
 
-/// How often a leader says again that it leads: a NOOP is a tombstone, which compaction removes after a day.
+/// How often the leader renews its claim. A `NOOP` is a tombstone, which compaction removes after a day.
 const REFRESH: Duration = Duration::from_hours(1);
 
 type Jobs = Vec<Box<dyn Job>>;
 
-/// What became of a transaction that was not confirmed.
+/// The outcome of a transaction.
 enum Fate {
     Written,
-    /// Nothing of it is in the log, nor will be.
+    /// None of its records is committed, or ever will be.
     Unwritten(Failure),
     Unknown(Failure),
 }
@@ -185,7 +186,7 @@ struct Worker {
     replica: Arc<Replica>,
     session: Option<Session>,
     leads: Arc<AtomicBool>,
-    /// When it last said that it leads, or would have.
+    /// The time of the last claim, or of the last renewal that was skipped as a follower.
     claimed: Instant,
 }
 
@@ -193,7 +194,8 @@ impl Worker {
     fn run(mut self, orders: &Receiver<Order>) {
         let mut jobs: Jobs = Vec::new();
         loop {
-            // Also where there is always something to do: a claim that compaction removes costs a change of leaders.
+            // Check on every iteration, so that a busy leader also renews its claim. Losing the claim to compaction
+            // would cause a leader change.
             if self.claimed.elapsed() >= REFRESH {
                 self.refresh();
             }
@@ -207,7 +209,7 @@ impl Worker {
                     Order::Write(job) => jobs.push(job),
                     Order::Claim { over, reply } => {
                         self.write(std::mem::take(&mut jobs));
-                        // Whoever asked may have stopped waiting.
+                        // The caller may have stopped waiting.
                         drop(reply.send(self.claim(over)));
                     }
                 }
@@ -219,7 +221,7 @@ impl Worker {
         }
     }
 
-    /// Whether this registry's claim is the last one that was read.
+    /// Whether this registry has a session, and its claim is the last claim that was read.
     fn is_leader(&self) -> bool {
         let claim = self.replica.claim();
         self.session.is_some() && claim.is_some_and(|claim| claim.instance == self.me)
@@ -240,7 +242,7 @@ impl Worker {
         self.open()
     }
 
-    /// Opens a session, claims to lead, and reads the log up to the claim.
+    /// Opens a session, writes a claim, and waits until the reader has applied the claim.
     fn open(&mut self) -> Result<(), Failure> {
         self.close();
         let deadline = self.deadline();
@@ -263,13 +265,14 @@ impl Worker {
     }
 
     fn refresh(&mut self) {
-        // Also where this registry follows and claims nothing: the next look is a while away.
+        // A follower writes no claim, but must also reset the timer, or the loop would spin.
         self.claimed = Instant::now();
         let claim = self.claim_message();
         let Some(session) = self.session.as_ref().filter(|_| self.is_leader()) else { return };
         if let Err(Broken { failure, .. }) = session.claim(claim, &self.replica, self.deadline()) {
             tracing::warn!(topic = %self.config.topic, "the leadership claim was not confirmed: {failure}");
-            // Whoever fenced this registry leads now; otherwise the next search for a leader opens another session.
+            // If this registry was fenced, another registry is now the leader. Otherwise the next election opens a new
+            // session.
             self.close();
         }
     }
@@ -295,7 +298,7 @@ impl Worker {
             match self.attempt(&mut jobs) {
                 Fate::Written => return jobs.iter_mut().for_each(|job| job.answer()),
                 Fate::Unwritten(reason) if reason.is_of_the_records() && jobs.len() > 1 => {
-                    // One of them is at fault; the others are not to fail with it.
+                    // One request caused the failure. Retry each request alone, so that the others succeed.
                     return jobs.into_iter().for_each(|job| self.write(vec![job]));
                 }
                 Fate::Unwritten(reason) if reason.is_of_the_records() => {
@@ -315,7 +318,7 @@ impl Worker {
         }
     }
 
-    /// Decides all jobs and writes what they need.
+    /// Decides all jobs, and commits their records in one transaction.
     fn attempt(&mut self, jobs: &mut Jobs) -> Fate {
         let messages = self.decide(jobs);
         if messages.is_empty() {
@@ -326,8 +329,8 @@ impl Worker {
         match session.commit(&messages, &self.replica, deadline) {
             Ok(offset) if self.replica.wait_for(offset, deadline) => Fate::Written,
             Ok(_) => {
-                // What is decided on a state without these records would give their ids again. The next session
-                // begins with a claim, and is not used before the state has everything up to it.
+                // A decision on a state without these records would reuse their ids. The next session starts with a
+                // claim, and is not used until the reader has applied everything up to that claim.
                 self.close();
                 Fate::Unknown(Failure::Late)
             }
@@ -341,7 +344,8 @@ impl Worker {
         for job in jobs {
             let records = job.decide(&ahead);
             for encoded in records.iter().filter_map(Record::encode) {
-                // A tombstone must also remove what another registry wrote under the same key in other bytes.
+                // Other registries may have serialized the same key differently, and each serialization needs a
+                // tombstone.
                 if encoded.value.is_none() {
                     let keys = ahead.foreign_keys(&encoded);
                     messages.extend(keys.into_iter().map(|key| message(Encoded { key, value: None })));
@@ -353,19 +357,20 @@ impl Worker {
         messages
     }
 
-    /// Finds out what became of a transaction, and opens another session if this registry may still lead.
+    /// Determines the outcome of an unconfirmed transaction, and opens a new session unless another registry has become
+    /// the leader.
     fn settle(&mut self, Broken { failure, offset }: Broken) -> Fate {
         tracing::warn!(topic = %self.config.topic, "a transaction was not confirmed: {failure}");
         self.close();
         let patience = match &failure {
-            // Whoever fenced this registry writes a claim; before it, the transaction has ended.
+            // The registry that fenced this registry writes a claim, and the transaction ends before that claim.
             Failure::Fenced => CLAIM_PATIENCE,
             failure if failure.is_of_the_records() => Duration::ZERO,
-            // This process may have been stopped and replaced, and not have read that yet.
+            // This process may have been paused and replaced, and may not have read the new leader's claim yet.
             _ => RIVAL_PATIENCE,
         };
         let until = Instant::now() + patience.min(self.config.write_timeout);
-        // Opening a session ends the transaction too, and the claim that follows shows how.
+        // Opening a session also ends the transaction, and reading up to the new claim reveals the outcome.
         let settled = self.replica.wait_for_claim_of_another(&self.me, until) || self.open().is_ok();
         match offset {
             None => Fate::Unwritten(failure),

@@ -1,7 +1,7 @@
-//! Why a cluster does not let a registry in, or do what it has to: in words that say what to change.
+//! Explains connection, authentication and authorization failures, with advice on how to fix them.
 //!
-//! librdkafka tells whoever asks a question that nobody answered in time. The reason it tells only to who listens for
-//! errors, so [`listen`] does that when the cluster does not answer.
+//! When librdkafka cannot connect, a request fails with only a timeout. The cause goes to the client's error callback,
+//! so [`diagnose`] collects the errors from that callback.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -16,14 +16,14 @@ use crate::{Error, ServerConfig};
 
 const POLL: Duration = Duration::from_millis(50);
 
-/// What was said while nobody answered.
+/// Collects the errors that librdkafka reports while it tries to connect.
 #[derive(Debug, Default)]
 struct Listener(Mutex<Vec<(KafkaError, String)>>);
 
 impl ClientContext for Listener {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
         Quiet.log(level, facility, message);
-        // A connection that the broker closed is an error to nobody, and yet the reason.
+        // librdkafka only logs a connection that the broker closed, although that may be the cause.
         if facility == "FAIL" {
             self.note(KafkaError::Global(RDKafkaErrorCode::BrokerTransportFailure), message);
         }
@@ -42,16 +42,16 @@ impl Listener {
     }
 }
 
-/// Why the cluster does not answer.
+/// Why the cluster does not respond.
 #[derive(Debug)]
 pub(crate) enum Silence {
-    /// It will not until something is changed.
+    /// The failure persists until the configuration changes.
     Lasting(Box<Error>),
-    /// In librdkafka's words, if it has any.
+    /// A retry may succeed. Holds librdkafka's last error message, if any.
     Passing(Option<String>),
 }
 
-/// Asks the cluster who it is and listens to why it does not answer, for so long at the most.
+/// Requests metadata for at most `timeout`, and classifies the errors that librdkafka reports meanwhile.
 pub(crate) fn listen(config: &ServerConfig, patience: Duration) -> Silence {
     let deadline = Instant::now() + patience;
     let Ok(consumer) = client_config(config).create_with_context::<_, BaseConsumer<Listener>>(Listener::default())
@@ -68,7 +68,7 @@ pub(crate) fn listen(config: &ServerConfig, patience: Duration) -> Silence {
             if let Some(error) = lasting(config, &error, &reason) {
                 return Silence::Lasting(Box::new(error));
             }
-            // That all brokers are down follows from what was said of each.
+            // `AllBrokersDown` only summarizes the more specific errors of each broker.
             if error.rdkafka_error_code() != Some(RDKafkaErrorCode::AllBrokersDown) {
                 last = Some(reason);
             }
@@ -81,14 +81,15 @@ fn lasting(config: &ServerConfig, error: &KafkaError, reason: &str) -> Option<Er
     let reason = reason.to_owned();
     match error.rdkafka_error_code()? {
         RDKafkaErrorCode::Authentication => Some(Error::Login { user: user(config).to_owned(), reason }),
-        // What is said of the broker's certificate, and what the broker says to one that it does not like, or misses.
+        // The client rejected the broker's certificate, or the broker sent an alert for a rejected or missing client
+        // certificate.
         _ if reason.contains("certificate verify failed") => Some(Error::Untrusted { reason }),
         _ if reason.contains("alert") && reason.contains("certificate") => Some(Error::Untrusted { reason }),
         _ => None,
     }
 }
 
-/// What is not allowed, and the command that allows it; `None` if `code` does not say that.
+/// Describes a missing ACL, with the command that creates it. Returns `None` if `code` is not an authorization error.
 pub(crate) fn advice(config: &ServerConfig, code: RDKafkaErrorCode) -> Option<String> {
     let (topic, user) = (&config.topic, user(config));
     let allow = format!("kafka-acls --add --allow-principal User:{user}");
@@ -111,7 +112,7 @@ pub(crate) fn advice(config: &ServerConfig, code: RDKafkaErrorCode) -> Option<St
     }
 }
 
-/// Who the registry is to the cluster, as far as its settings say so.
+/// The registry's Kafka user name, or a placeholder if the configuration does not contain the name.
 fn user(config: &ServerConfig) -> &str {
     let named = config.client_properties.get("sasl.username").map(String::as_str);
     named.unwrap_or(if config.client_properties.contains_key("security.protocol") { "NAME" } else { "ANONYMOUS" })

@@ -1,7 +1,7 @@
-//! Applies every record of the log to the state, in order, on a thread of its own.
+//! Applies every record of the log to the state, in order, on a dedicated thread.
 //!
-//! The thread belongs to no consumer group: every registry reads the whole log from its beginning at each start.
-//! A record that cannot be read is passed over with a warning: it must not stop all schemas after it from being served.
+//! The reader joins no consumer group: every registry reads the whole log at each start. An invalid record is skipped
+//! with a warning, so that later schemas can still be served.
 
 use std::error::Error as _;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -25,39 +25,39 @@ use crate::{Error, ServerConfig};
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// How long the start of the log may be asked for before it is asked again.
+/// The timeout of one request for the log start offset.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long brokers may not know the log, which was there a moment ago, before it counts as lost.
+/// How long brokers may report the topic as unknown, just after it was verified, before it is considered deleted.
 const UNKNOWN_FOR: Duration = Duration::from_secs(10);
 
-/// The state and how far the reader is, shared between the reader, the writer and the requests.
+/// The local copy of the state and the reader's progress, shared by the reader, the writer and the request handlers.
 #[derive(Debug)]
 pub(crate) struct Replica {
     state: RwLock<State>,
     progress: Mutex<Progress>,
     moved: Condvar,
-    /// The same as in `progress`, for tasks.
+    /// A copy of the offset in `progress`, which async tasks can wait on.
     next_offset: watch::Sender<i64>,
-    /// What a registry goes by when it looks for its leader.
+    /// The input of leader election.
     standing: watch::Sender<Standing>,
     stop: AtomicBool,
     poison: AtomicU64,
 }
 
-/// How far the reader is.
+/// The reader's position in the log.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Progress {
     /// The offset after the last record applied.
     pub(crate) next_offset: i64,
-    /// Whether the end of the log was reached once.
+    /// Whether the reader has reached the end of the log at least once.
     pub(crate) caught_up: bool,
-    /// An offset of which it must be known whether it was read or passed over.
+    /// The last offset of the writer's transaction. The writer needs to know whether that record was read or skipped.
     lookout: Option<i64>,
     seen: bool,
 }
 
-/// Whether the log was read, and whose claim in it is the last.
+/// Whether the reader has caught up, and the last leader claim that it read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Standing {
     pub(crate) caught_up: bool,
@@ -79,7 +79,7 @@ impl Default for Replica {
 }
 
 impl Replica {
-    /// The state as of the last record applied, to ask and to decide on.
+    /// A snapshot of the state as of the last applied record.
     pub(crate) fn snapshot(&self) -> State {
         self.state.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -97,29 +97,29 @@ impl Replica {
         self.standing.borrow().claim.clone()
     }
 
-    /// Tells of every change of what a leader is chosen by.
+    /// Subscribes to changes of the leader state.
     pub(crate) fn standing(&self) -> watch::Receiver<Standing> {
         self.standing.subscribe()
     }
 
-    /// How many records of the log could not be used.
+    /// The number of records that were skipped as invalid.
     pub(crate) fn poison_count(&self) -> u64 {
         self.poison.load(Ordering::Relaxed)
     }
 
-    /// Whether nobody reads the log any more, so that no write can be confirmed.
+    /// Whether the reader is stopping, so that no write can be confirmed.
     pub(crate) fn is_stopping(&self) -> bool {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Blocks until the record at `offset` is applied; `false` if that takes longer than until `deadline`.
+    /// Blocks until the record at `offset` is applied. Returns `false` if `deadline` passes or the reader stops first.
     pub(crate) fn wait_for(&self, offset: i64, deadline: Instant) -> bool {
         self.wait_until(deadline, |progress| progress.next_offset > offset)
     }
 
-    /// The same for a task, which may stop waiting.
+    /// The async form of [`Replica::wait_for`], without a deadline. Cancellation safe.
     pub(crate) async fn applied(&self, offset: i64) {
-        // The sender lives as long as this.
+        // This cannot fail, because `self` owns the sender.
         drop(self.next_offset.subscribe().wait_for(|next| *next > offset).await);
     }
 
@@ -136,27 +136,29 @@ impl Replica {
         true
     }
 
-    /// Blocks until the last claim is not that of `me`, and was made since `me` claimed.
+    /// Blocks until the last claim belongs to an instance other than `me`. Returns `false` if `deadline` passes first.
     pub(crate) fn wait_for_claim_of_another(&self, me: &Instance, deadline: Instant) -> bool {
         self.wait_until(deadline, |_| self.claim().is_some_and(|claim| claim.instance != *me))
     }
 
-    /// Asks the reader to note whether it meets a record at `offset`. One offset at a time: the last one asked for.
+    /// Asks the reader to record whether it reads a record at `offset`. Replaces the previously watched offset.
     pub(crate) fn look_out_for(&self, offset: i64) {
         let mut progress = self.lock();
         progress.lookout = Some(offset);
         progress.seen = false;
     }
 
-    /// Whether the record at this offset was read; if the reader is past it and has not seen it, it was aborted.
+    /// Whether the record at the watched offset was read. If the reader has passed the offset without reading the
+    /// record, its transaction was aborted.
     pub(crate) fn has_seen(&self, offset: i64) -> bool {
         let progress = self.lock();
         progress.lookout == Some(offset) && progress.seen
     }
 
-    /// Notes that everything was applied that was in the log when the registry started.
+    /// Records that everything that was in the log at startup has been applied.
     ///
-    /// The broker tells a reader only when it has waited for more in vain; a writer knows it from its own record.
+    /// The consumer reports the end of the partition only after an empty fetch. The writer knows it sooner, from its
+    /// own claim.
     pub(crate) fn note_end(&self) {
         self.advance(|progress| progress.caught_up = true);
         self.standing.send_if_modified(|standing| !std::mem::replace(&mut standing.caught_up, true));
@@ -172,11 +174,11 @@ impl Replica {
     }
 }
 
-/// The running thread; it ends when this is dropped.
+/// The handle of the reader thread. Dropping the handle stops the thread.
 #[derive(Debug)]
 pub(crate) struct Reader {
     replica: Arc<Replica>,
-    /// Gives the reason when the thread ends on its own.
+    /// Receives the error if the thread fails.
     failed: oneshot::Receiver<Error>,
 }
 
@@ -185,14 +187,14 @@ impl Reader {
     ///
     /// # Errors
     ///
-    /// When the settings of the client are refused or no thread can be started.
+    /// Fails if the Kafka client rejects its configuration, or if the thread cannot be spawned.
     pub(crate) fn start(config: &ServerConfig, replica: &Arc<Replica>) -> Result<Self, Error> {
         let consumer = consumer(config).map_err(|error| Error::settings(config, error))?;
         let (sender, failed) = oneshot::channel();
         let (shared, config) = (Arc::clone(replica), config.clone());
         let body = move || {
             if let Err(error) = read(&consumer, &shared, &config) {
-                // Nobody listens any more when the registry is stopping already.
+                // The receiver is gone if the registry is already stopping.
                 drop(sender.send(error));
             }
         };
@@ -200,7 +202,7 @@ impl Reader {
         Ok(Self { replica: Arc::clone(replica), failed })
     }
 
-    /// Waits until the log can no longer be read and says why.
+    /// Waits until the reader fails, and returns the error.
     pub(crate) async fn failure(&mut self) -> Error {
         (&mut self.failed).await.unwrap_or(Error::ReaderEnded)
     }
@@ -222,20 +224,20 @@ fn consumer(config: &ServerConfig) -> Result<Authenticated<BaseConsumer<Quiet>>,
         .set("auto.offset.reset", "error")
         .set("allow.auto.create.topics", "false")
         .set("fetch.error.backoff.ms", "50")
-        // A whole log would wait in memory for the one thread that applies it; this much keeps that busy.
+        // Enough to keep the reader busy. With the default, the whole log would be prefetched into memory.
         .set("queued.max.messages.kbytes", "4096")
-        // A full queue is soon empty again; librdkafka would look after it once a second.
+        // A full queue drains quickly, but by default librdkafka waits a second before it fetches again.
         .set("fetch.queue.backoff.ms", "2")
-        // The end of the log is known only after a fetch that waited in vain: the start takes as long.
+        // Startup waits for one empty fetch to detect the end of the log, so keep that fetch short.
         .set("fetch.wait.max.ms", "100")
         .create_with_context(Quiet)?;
     Ok(consumer)
 }
 
-/// Starts reading where the log begins.
+/// Assigns the partition at its log start offset.
 ///
-/// The offset is asked for here and given as a number: a consumer that is told to find the beginning itself, and does
-/// not know yet which broker leads, pauses for half a second.
+/// The offset is fetched explicitly. With `Offset::Beginning`, a consumer that does not know the partition leader yet
+/// backs off for half a second.
 fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
     let topic = &config.topic;
     let (begun, mut said) = (Instant::now(), String::new());
@@ -280,7 +282,7 @@ fn read(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConfig
                 replica.note_end();
                 note_recovery(&mut trouble);
             }
-            // The client looks for the coordinator of a group, which nobody here is a member of.
+            // The client looks up the group coordinator, but this error is harmless because it never joins the group.
             Some(Err(error)) if error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed) => {}
             Some(Err(error)) => {
                 let denial = denial(config, &error);
@@ -315,7 +317,7 @@ fn denied_or_lost(config: &ServerConfig, error: KafkaError) -> Error {
     }
 }
 
-/// Whether the log that was being read is no longer there.
+/// Whether the error means that the topic was deleted, recreated or truncated.
 fn is_loss(error: &KafkaError) -> bool {
     matches!(error, KafkaError::MessageConsumptionFatal(_))
         || matches!(

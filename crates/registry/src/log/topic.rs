@@ -1,7 +1,8 @@
-//! Creates the log's topic, or verifies that the one that exists keeps everything.
+//! Creates the schemas topic, or verifies that the existing topic cannot lose schemas.
 //!
-//! A log with a second partition has no order, and one whose old records are deleted by age loses schemas; both have
-//! cost people their registries. Neither is repaired here: what to do about data is for its owner to say.
+//! A topic with several partitions has no total order, and time-based retention deletes schemas. Both mistakes have
+//! destroyed production registries. Neither is repaired automatically, because the topic's owner must decide what
+//! happens to its data.
 
 use std::time::Duration;
 
@@ -15,24 +16,24 @@ use super::{Quiet, client_config};
 use crate::{Error, ServerConfig};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// A cluster that is not there is asked often, so that its start is noticed and its absence is said soon.
+/// Short, so that the registry quickly detects a starting cluster and quickly reports an unavailable cluster.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
-/// The first pause between attempts; each is twice the one before, up to the longest. A topic that was just created is
-/// there at once on the embedded cluster.
+/// The first backoff between attempts, which doubles up to the maximum. It is short because the embedded cluster
+/// creates topics immediately.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 
-/// How long a broker may keep the settings of the log to itself before it is taken to be for good. One that has not
-/// heard of a new topic yet has no settings to tell, and neither has one that the registry may not ask; the client
-/// library passes on no difference.
+/// How long to retry when the broker returns no configuration for the topic, before skipping the verification. The
+/// client library does not distinguish a broker that does not know a new topic yet from a missing `DescribeConfigs`
+/// ACL.
 const UNTOLD: Duration = Duration::from_secs(5);
 
-/// What one attempt found.
+/// The result of one attempt to prepare the topic.
 enum Attempt {
     Done,
-    /// Try again; the text says why.
+    /// The attempt must be retried, for the given reason.
     Later(String),
-    /// The topic is there, and what its settings are was not told.
+    /// The topic exists, but the broker did not return its configuration.
     Untold,
 }
 
@@ -40,7 +41,7 @@ enum Attempt {
 ///
 /// # Errors
 ///
-/// When the cluster does not answer before `config.startup_timeout` has passed, or the topic would lose schemas.
+/// Fails if the cluster is unavailable for `config.startup_timeout`, or if the topic could lose schemas.
 pub(crate) async fn prepare(config: &ServerConfig) -> Result<(), Error> {
     let deadline = Instant::now() + config.startup_timeout;
     let mut said = String::new();
@@ -91,7 +92,7 @@ async fn attempt(config: &ServerConfig) -> Result<Attempt, Error> {
     }
 }
 
-/// Nobody answered; why, in the words of who did not.
+/// Determines why no broker responded to the metadata request.
 async fn silence(config: &ServerConfig, code: RDKafkaErrorCode) -> Result<Attempt, Error> {
     let asked = config.clone();
     let listened = tokio::task::spawn_blocking(move || denied::listen(&asked, METADATA_TIMEOUT)).await;
@@ -106,7 +107,7 @@ async fn silence(config: &ServerConfig, code: RDKafkaErrorCode) -> Result<Attemp
 
 struct Cluster {
     brokers: usize,
-    /// `None`: the topic does not exist.
+    /// `None` if the topic does not exist.
     topic: Option<Layout>,
 }
 
@@ -179,7 +180,7 @@ async fn verify_settings(
     Ok(Attempt::Done)
 }
 
-/// What to change about a topic that keeps everything as long as its brokers live.
+/// Returns a warning if the failure of one broker could lose schemas or block writes.
 fn advice(replicas: usize, brokers: usize, min_insync: &str) -> Option<String> {
     let min_insync: usize = min_insync.parse().unwrap_or(1);
     if brokers > 1 && replicas == 1 {
@@ -204,7 +205,7 @@ fn advice(replicas: usize, brokers: usize, min_insync: &str) -> Option<String> {
     None
 }
 
-/// Errors that another attempt does not change.
+/// Whether a retry cannot fix this error of `CreateTopics`.
 fn is_lasting(code: RDKafkaErrorCode) -> bool {
     use RDKafkaErrorCode as Code;
     matches!(code, Code::PolicyViolation | Code::InvalidTopic)

@@ -1,24 +1,24 @@
-//! A transactional producer for the log, fenced against other registries.
+//! The transactional producer that writes the log.
 //!
-//! Every write is one transaction under one transactional id. Opening a session fences the session before it, whoever
-//! has that. So whoever commits is the last who opened, and two registries on one topic cannot give one id to two
-//! schemas.
+//! Every write is a transaction, and all registries on a topic use the same transactional id. Opening a session fences
+//! the previous session, in any process. Only the last session can commit, so two registries cannot assign the same id
+//! to different schemas.
 //!
-//! A transaction is never aborted by hand: a session that failed is dropped, and the next one to open settles what it
-//! left behind. A session also fails when one of its requests may still reach a broker: the next session fences that request.
+//! Transactions are never aborted explicitly. A failed session is dropped, and opening the next session ends its
+//! transaction. A session also fails if one of its requests may still reach a broker, so that the next session fences
+//! that request.
 //!
-//! # After a writer that was killed
+//! # Recovery after a crashed writer
 //!
-//! A broker that is asked for a session while a transaction of the one before is open aborts that and answers
-//! `CONCURRENT_TRANSACTIONS`: ask again. librdkafka does so after half a second, whatever is configured, and the abort
-//! takes milliseconds. So a session that does not open soon is asked for by a new client, which asks at once.
+//! If the previous session has an open transaction, the broker aborts it and responds to `InitProducerId` with the
+//! retriable error `CONCURRENT_TRANSACTIONS`. The abort takes milliseconds, but librdkafka always backs off for half a
+//! second. A session that does not open quickly is therefore retried with a new client, which has no backoff.
 //!
-//! # Where the time goes
+//! # Latency
 //!
-//! A transaction is three requests after another: the partition joins it, the records are appended, it is committed.
-//! On a broker nearby that is 2 to 3 ms. The commit flushes first, and its flush waits in steps of 100 ms when the
-//! reports of the deliveries are not all collected: so a session collects them, on a thread of its own, before it
-//! commits.
+//! A transaction takes three sequential requests: `AddPartitionsToTxn`, `Produce` and `EndTxn`. With a nearby broker,
+//! that is 2 to 3 ms. The commit flushes first, and the flush waits in steps of 100 ms while delivery reports are
+//! outstanding. A session therefore polls the reports on a dedicated thread, and waits for them before it commits.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -37,19 +37,19 @@ use crate::ServerConfig;
 use crate::core::record::Encoded;
 use crate::core::refusal::Refusal;
 
-/// A transaction is small; the broker may wait this long for a writer that is gone.
+/// How long the broker keeps the transaction of a crashed writer open. Transactions are small, so this is ample.
 const TRANSACTION_TIMEOUT_MS: &str = "15000";
 
-/// Above every request body, so that the topic's own limit decides what is too large.
+/// Larger than any request body, so that the topic's `max.message.bytes` is the effective limit.
 const MESSAGE_MAX_BYTES: &str = "16000000";
 
-/// How long a session may take to open before another client tries. What nothing stands in the way of, not even one of
-/// librdkafka's pauses, takes half of this.
+/// The timeout of a fast attempt to open a session. An attempt that meets no obstacle or backoff takes half of this
+/// time.
 const PATIENCE: Duration = Duration::from_millis(120);
-/// How many clients are given no more than that; the next one has all the time that is left.
+/// The number of fast attempts. One final attempt then gets all the remaining time.
 const IMPATIENT: usize = 4;
 
-/// How long a delivery that is reported may still count as under way: the time of a few instructions.
+/// The poll interval while a reported delivery still counts as in flight, which lasts only a few instructions.
 const COLLECTING: Duration = Duration::from_micros(20);
 
 /// The maximum time that the thread of a session blocks in one poll.
@@ -62,7 +62,7 @@ pub(crate) struct Message {
     pub(crate) headers: Option<OwnedHeaders>,
 }
 
-/// The one writer of the log, until another one opens.
+/// A producer epoch, which has exclusive write access to the log until another session opens.
 pub(crate) struct Session {
     producer: Arc<RawProducer<Acks>>,
     /// The thread that collects the delivery reports.
@@ -75,7 +75,7 @@ impl Drop for Session {
         self.producer.purge();
         self.acks().is_closed.store(true, Ordering::Release);
         self.producer.wake();
-        // A panic of the thread has already been reported.
+        // Ignore a panic of the thread, which has already been reported.
         self.poller.take().map(JoinHandle::join);
     }
 }
@@ -87,10 +87,10 @@ impl std::fmt::Debug for Session {
 }
 
 impl Session {
-    /// Fences every other session on the topic, and settles the transaction that it may have left open.
+    /// Opens a session. This fences the previous session on the topic, and ends any transaction that it left open.
     pub(crate) fn open(config: &ServerConfig, deadline: Instant) -> Result<Self, Failure> {
         let opened = (0..IMPATIENT).find_map(|_| match Self::opened(config, deadline, PATIENCE) {
-            // Nobody answered in time, or the last response was to ask again.
+            // The attempt timed out, or the broker's last response was a retriable error.
             Err(Failure::Transaction(error)) if error.is_retryable => None,
             opened => Some(opened),
         });
@@ -117,7 +117,7 @@ impl Session {
         });
         let poller = poller.map_err(|error| KafkaError::ClientCreation(format!("cannot start a thread: {error}")))?;
         let session = Self { producer, poller: Some(poller), config: config.clone() };
-        // Looked up first: without a broker at hand the search for the coordinator pauses for half a second.
+        // Fetch metadata first: without a known broker, the coordinator lookup backs off for half a second.
         session.producer.client().fetch_metadata(Some(&config.topic), remaining(deadline)?)?;
         session.producer.init_transactions(remaining(deadline)?.min(patience))?;
         Ok(session)
@@ -127,14 +127,15 @@ impl Session {
         self.producer.client().context()
     }
 
-    /// Commits the messages as one transaction, and gives the offset of the last one.
+    /// Commits the messages in one transaction, and returns the offset of the last message.
     ///
-    /// Before the commit is asked for, `replica` is told which offset to look out for.
+    /// Before requesting the commit, makes `replica` watch that offset.
     pub(crate) fn commit(&self, messages: &[Message], replica: &Replica, deadline: Instant) -> Result<i64, Broken> {
         self.transact(messages, replica, deadline, |offset| replica.look_out_for(offset))
     }
 
-    /// Commits a claim. What `replica` looks out for stays as it is: a claim is made to learn what became of that.
+    /// Commits a leader claim. The watched offset of `replica` stays unchanged, because the claim may serve to
+    /// determine the outcome of that earlier transaction.
     pub(crate) fn claim(&self, claim: Message, replica: &Replica, deadline: Instant) -> Result<i64, Broken> {
         self.transact(&[claim], replica, deadline, |_| ())
     }
@@ -170,7 +171,8 @@ impl Session {
         Ok(offset)
     }
 
-    /// A fenced producer purges its messages, and their delivery reports name the purge: the cause is in the client.
+    /// A fenced producer purges its messages, and their delivery reports show only the purge. The client's fatal error
+    /// has the cause.
     fn fenced_or(&self, failure: Failure) -> Failure {
         match self.producer.client().fatal_error() {
             Some((code, _)) if is_fencing(code) => Failure::Fenced,
@@ -183,7 +185,8 @@ impl Session {
 #[derive(Debug)]
 pub(crate) struct Broken {
     pub(crate) failure: Failure,
-    /// The last message's offset if a commit was asked for, which may have happened. `None`: it did not happen.
+    /// The offset of the last message, if the commit was requested and may have succeeded. `None` if it certainly did
+    /// not.
     pub(crate) offset: Option<i64>,
 }
 
@@ -192,9 +195,9 @@ pub(crate) struct Broken {
 pub(crate) enum Failure {
     /// Another registry opened a session.
     Fenced,
-    /// The time was up.
+    /// The deadline passed.
     Late,
-    /// The cluster does not allow it; what to do about that.
+    /// An ACL is missing. Holds the advice on how to create it.
     Denied(String),
     Kafka(KafkaError),
     Transaction(TransactionError),
@@ -213,7 +216,7 @@ impl Failure {
         self.code().and_then(|code| denied::advice(config, code)).map_or(self, Self::Denied)
     }
 
-    /// Whether what was to be written is the reason.
+    /// Whether the broker rejected the records themselves, for example because of their size.
     pub(crate) fn is_of_the_records(&self) -> bool {
         use RDKafkaErrorCode as Code;
         matches!(
@@ -222,7 +225,7 @@ impl Failure {
         )
     }
 
-    /// What a client is told when it is known that nothing was written.
+    /// The error for the client, when it is certain that nothing was written.
     pub(crate) fn into_refusal(self) -> Refusal {
         let unwritten = |why: &str| Refusal::Store(format!("nothing was written: {why}"));
         match self {
@@ -308,7 +311,7 @@ impl Acks {
         delivery.outstanding = delivery.outstanding.saturating_sub(1);
         match outcome {
             Ok(offset) => delivery.last_offset = delivery.last_offset.max(offset),
-            // The first failure is the cause; what is purged after it names the purge.
+            // Keep the first error, which is the cause. Later messages only report that they were purged.
             Err(error) => delivery.failure = delivery.failure.take().or(Some(error)),
         }
         if delivery.is_done() {
@@ -316,11 +319,11 @@ impl Acks {
         }
     }
 
-    /// Waits until all messages are delivered, for the offset of the last one.
+    /// Waits until all messages are delivered, and returns the offset of the last message.
     fn wait(&self, replica: &Replica, deadline: Instant) -> Result<i64, Failure> {
         let mut delivery = self.lock();
         while !delivery.is_done() {
-            // A registry that stops to read can confirm nothing any more.
+            // Once the reader stops, no write can be confirmed.
             if replica.is_stopping() {
                 return Err(Failure::Late);
             }

@@ -1,28 +1,28 @@
-//! Restraint in taking the lead while nobody asks for a write.
+//! Exponential backoff for background leader elections.
 //!
-//! Two registries that live and cannot reach each other, or that give the same address, take each other for dead. Each
-//! write of a client may move the lead, which is slow and does no harm. But when each watches over the log and takes the
-//! lead as soon as it has lost it, they fill the log with claims and fence each other's writes.
+//! Two live registries consider each other dead if they cannot reach each other, or if they advertise the same address.
+//! Each client write may then move the leadership, which is slow but safe. Without a backoff, however, each registry
+//! would reclaim leadership as soon as it lost it. They would fill the log with claims and fence each other's writes.
 
 use std::time::{Duration, Instant};
 
-/// The first pause after a claim; each is twice the one before.
+/// The backoff after the first claim. It doubles with each further claim.
 const FIRST: Duration = Duration::from_secs(2);
 
-/// The longest pause: so long may a log be without a leader while nobody writes.
+/// The maximum backoff, which bounds how long the log has no leader while no client writes.
 const LONGEST: Duration = Duration::from_mins(1);
 
-/// How long after a claim it no longer counts: leaders do die now and then.
+/// The backoff resets after this time without a claim, because an occasional failover is normal.
 const MEMORY: Duration = Duration::from_mins(5);
 
-/// When a registry may claim the next time of its own accord.
+/// Tracks when this registry may next claim leadership without a client write.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Restraint {
     last: Option<(Instant, Duration)>,
 }
 
 impl Restraint {
-    /// Notes a claim. Whether it is one of several in a short time.
+    /// Records a claim, and returns whether there was another recent claim.
     pub(super) fn note(&mut self, now: Instant) -> bool {
         let recent = self.last.filter(|(at, _)| now.saturating_duration_since(*at) < MEMORY);
         let pause = recent.map_or(FIRST, |(_, pause)| (pause * 2).min(LONGEST));

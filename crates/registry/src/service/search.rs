@@ -1,6 +1,6 @@
-//! What a registry that has a write for a leader learns from those it asks.
+//! Interprets the results of the attempts to forward one write.
 //!
-//! Nothing here asks anybody: what an answer means is decided from the answer, so that it can be tested as such.
+//! This module does no I/O, so that the retry logic can be tested without a network.
 
 use std::time::{Duration, Instant};
 
@@ -8,48 +8,48 @@ use crate::core::refusal::Refusal;
 use crate::forward::{Answer, Forwarded, Silence};
 use crate::log::claim::Claim;
 
-/// How long a registry may say of itself that it does not lead while its claim is the last: it has just started again.
+/// How long the owner of the last claim may respond that it is not the leader, because it has only just restarted.
 const DENIAL: Duration = Duration::from_millis(500);
 
-/// How much a claim is believed.
+/// How far the last leader claim is trusted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Trust {
     #[default]
     Full,
-    /// Whoever claimed at this offset did not answer.
+    /// The owner of the claim at this offset did not respond.
     Doubted(i64),
-    /// Whoever claimed at this offset says that it does not lead.
+    /// The owner of the claim at this offset responded that it is not the leader.
     Denied(i64),
 }
 
-/// What was learned so far.
+/// The state of the attempts to forward one write.
 #[derive(Debug, Default)]
 pub(super) struct Search {
     trust: Trust,
-    /// Which claim was denied by whoever made it, and since when.
+    /// The offset of a claim whose owner denies being the leader, and the time of its first denial.
     denied: Option<(i64, Instant)>,
-    /// Whether one of those that were asked may have done it.
+    /// Whether an earlier attempt may have been applied.
     was_taken: bool,
 }
 
-/// What an answer means.
+/// What to do after an attempt.
 #[derive(Debug)]
 pub(super) enum Heard {
-    /// The leader's.
+    /// Return the leader's response.
     Answer(Answer),
-    /// It may have been done, and nobody can tell: asking again could do harm.
+    /// Fail, because the write may have been applied and is not safe to retry.
     Refusal(Refusal),
-    /// Nobody said anything that counts, and why.
+    /// Retry. Holds the reason why this attempt failed.
     Nothing(String),
 }
 
 impl Search {
-    /// How much the claim to lead is to be believed next.
+    /// How far the next attempt should trust the last claim.
     pub(super) fn trust(&self) -> Trust {
         self.trust
     }
 
-    /// Takes note of what whoever made `claim` said to `request`.
+    /// Records the result of sending `request` to the owner of `claim`.
     pub(super) fn hear(
         &mut self,
         claim: &Claim,
@@ -82,7 +82,7 @@ impl Search {
         self.trust = if is_new { Trust::Full } else { Trust::Denied(offset) };
     }
 
-    /// What a client is told when the time is up.
+    /// The error for the client when the deadline has passed.
     pub(super) fn in_vain(&self, reason: String) -> Refusal {
         if self.was_taken { Refusal::ForwardedInVain(reason) } else { Refusal::Forwarding(reason) }
     }

@@ -1,4 +1,4 @@
-//! A change of a configuration, field by field.
+//! Partial updates of a configuration.
 
 use schema::compatibility::Level;
 use schema::contract::{Metadata, RuleSet};
@@ -8,13 +8,13 @@ use super::Config;
 use crate::core::names::Subject;
 use crate::core::refusal::{Refusal, quoted};
 
-/// What an update says about one field.
+/// One field of an update.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Field<T> {
-    /// Nothing: it stays as it is.
+    /// The field is omitted, and keeps its value.
     #[default]
     Absent,
-    /// `null`: it is cleared.
+    /// The field is `null`, which clears its value.
     Null,
     Value(T),
 }
@@ -61,7 +61,7 @@ impl<T: Serialize> Serialize for Field<T> {
     }
 }
 
-/// The body of `PUT /config`, which is also its answer: absent fields stay as they are, `null` clears.
+/// The request and response body of `PUT /config`. Absent fields keep their value, and `null` clears a field.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct ConfigUpdate {
@@ -94,7 +94,7 @@ pub(crate) struct ConfigUpdate {
 }
 
 impl ConfigUpdate {
-    /// The update that leads from nothing to a configuration, in which form a change of it is answered.
+    /// The update that produces `config` from an empty configuration. `PUT /config` responds in this form.
     pub(crate) fn to(config: &Config) -> Self {
         Self {
             alias: Field::of(config.alias.as_ref()),
@@ -113,7 +113,7 @@ impl ConfigUpdate {
         }
     }
 
-    /// The configuration after the update.
+    /// Returns the configuration with this update applied.
     pub(crate) fn apply(&self, to: &Config) -> Config {
         let mut config = to.clone();
         self.alias.update(&mut config.alias);
@@ -132,11 +132,11 @@ impl ConfigUpdate {
         config
     }
 
-    /// The update with levels and policies in capitals.
+    /// Validates the update, and converts its level and policy to upper case.
     ///
     /// # Errors
     ///
-    /// When it has a level, a policy, an alias or rules that cannot be.
+    /// Fails if the level, the policy, an alias or a rule set is invalid.
     pub(crate) fn checked(mut self) -> Result<Self, Refusal> {
         if let Field::Value(level) = &mut self.compatibility {
             let known = Level::from_name(level).ok_or_else(|| Refusal::InvalidCompatibilityLevel(quoted(level)))?;

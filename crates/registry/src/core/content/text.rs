@@ -1,24 +1,24 @@
-//! A text that stays in memory for as long as the registry runs.
+//! Compresses schema texts, which stay in memory for the lifetime of the registry.
 //!
-//! Schemas repeat themselves, and they repeat one another: the words of an organisation are in all of them. So the
-//! first texts that are packed are the dictionary of all later ones, which makes those smaller by another third. It
-//! is the only thing here that the whole process shares, and it changes nothing but how much memory a text takes.
+//! Schemas are repetitive, and the schemas of one organization share much of their vocabulary. The first compressed
+//! texts therefore become an LZ4 dictionary for all later texts, which shrinks those by another third. The dictionary
+//! is the only process-wide state in `core`, and affects only memory use.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use lz4_flex::block::{compress_into_with_dict, decompress_into_with_dict, get_maximum_output_size};
 
-/// Texts shorter than this gain nothing.
+/// Shorter texts do not benefit from compression.
 const WORTH_PACKING: usize = 256;
 
-/// How long the dictionary is: every text that is packed takes the time to look through it.
+/// The size of the shared dictionary. Every compression scans the dictionary, so it must be small.
 const DICTIONARY: usize = 4096;
 
-/// The most that one text gives to it.
+/// The maximum that one text contributes to the dictionary.
 const SHARE: usize = 1024;
 
-/// Texts longer than this are their own dictionary.
+/// Longer texts are compressed without the shared dictionary: they contain enough repetition of their own.
 const TOO_LONG_FOR_A_DICTIONARY: usize = 32 * 1024;
 
 /// A text, compressed if that makes it smaller.
@@ -28,11 +28,11 @@ pub(crate) enum Text {
     Packed { packed: Box<[u8]>, len: u32, against: Against },
 }
 
-/// What a text was packed against.
+/// The dictionary with which a text was compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Against {
     Itself,
-    /// The texts before it.
+    /// The shared dictionary, which is built from earlier texts.
     Dictionary,
 }
 
@@ -68,12 +68,13 @@ impl Text {
     }
 }
 
-/// The bytes that stand for a text, if they are fewer.
+/// Compresses a text. Returns `None` if the result is not smaller.
 fn pack(text: &str, dictionary: &[u8]) -> Option<Box<[u8]>> {
     thread_local! {
         static PACKED: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
     }
-    // Packed here and then copied to a place of the right size: room that is given back leaves holes in the heap.
+    // Compress into a reused buffer and copy to an allocation of the exact size. Shrinking an allocation would fragment
+    // the heap.
     PACKED.with_borrow_mut(|packed| {
         let most = get_maximum_output_size(text.len());
         if packed.len() < most {
@@ -88,10 +89,11 @@ fn pack(text: &str, dictionary: &[u8]) -> Option<Box<[u8]>> {
     })
 }
 
-/// The dictionary, once there are enough texts for one. It never changes: what was packed against it stays so.
+/// The shared dictionary, set once enough samples are collected. It never changes, because compressed texts depend on
+/// it.
 static WHOLE: OnceLock<Box<[u8]>> = OnceLock::new();
 
-/// What texts are packed against: themselves until there are enough of them, of which this is one.
+/// Selects the dictionary for `text`. Until the shared dictionary is complete, adds a sample of `text` to it.
 fn dictionary(text: &str) -> Against {
     static GATHERED: Mutex<Vec<u8>> = Mutex::new(Vec::new());
     if WHOLE.get().is_some() {

@@ -1,4 +1,4 @@
-//! Contexts are deleted.
+//! Deletes contexts.
 
 use super::{Decision, Outcome, changeable};
 use crate::core::names::{Context, Scope, SubjectPrefix};
@@ -6,11 +6,11 @@ use crate::core::record::Record;
 use crate::core::refusal::Refusal;
 use crate::core::state::{State, Visibility};
 
-/// `DELETE /contexts/{context}`: one that has no subjects, with its settings. There is nothing to answer.
+/// `DELETE /contexts/{context}`: deletes an empty context and its settings.
 ///
 /// # Errors
 ///
-/// 42211 with subjects, deleted ones included; 42205 for the default context.
+/// 42211 if the context has subjects, including soft-deleted subjects; 42205 for the default context.
 pub(crate) fn delete_context(state: &State, context: &Context) -> Outcome<()> {
     if context.is_default() {
         return Err(Refusal::OperationNotPermitted("The default context cannot be deleted".to_owned()));

@@ -1,4 +1,4 @@
-//! Versions and subjects are deleted: first softly, then for good.
+//! Deletes versions and subjects. A soft delete must precede a permanent delete.
 
 use super::{Decision, Outcome, changeable, keeping_ids};
 use crate::core::names::{Scope, Subject, Version, VersionSelector};
@@ -7,17 +7,17 @@ use crate::core::record::{Record, SchemaValue};
 use crate::core::refusal::Refusal;
 use crate::core::state::{State, Visibility};
 
-/// How a client asks for something to be deleted.
+/// The kind of delete that a client requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Deletion {
-    /// Hidden from listings, readable by id.
+    /// Hides the version from listings. Its schema stays readable by id.
     Soft,
-    /// Gone; only what was soft-deleted before.
+    /// Removes a version that is already soft-deleted.
     Permanent,
 }
 
 impl Deletion {
-    /// Which referrers stand in the way: those that are live, or all.
+    /// The versions whose schema references block this kind of delete.
     fn blocked_by(self) -> Visibility {
         match self {
             Self::Soft => Visibility::Live,
@@ -26,11 +26,12 @@ impl Deletion {
     }
 }
 
-/// `DELETE /subjects/{subject}`: deletes all versions and says which.
+/// `DELETE /subjects/{subject}`: deletes all versions and returns their numbers.
 ///
 /// # Errors
 ///
-/// 40401, 40404 and 40405 when there is nothing to delete so; 42206 when it is referred to.
+/// 40401 if the subject does not exist; 40404 if it is already soft-deleted; 40405 for a permanent delete without a
+/// soft delete; 42206 if another subject references it.
 pub(crate) fn delete_subject(state: &State, subject: &Subject, deletion: Deletion) -> Outcome<Vec<Version>> {
     let subject = &state.target(subject);
     let scope = Scope::Subject(subject.clone());
@@ -45,7 +46,7 @@ pub(crate) fn delete_subject(state: &State, subject: &Subject, deletion: Deletio
     };
     let versions: Vec<_> = state.versions(subject, shown).map(|entry| entry.version).collect();
     for &version in &versions {
-        // Versions of the same subject go with it.
+        // References from the same subject do not block, because those versions are deleted too.
         unreferenced(state, subject, version, |by| by != subject, deletion)?;
     }
     let records = match deletion {
@@ -63,11 +64,12 @@ pub(crate) fn delete_subject(state: &State, subject: &Subject, deletion: Deletio
     Ok(Decision { answer: versions, records })
 }
 
-/// `DELETE /subjects/{subject}/versions/{version}`: deletes one version and says which.
+/// `DELETE /subjects/{subject}/versions/{version}`: deletes one version and returns its number.
 ///
 /// # Errors
 ///
-/// 40401, 40402, 40406 and 40407 when there is nothing to delete so; 42206 when it is referred to.
+/// 40401 or 40402 if the subject or version does not exist; 40406 if the version is already soft-deleted; 40407 for a
+/// permanent delete without a soft delete; 42206 if another version references it.
 pub(crate) fn delete_version(
     state: &State,
     subject: &Subject,

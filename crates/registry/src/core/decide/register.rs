@@ -1,6 +1,7 @@
-//! A schema gets a version of a subject, the one that it has already if it is registered there.
+//! Registers a schema under a subject, or returns its existing version.
 //!
-//! The order of the steps is Confluent's: it decides which of several reasons a client is told.
+//! The checks run in the same order as in Confluent's registry, so that a request with several problems gets the same
+//! error.
 
 use std::sync::Arc;
 
@@ -21,13 +22,13 @@ use crate::core::state::{Entry, State, Visibility};
 pub(crate) struct Registration {
     pub(crate) subject: Subject,
     pub(crate) request: SchemaRequest,
-    /// `normalize=true`; the subject's configuration may say so too.
+    /// The parameter `normalize`. The subject's configuration can also enable normalization.
     pub(crate) normalize: bool,
-    /// Whether compatibility does not matter (`force=true`).
+    /// The parameter `force`, which skips the compatibility check.
     pub(crate) force: bool,
 }
 
-/// What is known about a registration before it is decided.
+/// A registration, with the configuration and mode that apply to its subject.
 struct Case<'a> {
     state: &'a State,
     engine: &'a Engine,
@@ -42,7 +43,7 @@ struct Case<'a> {
 ///
 /// # Errors
 ///
-/// 42201 for what is not a schema, 40901 for one that does not fit, 42205 for what the mode forbids.
+/// 42201 for an invalid schema; 40901 for an incompatible schema; 42205 if the mode forbids the registration.
 pub(crate) fn register(state: &State, engine: &Engine, registration: &Registration) -> Outcome<SchemaAnswer> {
     let subject = state.target(&registration.subject);
     if subject.context().is_global() {
@@ -75,13 +76,14 @@ impl<'a> Case<'a> {
         self.registration.normalize || self.config.normalize == Some(true)
     }
 
-    /// Whether an entry is what the client asks for, and not only its schema.
+    /// Whether the entry has the version and id that the request specifies, if any.
     fn is_asked_for(&self, entry: &Entry) -> bool {
         self.request().version.is_none_or(|version| version == entry.version)
             && self.request().id.is_none_or(|id| id == entry.id)
     }
 
-    /// The version that the schema has already, as far as that is known without what the configuration adds to it.
+    /// The live version that already has this schema. Returns `None` if the configuration adds metadata or rules,
+    /// because the schema must then be compared after merging.
     fn known(&self) -> Option<&'a Entry> {
         let request = self.request();
         let text = request.text.as_deref().filter(|_| !self.config.adds_to_schemas())?;
@@ -101,12 +103,13 @@ impl<'a> Case<'a> {
             return None;
         }
         let candidate = Candidate::as_it_is(self.state, self.engine, &self.subject, request, self.normalize());
-        // What is wrong with a schema is said when it is about to be registered.
+        // An invalid schema is reported later, by `decide`.
         let found = self.engine.find(self.state, &self.subject, &candidate.ok()?, Visibility::Live);
         found.filter(|entry| self.is_asked_for(entry))
     }
 
-    /// Whether the mode allows it: ids come from here in one mode, and from elsewhere in the others.
+    /// Checks that the mode allows the registration. `READWRITE` forbids an id in the request, and the import modes
+    /// require an id.
     fn permitted(&self) -> Result<(), Refusal> {
         let scope = Scope::Subject(self.subject.clone());
         changeable(self.state, &scope)?;
@@ -163,8 +166,8 @@ impl<'a> Case<'a> {
         found.map_or(Ok(()), |found| Err(found.refusal(&self.subject)))
     }
 
-    /// The version that it gets: the next one, or on import any, also that of another schema, in whose place it comes: the
-    /// registry that is copied may have begun the subject again.
+    /// Selects the version number, which is normally the next number. An import may use any number and replace an
+    /// existing version, because the source registry may have deleted and recreated the subject.
     fn version(&self, next: Version) -> Result<Version, Refusal> {
         let Some(asked) = self.request().version else { return Ok(next) };
         if self.mode.is_import() || asked == next {
@@ -177,7 +180,7 @@ impl<'a> Case<'a> {
         )))
     }
 
-    /// Refuses an id that another schema has.
+    /// Fails if the id belongs to another schema.
     fn unclaimed(&self, id: SchemaId, candidate: &Candidate) -> Result<(), Refusal> {
         match self.state.schema(&self.context, id) {
             Some(content) if **content != *candidate.content => Err(Refusal::OperationNotPermitted(format!(
@@ -196,12 +199,14 @@ impl<'a> Case<'a> {
         let value = SchemaValue { id, content, deleted: false };
         let record = Record::Schema { subject: self.subject.clone(), version, value: Some(value) };
         let records: Vec<_> = context.into_iter().chain(self.superseded(version, id)).chain([record]).collect();
-        // What is superseded has the id of what is written; an import may put another one in the place of a version.
+        // Superseded versions have the same id as the new version, so no id is lost. Only an import can replace a
+        // version that has another id.
         let records = if self.mode.is_import() { keeping_ids(self.state, records) } else { records };
         Decision { answer: SchemaAnswer::registered(&entry), records }
     }
 
-    /// Deleted versions with the same schema: nobody needs them once it has a live one, unless they are referred to.
+    /// Tombstones for earlier soft-deleted versions of the same schema. The new version makes them redundant, unless
+    /// they are referenced.
     fn superseded(&self, version: Version, id: SchemaId) -> impl Iterator<Item = Record> {
         let deleted = self.state.versions(&self.subject, Visibility::Deleted);
         let unneeded = deleted.filter(move |entry| {

@@ -1,4 +1,4 @@
-//! Configurations and modes are set and removed.
+//! Sets and deletes configurations and modes.
 
 use super::{Decision, Outcome, changeable, keeping_ids};
 use crate::core::answer::ModeAnswer;
@@ -9,12 +9,11 @@ use crate::core::record::Record;
 use crate::core::refusal::Refusal;
 use crate::core::state::{State, Visibility};
 
-/// `PUT /config` and `PUT /config/{subject}`: what is absent stays, what is `null` is cleared. Answers everything that the
-/// scope has now.
+/// `PUT /config` and `PUT /config/{subject}`: applies the update, and returns the scope's whole new configuration.
 ///
 /// # Errors
 ///
-/// 42205 in a scope that is read-only.
+/// 42205 if the scope is read-only.
 pub(crate) fn set_config(state: &State, scope: &Scope, update: &ConfigUpdate) -> Outcome<ConfigUpdate> {
     changeable(state, scope)?;
     let config = update.apply(&state.config(scope).cloned().unwrap_or_default());
@@ -23,11 +22,11 @@ pub(crate) fn set_config(state: &State, scope: &Scope, update: &ConfigUpdate) ->
     Ok(Decision { answer, records: vec![record] })
 }
 
-/// `DELETE /config` and `DELETE /config/{subject}`: answers what was configured.
+/// `DELETE /config` and `DELETE /config/{subject}`: returns the deleted configuration.
 ///
 /// # Errors
 ///
-/// 40401 where nothing was, 42205 in a scope that is read-only.
+/// 40401 if a subject or context has no configuration; 42205 if the scope is read-only.
 pub(crate) fn delete_config(state: &State, scope: &Scope) -> Outcome<Config> {
     changeable(state, scope)?;
     let Some(config) = state.config(scope) else {
@@ -39,12 +38,12 @@ pub(crate) fn delete_config(state: &State, scope: &Scope) -> Outcome<Config> {
     Ok(Decision { answer: config.clone(), records: vec![Record::Config { scope: scope.clone(), value: None }] })
 }
 
-/// Whether a mode is set over objections.
+/// The parameter `force` of `PUT /mode`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Insistence {
     #[default]
     Ask,
-    /// `force=true`
+    /// Enters import mode even if the scope has subjects.
     Force,
 }
 
@@ -52,7 +51,7 @@ pub(crate) enum Insistence {
 ///
 /// # Errors
 ///
-/// 42205 when a scope with live subjects is to be imported into, 42204 for a mode that the scope cannot have.
+/// 42205 for import mode in a scope with live subjects, unless forced; 42204 for `FORWARD` outside the global scope.
 pub(crate) fn set_mode(state: &State, scope: &Scope, mode: Mode, insistence: Insistence) -> Outcome<ModeAnswer> {
     let is_global = match scope {
         Scope::Global => true,
@@ -71,7 +70,8 @@ pub(crate) fn set_mode(state: &State, scope: &Scope, mode: Mode, insistence: Ins
     Ok(Decision { answer: ModeAnswer { mode: Some(mode) }, records })
 }
 
-/// What makes room for an import: soft-deleted versions would keep their ids and numbers.
+/// The records that remove the scope's soft-deleted versions, whose ids and version numbers would collide with an
+/// import.
 fn cleared(state: &State, scope: &Scope) -> Result<Vec<Record>, Refusal> {
     let subjects: Vec<_> = match scope {
         Scope::Subject(subject) => state.subject(subject).map(|_| subject).into_iter().collect(),
@@ -96,7 +96,7 @@ fn cleared(state: &State, scope: &Scope) -> Result<Vec<Record>, Refusal> {
     Ok(keeping_ids(state, records))
 }
 
-/// Whether the modes of subjects are removed with that of their context (`recursive=true`).
+/// The parameter `recursive` of `DELETE /mode`: whether the modes of a context's subjects are deleted too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Reach {
     #[default]
@@ -104,11 +104,12 @@ pub(crate) enum Reach {
     Recursive,
 }
 
-/// `DELETE /mode` and `DELETE /mode/{subject}`: answers the mode that was set; none if only those below were.
+/// `DELETE /mode` and `DELETE /mode/{subject}`: returns the scope's deleted mode, which is absent if only its subjects
+/// had modes.
 ///
 /// # Errors
 ///
-/// 40401 where none was, unless those below are asked for too.
+/// 40401 if a subject or context has no mode, unless the delete is recursive.
 pub(crate) fn delete_mode(state: &State, scope: &Scope, reach: Reach) -> Outcome<ModeAnswer> {
     let own = state.mode(scope);
     let below: Vec<_> = match reach {
@@ -119,7 +120,7 @@ pub(crate) fn delete_mode(state: &State, scope: &Scope, reach: Reach) -> Outcome
     if own.is_none() && reach == Reach::Own && !is_global {
         return Err(Refusal::NothingSet(scope.to_string(), "mode"));
     }
-    // The registry as a whole has a mode also where nobody set one.
+    // The global scope has a mode even if none was set.
     let answer = ModeAnswer { mode: own.or_else(|| is_global.then(|| Mode::effective(state, scope))) };
     let scopes = own.map(|_| scope.clone()).into_iter().chain(below);
     Ok(Decision { answer, records: scopes.map(|scope| Record::Mode { scope, mode: None }).collect() })

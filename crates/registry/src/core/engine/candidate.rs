@@ -1,4 +1,4 @@
-//! A schema that a client sent, in the form in which it would be stored.
+//! Converts a submitted schema to its stored form, and finds an equivalent version in a subject.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::core::refusal::Refusal;
 use crate::core::request::SchemaRequest;
 use crate::core::state::{Entry, State, Visibility};
 
-/// A schema that a client sent, understood, and its content in canonical text.
+/// A submitted schema: its parsed document, and its content with the canonical text.
 #[derive(Clone, Debug)]
 pub(crate) struct Candidate {
     pub(crate) content: Arc<Content>,
@@ -23,7 +23,6 @@ pub(crate) struct Candidate {
     is_normalized: bool,
 }
 
-/// How a candidate is made.
 #[derive(Clone, Copy, Debug)]
 struct Making {
     strictness: Strictness,
@@ -31,11 +30,12 @@ struct Making {
 }
 
 impl Candidate {
-    /// The next version of a subject: with what it takes over from the one before, and what the configuration adds.
+    /// Builds the next version of a subject, with the fields that it inherits from the previous version and the
+    /// configuration.
     ///
     /// # Errors
     ///
-    /// With everything that is wrong with it.
+    /// Lists the errors in the schema.
     pub(crate) fn new(
         state: &State,
         engine: &Engine,
@@ -48,12 +48,12 @@ impl Candidate {
         Self::make(state, engine, &subject.context(), Draft::next(state, subject, config, request)?, making)
     }
 
-    /// A schema as it is: one that may be in the log already, or comes from another registry, and need not be as a new
-    /// one must be.
+    /// Builds a candidate for a lookup or an import. It inherits nothing and is parsed leniently, because the schema
+    /// may predate the rules for new schemas or come from another registry.
     ///
     /// # Errors
     ///
-    /// When it cannot be understood.
+    /// Fails if the schema cannot be parsed.
     pub(crate) fn as_it_is(
         state: &State,
         engine: &Engine,
@@ -86,12 +86,12 @@ impl Candidate {
     }
 }
 
-/// How much is asked of new schemas.
+/// How strictly new schemas are validated.
 fn strictness(config: &Config) -> Strictness {
     if config.validate_new_schemas == Some(false) { Strictness::Lenient } else { Strictness::Strict }
 }
 
-/// The references with the latest version in the place of -1.
+/// Returns the references with each version -1 replaced by the latest version.
 fn numbered(
     state: &State,
     context: &Context,
@@ -107,10 +107,10 @@ fn numbered(
 }
 
 impl Engine {
-    /// The newest version of a subject with this schema.
+    /// Finds the newest version of a subject that has the candidate's schema.
     ///
-    /// People and registries write the same schema in other ways, so what is not found by identity is compared by what
-    /// it means.
+    /// Clients and registries spell the same schema differently, so if no version has the same identity hash, the
+    /// versions are compared semantically.
     pub(crate) fn find<'a>(
         &self,
         state: &'a State,
@@ -133,13 +133,13 @@ impl Engine {
     fn equivalence(&self, state: &State, context: &Context, candidate: &Candidate) -> Option<Identity> {
         let Candidate { content, document, is_normalized } = candidate;
         content.equivalence(|| {
-            // Defaults are written in another way when a schema is normalised.
+            // Normalization rewrites default values, so the normalized text must be parsed again.
             if *is_normalized { self.stored(state, context, content).ok() } else { Some(Arc::clone(document)) }
         })
     }
 }
 
-/// Whether a stored schema is the candidate in other words: Confluent's `ParsedSchema.canLookup`.
+/// Tests whether a stored schema is equivalent to the candidate, like Confluent's `ParsedSchema.canLookup`.
 struct Same<'a> {
     engine: &'a Engine,
     state: &'a State,
@@ -154,7 +154,7 @@ impl Same<'_> {
         is_same_beside && self.same_references(stored) && self.same_schema(stored)
     }
 
-    /// A client that has the whole schema need not know that it was registered in parts.
+    /// A candidate without references matches any references: a client may send the inlined form of a schema.
     fn same_references(&self, stored: &Content) -> bool {
         let wanted = self.wanted.references();
         let numbered = || numbered(self.state, self.context, stored.references(), Visibility::All);
@@ -167,7 +167,7 @@ impl Same<'_> {
     }
 }
 
-/// Whether both carry the same, apart from the version that a registry noted.
+/// Whether both schemas have the same metadata and rules, ignoring the property `confluent:version`.
 fn same_contract(one: &Content, other: &Content) -> bool {
     let metadata = |content: &Content| content.metadata().and_then(schema::contract::Metadata::without_version);
     one.rule_set() == other.rule_set() && metadata(one) == metadata(other)

@@ -1,4 +1,4 @@
-//! A new schema against the versions before it, in Confluent's words and in ours.
+//! Checks a new schema for compatibility with earlier versions, and builds the error messages.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,23 +14,23 @@ use crate::core::names::Subject;
 use crate::core::refusal::Refusal;
 use crate::core::state::{Entry, State};
 
-/// How much of an older schema a message shows.
+/// The maximum length of the earlier schema's text in a message.
 const SHOWN: usize = 10 * 1024;
 
-/// How many differences are explained.
+/// The maximum number of differences in an explanation.
 const EXPLAINED: usize = 10;
 
-/// Why a schema does not fit.
+/// Why a schema is incompatible.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Incompatibility {
-    /// In Confluent's words, about the newest version that it does not fit.
+    /// Confluent's messages, which cover only the newest incompatible version.
     pub(crate) messages: Vec<String>,
-    /// In ours, about all of them.
+    /// This registry's own explanation, which covers all incompatible versions.
     pub(crate) explanation: String,
 }
 
 impl Incompatibility {
-    /// The refusal to register.
+    /// The error that rejects the registration.
     pub(crate) fn refusal(&self, subject: &Subject) -> Refusal {
         let Self { messages, explanation } = self;
         Refusal::Incompatible(format!(
@@ -43,11 +43,12 @@ impl Incompatibility {
 }
 
 impl Engine {
-    /// Why `candidate` cannot follow the versions `before`, which are given oldest first; `None` if it can.
+    /// Checks `candidate` against the `earlier` versions, which are sorted oldest first. Returns `None` if it is
+    /// compatible.
     ///
     /// # Errors
     ///
-    /// When a version in the log cannot be understood, so that nobody can tell.
+    /// Fails if an earlier version cannot be parsed.
     pub(crate) fn incompatibility(
         &self,
         state: &State,
@@ -101,7 +102,8 @@ impl Engine {
     }
 }
 
-/// Versions are compared with those that have the same value of the property that the configuration names.
+/// The earlier versions that have the same value as the candidate in the metadata property named by
+/// `compatibilityGroup`.
 fn of_the_same_group<'a>(candidate: &Candidate, before: &[&'a Entry], config: &Config) -> Vec<&'a Entry> {
     let Some(group) = config.compatibility_group.as_deref().filter(|group| !group.is_empty()) else {
         return before.to_vec();
@@ -112,7 +114,7 @@ fn of_the_same_group<'a>(candidate: &Candidate, before: &[&'a Entry], config: &C
     before.iter().copied().filter(|entry| value(entry).as_deref() == own).collect()
 }
 
-/// What Confluent's registry says about one version.
+/// The messages that Confluent's registry returns for one incompatible version.
 fn confluent(report: &Report, version: u32) -> Vec<String> {
     let failures = report.failures.iter().filter(|failure| failure.version == version);
     let messages = failures.flat_map(|failure| {
@@ -124,7 +126,7 @@ fn confluent(report: &Report, version: u32) -> Vec<String> {
     messages.filter(|message| seen.insert(message.clone())).collect()
 }
 
-/// What is different, who suffers, and what to do, in sentences.
+/// Describes each difference, the reader that it breaks, and a suggested fix.
 fn explanation(report: &Report) -> String {
     let sentences = report.failures.iter().flat_map(failure_in_words);
     let sentences: Vec<_> = sentences.collect();
@@ -152,7 +154,7 @@ fn failure_in_words(failure: &Failure) -> Vec<String> {
     failure.differences.iter().map(in_words).collect()
 }
 
-/// Confluent's rule for all formats under `validateFields`: names that a version reserves stay reserved and unused.
+/// Applies Confluent's `validateFields` rule, for all formats: reserved field names must stay reserved and unused.
 fn reserved(candidate: &Candidate, before: Option<&Entry>, config: &Config) -> Vec<String> {
     if config.validate_fields != Some(true) {
         return Vec::new();

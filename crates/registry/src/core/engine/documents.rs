@@ -1,4 +1,4 @@
-//! The parsed form of schemas.
+//! Parses schemas, and caches the parsed documents.
 
 use std::sync::Arc;
 
@@ -13,11 +13,11 @@ use crate::core::names::Context;
 use crate::core::refusal::Refusal;
 use crate::core::state::{State, Visibility};
 
-/// What a parsed schema depends on: its text and all texts that it leads to.
+/// A hash of everything that a parsed document depends on, including all transitively referenced schemas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Key([u8; 16]);
 
-/// Counts what a parsed schema takes.
+/// Estimates the memory of a parsed document.
 #[derive(Clone, Debug)]
 pub(super) struct Weigher;
 
@@ -25,12 +25,12 @@ impl quick_cache::Weighter<Key, Arc<Document>> for Weigher {
     fn weight(&self, _: &Key, document: &Arc<Document>) -> u64 {
         let source = document.source();
         let texts = source.text.len() + source.references.iter().map(|one| one.text.len()).sum::<usize>();
-        // A tree takes several times its text.
+        // A syntax tree takes several times the size of its text.
         1024 + 6 * u64::try_from(texts).unwrap_or(u64::MAX / 8)
     }
 }
 
-/// A text to parse, in the context where its references are looked up.
+/// A schema text, with the context in which its references are resolved.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Unparsed<'a> {
     pub(crate) context: &'a Context,
@@ -40,11 +40,11 @@ pub(crate) struct Unparsed<'a> {
 }
 
 impl Engine {
-    /// A schema that the log has: what can be understood of it is, and its references may be deleted.
+    /// Parses a stored schema. Parsing is lenient, and references may point to soft-deleted versions.
     ///
     /// # Errors
     ///
-    /// When it is of a type that is not known here, or cannot be understood at all.
+    /// Fails if the schema type is unsupported, or if even lenient parsing fails.
     pub(crate) fn stored(&self, state: &State, context: &Context, content: &Content) -> Result<Arc<Document>, Refusal> {
         let found = closure(state, context, content.references(), Visibility::All)?;
         let format = content.schema_type().format()?;
@@ -52,11 +52,11 @@ impl Engine {
         self.documents.get_or_insert_with(&key, || parse(format, content.text(), &found, Strictness::Lenient))
     }
 
-    /// A schema that a client sent.
+    /// Parses a schema that a client sent.
     ///
     /// # Errors
     ///
-    /// With everything that is wrong with it.
+    /// Lists the errors in the schema.
     pub(crate) fn submitted(
         &self,
         state: &State,
@@ -73,7 +73,7 @@ impl Engine {
     }
 }
 
-/// Which versions a schema may refer to.
+/// The versions that a schema may reference.
 pub(super) fn referable(strictness: Strictness) -> Visibility {
     match strictness {
         Strictness::Strict => Visibility::Live,
@@ -105,14 +105,14 @@ fn parse(format: Format, text: Arc<str>, found: &[Found], strictness: Strictness
     }
 }
 
-/// Confluent's beginning, and every mistake with its place.
+/// Builds the error message: Confluent's prefix, followed by each error with its location.
 fn invalid(source: &Source, errors: &[&Finding]) -> String {
     let sentences: Vec<_> = errors.iter().map(|finding| sentence(source, finding)).collect();
     let format = source.format.as_str();
     format!("Invalid schema of type {format}, details: {}", sentences.join("; "))
 }
 
-/// What is wrong, where, and what to do, in one line.
+/// Formats an error on one line, with its location and help text.
 fn sentence(source: &Source, finding: &Finding) -> String {
     let reference = finding.place.file.checked_sub(1).and_then(|position| source.references.get(position));
     let (text, whose) = match reference {

@@ -1,4 +1,4 @@
-//! What a schema is made of, before it is understood: what the client sent, and what comes with it from elsewhere.
+//! A schema before parsing: the fields of the request, merged with those of the previous version and the configuration.
 
 use std::sync::Arc;
 
@@ -20,22 +20,22 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    /// What the client sent and nothing else.
+    /// Uses only the fields of the request.
     ///
     /// # Errors
     ///
-    /// When it sent no text.
+    /// Fails if the request has no schema text.
     pub(super) fn of(request: &'a SchemaRequest) -> Result<Self, Refusal> {
         let SchemaRequest { schema_type, text, references, contract, .. } = request;
         let text = text.as_deref().ok_or_else(empty)?.into();
         Ok(Self { schema_type, text, references, contract: contract.clone() })
     }
 
-    /// The next version of a subject, which has what it does not say itself from the one before.
+    /// Builds the next version of a subject. Fields that the request omits are inherited from the previous version.
     ///
     /// # Errors
     ///
-    /// When there is no text.
+    /// Fails if the request has no schema text and there is no previous version.
     pub(super) fn next(
         state: &'a State,
         subject: &Subject,
@@ -54,8 +54,9 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// What the schema carries: what the configuration gives, its own or that of the version before, what the configuration
-/// insists on, and its version if that is to be noted.
+/// Merges the data contract from, in rising precedence: the configured defaults, the request (or else the previous
+/// version), and the configured overrides. Sets `confluent:version` if the request specifies a version or the metadata
+/// already has that property.
 fn contract(
     state: &State,
     subject: &Subject,

@@ -1,4 +1,4 @@
-//! Schemas in the form in which a client asks for them.
+//! Applies the parameters `format` and `referenceFormat` to a response.
 
 use super::Engine;
 use crate::core::answer::SchemaAnswer;
@@ -12,7 +12,7 @@ pub(crate) struct Presentation {
     /// `resolved` for Avro, `ignore_extensions` and `serialized` for Protobuf. Others are ignored, so that newer
     /// clients keep working.
     format: Option<Box<str>>,
-    /// Whether references name the contexts of their subjects (`qualified`).
+    /// Whether the subjects of references are qualified with their context (`referenceFormat=qualified`).
     qualified_references: bool,
 }
 
@@ -22,14 +22,14 @@ impl Presentation {
         Self { format: format.map(Into::into), qualified_references }
     }
 
-    /// Whether a schema is shown in another form than the log has it, which takes a parser.
+    /// Whether a format is requested, so that the schema must be parsed.
     pub(crate) fn reshapes(&self) -> bool {
         self.format.is_some()
     }
 }
 
 impl Engine {
-    /// `answer`, which shows `content`, in the asked form.
+    /// Rewrites `response`, which describes `content`, in the requested format.
     pub(crate) fn present(
         &self,
         state: &State,

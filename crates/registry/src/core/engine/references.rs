@@ -1,4 +1,4 @@
-//! The texts that a schema refers to, found in the state.
+//! Resolves schema references against the state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use crate::core::names::{Context, Subject, Version, VersionSelector};
 use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::{Entry, State, Visibility};
 
-/// How deep references may go. Confluent's registry has no limit of its own and ends where its stack does.
+/// The maximum depth of nested references. Confluent's registry is limited only by its stack size.
 const MAX_DEPTH: usize = 100;
 
-/// How many texts one schema may lead to.
+/// The maximum number of schemas that one schema may reference transitively.
 const MAX_TEXTS: usize = 10_000;
 
-/// A text that a schema leads to.
+/// A schema that another schema references, directly or transitively.
 #[derive(Clone, Debug)]
 pub(super) struct Found {
     pub(super) name: Box<str>,
@@ -31,7 +31,7 @@ impl Found {
         self.content.identity()
     }
 
-    /// Refuses a schema of another type: its text may be understood by accident, and no client could use it.
+    /// Rejects a reference to a schema of another type. Its text might parse by accident, but no client could use it.
     pub(super) fn must_be(&self, format: Format) -> Result<(), Refusal> {
         let other = self.content.schema_type();
         if *other == SchemaType::Known(format) {
@@ -58,11 +58,12 @@ impl Found {
     }
 }
 
-/// Everything that `references` of a schema in `context` lead to, each after what it refers to itself.
+/// Resolves the `references` of a schema in `context` transitively. Each schema in the result follows its own
+/// dependencies.
 ///
 /// # Errors
 ///
-/// When something of it does not exist, or does not end.
+/// Fails if a referenced version does not exist, or if the references exceed the limit on depth or count.
 pub(super) fn closure(
     state: &State,
     context: &Context,
@@ -74,11 +75,11 @@ pub(super) fn closure(
     Ok(search.found)
 }
 
-/// The version that a reference of a schema in `context` means.
+/// Resolves one reference of a schema in `context`.
 ///
 /// # Errors
 ///
-/// In Confluent's words when there is none.
+/// Fails with Confluent's message if the version does not exist.
 pub(crate) fn resolve<'a>(
     state: &'a State,
     context: &Context,
@@ -131,7 +132,7 @@ impl Search<'_> {
         }
         for reference in references {
             let (subject, entry) = resolve(self.state, context, reference, self.visibility)?;
-            // A cycle in a foreign log ends here.
+            // This also breaks reference cycles, which another registry may have written.
             if !self.seen.insert((subject.clone(), entry.version, reference.name.clone())) {
                 continue;
             }

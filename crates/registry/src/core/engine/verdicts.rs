@@ -1,7 +1,7 @@
-//! Which schemas were found to fit, so that what was compared ahead of a write is not compared again when it is its turn.
+//! Caches successful compatibility checks, so that the log writer does not repeat the check of a dry run.
 //!
-//! A parsed schema is one document wherever it is met, so a comparison is known by the documents in it. That a schema
-//! does not fit is not remembered: nobody asks for its turn.
+//! The document cache returns the same `Arc` for the same schema, so a comparison is identified by the addresses of its
+//! documents. Failed checks are not cached, because those requests do not reach the writer.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use schema::Document;
 use schema::compatibility::{Level, Policy};
 
-/// How many documents the verdicts may name in all.
+/// The maximum number of documents in all cached comparisons.
 const MOST_DOCUMENTS: usize = 16 * 1024;
 
-/// How many verdicts there may be: more than the requests whose turn comes at once.
+/// The maximum number of cached comparisons. Larger than the number of requests in one transaction.
 const MOST: usize = 1024;
 
-/// Comparisons, the oldest first.
+/// The comparisons that succeeded, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Verdicts(Mutex<Remembered>);
 
@@ -25,10 +25,10 @@ struct Remembered {
     named: usize,
 }
 
-/// What was compared. It keeps no document in memory, and while it is there, no other document takes one's address.
+/// The inputs of a compatibility check. Weak pointers let a document be dropped, but prevent the reuse of its address.
 #[derive(Clone, Debug)]
 pub(super) struct Comparison {
-    /// The new schema and then those before it.
+    /// The new schema, followed by the earlier versions.
     documents: Vec<Weak<Document>>,
     level: Level,
     policy: Policy,
@@ -52,12 +52,12 @@ impl Verdicts {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether that was compared not long ago, and fits.
+    /// Whether this comparison succeeded recently.
     pub(super) fn fits(&self, comparison: &Comparison) -> bool {
         self.lock().comparisons.iter().rev().any(|one| one.is(comparison))
     }
 
-    /// Remembers that it fits.
+    /// Records a successful comparison, and evicts the oldest comparisons if the cache is full.
     pub(super) fn note_fit(&self, comparison: Comparison) {
         let mut remembered = self.lock();
         remembered.named += comparison.documents.len();
@@ -69,7 +69,7 @@ impl Verdicts {
         }
     }
 
-    /// How many are remembered.
+    /// The number of cached comparisons.
     #[cfg(test)]
     pub(super) fn count(&self) -> usize {
         self.lock().comparisons.len()

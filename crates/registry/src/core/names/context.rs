@@ -1,4 +1,4 @@
-//! Contexts: name spaces for subjects and ids.
+//! Schema contexts: namespaces for subjects and ids.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,14 +8,15 @@ use serde::{Serialize, Serializer};
 
 use crate::core::refusal::{Refusal, quoted};
 
-/// A context: `.` is the default one, others have a name that starts with a dot, such as `.staging`.
+/// A schema context. `.` is the default context, and other names start with a dot, such as `.staging`.
 ///
-/// It is one word long, because every entry of every index has one. Ids are unique in a context. `.__GLOBAL` is above all others: it has settings and no subjects.
+/// Schema ids are unique within a context. `.__GLOBAL` is the parent of all contexts, and has settings but no subjects.
+/// This type is the size of one pointer, because every index entry contains a context.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Context(Option<Arc<Box<str>>>);
 
 impl Context {
-    /// The context of subjects that name none.
+    /// The context of unqualified subjects.
     pub(crate) const DEFAULT: Self = Self(None);
 
     pub(crate) fn global() -> Self {
@@ -34,12 +35,12 @@ impl Context {
         self.as_str() == ".__GLOBAL"
     }
 
-    /// What stands before the names of its subjects: nothing, or `:.name:`.
+    /// The prefix of this context's subjects: `:.name:`, or the empty string for the default context.
     pub(crate) fn qualifier(&self) -> String {
         self.0.as_ref().map(|name| format!(":{name}:")).unwrap_or_default()
     }
 
-    /// The context with this name, which may have any characters but a colon and control characters.
+    /// Validates a context name, which starts with a dot and has no colons or control characters.
     pub(super) fn named(name: &str) -> Option<Self> {
         let is_name = name.starts_with('.') && !name.contains(':') && !name.chars().any(char::is_control);
         is_name.then(|| Self((name != ".").then(|| Arc::new(name.into()))))
@@ -49,7 +50,7 @@ impl Context {
 impl FromStr for Context {
     type Err = Refusal;
 
-    /// Reads `.name`, `:.name:` or `name`.
+    /// Parses `.name`, `:.name:` or `name`.
     fn from_str(text: &str) -> Result<Self, Refusal> {
         let name = text.strip_prefix(':').unwrap_or(text);
         let name = name.strip_suffix(':').unwrap_or(name);

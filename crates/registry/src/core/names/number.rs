@@ -1,4 +1,4 @@
-//! Versions and ids: 1 to 2^31-1, the positive numbers of a Java client.
+//! Versions and schema ids. Both range from 1 to 2^31-1, the positive values of a Java `int`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,7 +19,7 @@ impl Version {
         self.0
     }
 
-    /// The version after this one; `None` after the last possible one.
+    /// The next version, or `None` on overflow.
     pub(crate) fn next(self) -> Option<Self> {
         Self::try_from(i64::from(self.0) + 1).ok()
     }
@@ -39,7 +39,7 @@ impl fmt::Display for Version {
     }
 }
 
-/// A version as a client asks for it: a number, `latest` or `-1`.
+/// The version in a request: a number, `latest` or `-1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum VersionSelector {
     Exactly(Version),
@@ -58,7 +58,7 @@ impl FromStr for VersionSelector {
     }
 }
 
-/// The id of a schema in its context, the number that records on other topics carry.
+/// The id of a schema within its context. Serialized Kafka records name their schema by this id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "i64")]
 pub(crate) struct SchemaId(u32);
@@ -66,7 +66,7 @@ pub(crate) struct SchemaId(u32);
 impl SchemaId {
     pub(crate) const FIRST: Self = Self(1);
 
-    /// The id after this one; `None` after the last possible one.
+    /// The next id, or `None` on overflow.
     pub(crate) fn next(self) -> Option<Self> {
         Self::try_from(i64::from(self.0) + 1).ok()
     }
@@ -86,7 +86,7 @@ impl fmt::Display for SchemaId {
     }
 }
 
-/// `number` if it is in 1 to 2^31-1.
+/// Returns `number` if it is between 1 and 2^31-1.
 fn positive(number: i64) -> Option<u32> {
     i32::try_from(number).ok().and_then(|number| u32::try_from(number).ok()).filter(|&number| number > 0)
 }

@@ -1,29 +1,30 @@
-//! The beginning of subjects, in one context or in all.
+//! Subject prefixes, which filter listings.
 
 use super::Context;
 use super::subject::split;
 
-/// What a listing is narrowed to: `:*:name` in all contexts, `:.context:name` in one, `name` in the default one.
+/// A subject prefix. `:*:name` matches in all contexts, `:.context:name` in one context, and `name` in the default
+/// context.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SubjectPrefix {
-    /// `None`: all contexts.
+    /// `None` matches all contexts.
     pub(crate) context: Option<Context>,
-    /// What names begin with, without the context.
+    /// The prefix of the subject name, without the context.
     pub(crate) name: String,
 }
 
 impl SubjectPrefix {
-    /// Everything: what a listing without a prefix shows.
+    /// Matches every subject. Used for a listing without a prefix.
     pub(crate) fn all() -> Self {
         Self { context: None, name: String::new() }
     }
 
-    /// Everything in one context: what a listing below `/contexts/{context}` shows.
+    /// Matches every subject of one context. Used for a listing under `/contexts/{context}`.
     pub(crate) fn of_context(context: Context) -> Self {
         Self { context: Some(context), name: String::new() }
     }
 
-    /// Reads the parameter `subjectPrefix`. A prefix that no subject can have finds nothing, which is not an error.
+    /// Parses the parameter `subjectPrefix`. An invalid prefix is not an error, and simply matches nothing.
     pub(crate) fn parse(text: &str) -> Self {
         if let Some(name) = text.strip_prefix(":*:") {
             return Self { context: None, name: name.to_owned() };

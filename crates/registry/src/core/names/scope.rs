@@ -1,34 +1,34 @@
-//! What a configuration or a mode is for.
+//! Scopes: the targets of configurations and modes.
 
 use super::{Context, Subject};
 use crate::core::refusal::Refusal;
 
-/// The subjects that a setting applies to, unless a narrower one does.
+/// The subjects to which a setting applies, unless a narrower scope overrides it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Scope {
-    /// The default context; what `/config` and `/mode` without a subject are about.
+    /// The default context, which `/config` and `/mode` address when the path has no subject.
     Global,
-    /// Another context (`:.name:`), or all of them (`:.__GLOBAL:`).
+    /// A named context (`:.name:`), or all contexts (`:.__GLOBAL:`).
     Context(Context),
     /// One subject.
     Subject(Subject),
 }
 
 impl Scope {
-    /// The scope that the path segment after `/config` and `/mode` names: a subject, or a context with nothing after.
+    /// Parses the path segment after `/config` or `/mode`: a subject, or a context qualifier alone.
     ///
     /// # Errors
     ///
-    /// When it is neither.
+    /// Fails if the segment is neither.
     pub(crate) fn parse(text: &str) -> Result<Self, Refusal> {
         text.parse().map(|subject: Subject| Self::of(&subject, text))
     }
 
-    /// The same below `/contexts/{context}`; nothing after `/config` means the context.
+    /// Like [`Scope::parse`], for a path under `/contexts/{context}`. Without a segment, the scope is the context.
     ///
     /// # Errors
     ///
-    /// When it is neither.
+    /// Fails if the segment is neither a subject nor a context.
     pub(crate) fn within(context: &Context, text: Option<&str>) -> Result<Self, Refusal> {
         match text {
             None if context.is_default() => Ok(Self::Global),
@@ -40,13 +40,13 @@ impl Scope {
     fn of(subject: &Subject, text: &str) -> Self {
         match subject.context() {
             context if !context.is_default() && subject.name().is_empty() => Self::Context(context),
-            // `:.:` names the default context; the empty subject has an empty name.
+            // `:.:` is the default context, whereas the empty string is the subject with an empty name.
             context if context.is_default() && text == ":.:" => Self::Global,
             _ => Self::Subject(subject.clone()),
         }
     }
 
-    /// What the log has in the place of a subject.
+    /// The value of `subject` in this scope's log records.
     pub(crate) fn key(&self) -> Option<String> {
         match self {
             Self::Global => None,
@@ -55,7 +55,7 @@ impl Scope {
         }
     }
 
-    /// The next wider scope that has a say when this one says nothing.
+    /// The scope from which this scope inherits its settings.
     pub(crate) fn wider(&self) -> Option<Self> {
         match self {
             Self::Subject(subject) if subject.is_unqualified() => Some(Self::Global),
@@ -65,7 +65,7 @@ impl Scope {
         }
     }
 
-    /// Whether a subject is in it.
+    /// Whether this scope contains the subject.
     pub(crate) fn covers(&self, subject: &Subject) -> bool {
         match self {
             Self::Global => subject.is_unqualified(),

@@ -1,4 +1,4 @@
-//! Subjects: the names under which versions of a schema are kept.
+//! Subjects: the names under which the versions of a schema are registered.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -10,17 +10,19 @@ use serde::{Serialize, Serializer};
 use super::Context;
 use crate::core::refusal::{Refusal, quoted};
 
-/// A subject in its context: `orders-value`, or `:.staging:orders-value`.
+/// A subject name with its context: `orders-value`, or `:.staging:orders-value`.
 ///
-/// Any text without control characters that is not a word that Confluent reserves; it may be empty. Cheap to clone.
+/// A name may be any string, even the empty string, except one that has control characters or that Confluent reserves.
+/// Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Subject(Arc<str>);
 
 impl Subject {
-    /// The longest name. Confluent's limit is that of a Kafka record; a name is part of every answer that lists it.
+    /// The maximum length of a name, which bounds the size of listings. Confluent is limited only by the size of a
+    /// Kafka record.
     pub(crate) const MAX_BYTES: usize = 32 * 1024;
 
-    /// The name with its context, as it is listed and stored.
+    /// The qualified name, as it is listed and stored.
     pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
@@ -34,27 +36,27 @@ impl Subject {
         split(&self.0).0.and_then(Context::named).unwrap_or(Context::DEFAULT)
     }
 
-    /// Whether it is in the default context.
+    /// Whether the subject is in the default context.
     pub(crate) fn is_unqualified(&self) -> bool {
         split(&self.0).0.is_none()
     }
 
-    /// The subject of this name in `context`, unless the name says itself which context it is in.
+    /// Parses `name` as a subject of `context`, unless the name has a context qualifier of its own.
     ///
     /// # Errors
     ///
-    /// When it is not a name for a subject.
+    /// Fails if the name is invalid.
     pub(crate) fn within(context: &Context, name: &str) -> Result<Self, Refusal> {
         if name.starts_with(":.") { name.parse() } else { format!("{}{name}", context.qualifier()).parse() }
     }
 
-    /// This subject's name in another context.
+    /// The subject with the same name in another context.
     pub(crate) fn moved_to(&self, context: &Context) -> Self {
         Self(format!("{}{}", context.qualifier(), self.name()).into())
     }
 }
 
-/// The context that `text` names, with its dot, and the rest.
+/// Splits `text` into its context, including the leading dot, and the remaining name.
 pub(super) fn split(text: &str) -> (Option<&str>, &str) {
     let qualified = text.strip_prefix(':').filter(|rest| rest.starts_with('.'));
     match qualified.and_then(|rest| rest.split_once(':')) {

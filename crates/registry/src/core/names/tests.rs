@@ -1,4 +1,4 @@
-//! Claims about names.
+//! Tests of subjects, contexts, scopes, versions and ids.
 
 use super::*;
 

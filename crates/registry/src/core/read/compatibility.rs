@@ -1,4 +1,4 @@
-//! Would a schema fit.
+//! Checks the compatibility of a schema without registering it.
 
 use crate::core::answer::Verdict;
 use crate::core::config::Config;
@@ -13,20 +13,20 @@ use crate::core::state::{State, Visibility};
 #[derive(Clone, Debug)]
 pub(crate) struct Question {
     pub(crate) subject: Subject,
-    /// `None`: those that the level is about.
+    /// The version to check against. `None` selects the versions that the compatibility level requires.
     pub(crate) version: Option<VersionSelector>,
     pub(crate) request: SchemaRequest,
     pub(crate) normalize: bool,
-    /// With the reasons.
+    /// Whether the response lists the incompatibilities.
     pub(crate) verbose: bool,
 }
 
-/// Whether the schema could be registered, as far as the level of the subject is concerned.
+/// Checks whether the schema satisfies the subject's compatibility level.
 ///
 /// # Errors
 ///
-/// 40402 without such a version, except for the latest of an unknown subject, which fits anything; 42201 for what is
-/// not a schema, unless the reasons are asked for.
+/// 40402 if the version does not exist, except that any schema is compatible with `latest` of an unknown subject; 42201
+/// for an invalid schema, unless the request is verbose.
 pub(crate) fn check(state: &State, engine: &Engine, question: &Question) -> Result<Verdict, Refusal> {
     let Question { subject, version, request, normalize, verbose } = question;
     let target = state.target(subject);
@@ -42,7 +42,7 @@ pub(crate) fn check(state: &State, engine: &Engine, question: &Question) -> Resu
         },
     };
     let candidate = match Candidate::new(state, engine, &target, &config, request, normalize) {
-        // Who asks for reasons is told this one like the others.
+        // A verbose check reports an invalid schema as an incompatibility.
         Err(Refusal::InvalidSchema(why)) if *verbose => {
             return Ok(Verdict { is_compatible: false, messages: Some(vec![why]) });
         }

@@ -1,4 +1,4 @@
-//! Schemas by id and by GUID.
+//! Reads schemas by id and by GUID.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,17 +13,17 @@ use crate::core::read::candidates;
 use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::{Entry, State, Visibility};
 
-/// An id as it is asked for.
+/// The parameters of a request for a schema id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct IdQuery {
     pub(crate) id: SchemaId,
-    /// The context of the path; `.` without one.
+    /// The context in the path, or the default context.
     pub(crate) context: Context,
-    /// The parameter `subject`: the id is looked for in the context of this subject.
+    /// The parameter `subject`. If it is present, the id is looked up in the subject's context.
     pub(crate) subject: Option<Subject>,
 }
 
-/// A schema, the context where it was found, and the version of the asked subject that it is.
+/// A schema, the context in which it was found, and the matching version of the requested subject, if any.
 struct Found<'a> {
     context: Context,
     content: &'a Arc<Content>,
@@ -34,7 +34,7 @@ fn find<'a>(state: &'a State, query: &IdQuery) -> Result<Found<'a>, Refusal> {
     let IdQuery { id, context, subject } = query;
     for one in subject.iter().flat_map(|subject| candidates(state, subject)) {
         let context = one.context();
-        // The highest version with the id, as the index of Confluent's registry has it.
+        // Like the index of Confluent's registry, use the highest version that has the id.
         let entry = state.versions(&one, Visibility::All).rev().find(|entry| entry.id == *id);
         if let Some(entry) = entry {
             return Ok(Found { context, content: &entry.content, under: Some((one, entry)) });
@@ -45,7 +45,7 @@ fn find<'a>(state: &'a State, query: &IdQuery) -> Result<Found<'a>, Refusal> {
     Ok(Found { context, content, under: None })
 }
 
-/// `GET /schemas/ids/{id}`; `with_max_id` for `fetchMaxId`.
+/// `GET /schemas/ids/{id}`
 pub(crate) fn by_id(
     state: &State,
     engine: &Engine,
@@ -63,7 +63,7 @@ pub(crate) fn by_id(
     Ok(engine.present(state, &context, content, presentation, answer))
 }
 
-/// The highest id of the context that `query` is about (`fetchMaxId`).
+/// The highest id in the context where `query` finds its schema, for the parameter `fetchMaxId`.
 pub(crate) fn max_id(state: &State, query: &IdQuery) -> Option<SchemaId> {
     find(state, query).ok().and_then(|found| state.highest_id(&found.context))
 }

@@ -1,4 +1,4 @@
-//! Which version of a subject has this schema.
+//! Finds the version of a subject that has a given schema.
 
 use crate::core::answer::SchemaAnswer;
 use crate::core::config::Config;
@@ -14,17 +14,17 @@ use crate::core::state::{State, Visibility};
 pub(crate) struct Lookup {
     pub(crate) subject: Subject,
     pub(crate) request: SchemaRequest,
-    /// `normalize=true`; the subject's configuration may say so too.
+    /// The parameter `normalize`. The subject's configuration can also enable normalization.
     pub(crate) normalize: bool,
     pub(crate) visibility: Visibility,
     pub(crate) presentation: Presentation,
 }
 
-/// The version of the subject that has this schema.
+/// Returns the version of the subject that has the request's schema.
 ///
 /// # Errors
 ///
-/// 40401 without such a subject, 40403 without such a version, which nothing at all never has; 42201 for what is not a
+/// 40401 if the subject does not exist; 40403 if no version matches or the request has no schema; 42201 for an invalid
 /// schema.
 pub(crate) fn look_up(state: &State, engine: &Engine, lookup: &Lookup) -> Result<SchemaAnswer, Refusal> {
     let Lookup { subject, request, normalize, visibility, presentation } = lookup;

@@ -1,4 +1,4 @@
-//! Configurations and modes as they are asked for.
+//! Reads configurations and modes.
 
 use crate::core::answer::ModeAnswer;
 use crate::core::config::Config;
@@ -7,13 +7,13 @@ use crate::core::names::Scope;
 use crate::core::refusal::Refusal;
 use crate::core::state::State;
 
-/// What is answered for a scope that has nothing of its own.
+/// The response for a scope that has no setting of its own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Fallback {
-    /// A refusal.
+    /// An error.
     #[default]
     None,
-    /// What counts for it (`defaultToGlobal`).
+    /// The inherited setting (`defaultToGlobal=true`).
     Effective,
 }
 

@@ -1,4 +1,4 @@
-//! Subjects, their versions, and listings of both.
+//! Reads and lists subjects and their versions.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ pub(crate) fn subjects(state: &State, prefix: &SubjectPrefix, visibility: Visibi
     page.of(state.subjects(prefix, visibility).into_iter().cloned())
 }
 
-/// `GET /contexts`: those whose names, with or without their dot, begin so.
+/// `GET /contexts`: the contexts whose names start with `prefix`, ignoring a leading colon in the prefix.
 pub(crate) fn contexts(state: &State, prefix: &str, page: Page) -> Vec<Context> {
     let prefix = prefix.strip_prefix(':').unwrap_or(prefix);
     let mut contexts = state.contexts();
@@ -26,10 +26,10 @@ pub(crate) fn contexts(state: &State, prefix: &str, page: Page) -> Vec<Context> 
 /// How soft-deleted versions are listed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Marking {
-    /// Like the others.
+    /// Like live versions.
     #[default]
     Unmarked,
-    /// With a minus sign, whether or not they are asked for (`deletedAsNegative`).
+    /// As negative numbers (`deletedAsNegative=true`), even without `deleted=true`.
     Negative,
 }
 
@@ -51,18 +51,18 @@ pub(crate) fn versions(
     Ok(page.of(state.versions(&subject, visibility).map(number)))
 }
 
-/// The subject that a request is about, with at least one version to show.
+/// The first of the [`candidates`] for `subject` that has a visible version.
 fn with_versions(state: &State, subject: &Subject, visibility: Visibility) -> Result<Subject, Refusal> {
     let shown = |one: &Subject| state.versions(one, visibility).next().is_some();
     let found = candidates(state, subject).into_iter().find(shown);
     found.ok_or_else(|| Refusal::SubjectNotFound(subject.clone()))
 }
 
-/// The version of a subject that is selected, and the subject that has it.
+/// Finds the selected version among the [`candidates`] for `subject`, and returns it with its subject.
 ///
 /// # Errors
 ///
-/// 40401 without such a subject, 40402 without such a version.
+/// 40401 if the subject does not exist; 40402 if the version does not exist.
 pub(crate) fn find<'a>(
     state: &'a State,
     subject: &Subject,
@@ -80,11 +80,11 @@ pub(crate) fn find<'a>(
     Err(refusal)
 }
 
-/// The version of exactly this subject that is selected.
+/// Finds the selected version of exactly this subject, without following aliases or searching other contexts.
 ///
 /// # Errors
 ///
-/// 40401 without such a subject, 40402 without such a version.
+/// 40401 if the subject does not exist; 40402 if the version does not exist.
 pub(crate) fn find_exactly<'a>(
     state: &'a State,
     subject: &Subject,
@@ -98,7 +98,7 @@ pub(crate) fn find_exactly<'a>(
     entry.ok_or_else(|| Refusal::VersionNotFound(version.to_string()))
 }
 
-/// When the version of a subject that was just registered was written.
+/// The log timestamp of a version that was just registered.
 pub(crate) fn written_at(state: &State, subject: &Subject, registered: &SchemaAnswer) -> Option<i64> {
     state.version(&state.target(subject), registered.version?)?.timestamp
 }
@@ -116,7 +116,7 @@ pub(crate) fn version(
     Ok(engine.present(state, &subject.context(), &entry.content, presentation, answer))
 }
 
-/// `GET /subjects/{subject}/versions/{version}/referencedby`; the version itself may be deleted.
+/// `GET /subjects/{subject}/versions/{version}/referencedby`. The referenced version may be soft-deleted.
 pub(crate) fn referenced_by(
     state: &State,
     subject: &Subject,
@@ -149,22 +149,22 @@ pub(crate) fn with_metadata(
     Ok(engine.present(state, &subject.context(), &entry.content, presentation, answer))
 }
 
-/// What `GET /schemas` shows.
+/// The parameters of `GET /schemas`.
 #[derive(Clone, Debug)]
 pub(crate) struct Listing {
     pub(crate) prefix: SubjectPrefix,
     pub(crate) visibility: Visibility,
-    /// Only the latest of each subject.
+    /// Whether to list only the latest version of each subject.
     pub(crate) latest_only: bool,
-    /// With the subjects whose alias each is.
+    /// Whether to include the aliases of each subject.
     pub(crate) aliases: bool,
-    /// Only schemas that have a rule of this type.
+    /// Lists only the schemas that have a rule of this type.
     pub(crate) rule_type: Option<String>,
     pub(crate) page: Page,
 }
 
 impl Listing {
-    /// How many schemas one answer has at the most, as Confluent has it.
+    /// The maximum number of schemas in one response, as in Confluent's registry.
     pub(crate) const LIMIT: usize = 1000;
 }
 
@@ -175,7 +175,7 @@ pub(crate) fn schemas(state: &State, listing: &Listing) -> Vec<SchemaAnswer> {
         let rules = entry.content.rule_set().into_iter().flat_map(schema::contract::RuleSet::rules);
         rule_type.is_none() || rules.into_iter().any(|rule| rule.rule_type == *rule_type)
     };
-    // Whether the subject as a whole is live is not asked: a deleted version of a live one is shown too.
+    // Soft-deleted versions are listed even if their subject still has live versions.
     let subjects =
         state.subjects(prefix, if *visibility == Visibility::Live { Visibility::Live } else { Visibility::All });
     let entries = subjects.into_iter().flat_map(|subject| {

@@ -1,4 +1,4 @@
-//! Keys and values as JSON, with Confluent's properties in Confluent's order.
+//! Serializes keys and values as JSON, with the same properties in the same order as Confluent's registry.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use crate::core::content::{Content, Contract, Reference, SchemaType};
 use crate::core::mode::Mode;
 use crate::core::names::{Context, SchemaId, Scope, Subject, Version};
 
-/// Any key: which of the properties it has depends on its type.
+/// The key of any record. The properties that are present depend on `keytype`.
 #[derive(Default, Serialize, Deserialize)]
 struct Key<'a> {
     #[serde(borrow)]
@@ -88,17 +88,17 @@ struct ContextJson<'a> {
     context: &'a str,
 }
 
-/// The value of [`HIGHEST_IDS`].
+/// The value of the record with the key [`HIGHEST_IDS`].
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct HighestIdsJson {
     highest_ids: BTreeMap<String, SchemaId>,
 }
 
-/// A NOOP for everyone else: see [`super`].
+/// The key of [`Record::HighestIds`], which other registries read as a `NOOP`: see [`super`].
 const HIGHEST_IDS: &[u8] = br#"{"keytype":"NOOP", "magic":0}"#;
 
-/// Confluent's name for whom everything belongs to where nobody is told apart.
+/// The tenant that Confluent's registry uses without multi-tenancy.
 const TENANT: &str = "default";
 
 pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, Poison> {
@@ -157,7 +157,7 @@ impl Key<'_> {
     }
 }
 
-/// What a NOOP tells of ids; nothing if it is one of another registry.
+/// Parses the highest ids in the value of a `NOOP` record. Returns `None` for an ordinary `NOOP`.
 fn highest_ids(value: Option<&[u8]>) -> Option<BTreeMap<Context, SchemaId>> {
     let HighestIdsJson { highest_ids } = serde_json::from_slice(value?).ok()?;
     Some(highest_ids.into_iter().filter_map(|(context, id)| Some((context.parse().ok()?, id))).collect())

@@ -1,4 +1,4 @@
-//! Claims about records.
+//! Tests of the serialization of records.
 
 use super::*;
 use crate::core::content::{Content, Contract, Reference, SchemaType};

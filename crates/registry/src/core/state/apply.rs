@@ -1,4 +1,4 @@
-//! How a record changes the state. It does not parse schemas: a start with 100,000 of them must be short.
+//! Applies records to the state. Schemas are not parsed here, so that startup is fast even with 100,000 schemas.
 
 use std::sync::Arc;
 
@@ -9,24 +9,24 @@ use crate::core::mode::Mode;
 use crate::core::names::{Context, SchemaId, Scope, Subject, SubjectPrefix, Version, VersionSelector};
 use crate::core::record::{Position, Record, SchemaValue};
 
-/// Something that was wrong with a record, though it could be read.
+/// Why a well-formed record was not applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Oddity {
-    /// The record gives an id to a schema that another schema of the context has already; it was not applied. Another
-    /// registry wrote it: of ours, only the fenced leader gives ids.
+    /// The record assigns an id that belongs to another schema of the context. Only another registry implementation can
+    /// write such a record: in this implementation, only the leader assigns ids, and earlier leaders are fenced.
     IdTaken { subject: Subject, version: Version, id: SchemaId },
 }
 
 impl State {
-    /// Applies the next record of the log, whose key was written as `key`.
+    /// Applies the next record of the log. `key` is the record's key as it was serialized.
     pub(crate) fn apply(&mut self, key: &[u8], record: Record, at: Position) -> Option<Oddity> {
         self.note_foreign_key(key, &record);
         self.change(record, at)
     }
 
-    /// Applies records that a decision asks for before they are in the log, so that the next request can be decided.
+    /// Applies the records of a decision before they are committed, so that the next request in the batch sees them.
     ///
-    /// For a clone only: the state that answers requests knows what is in the log.
+    /// Call this only on a clone. The state that serves requests must contain only committed records.
     pub(crate) fn foresee(&mut self, records: &[Record]) {
         for record in records {
             let oddity = self.change(record.clone(), Position::default());
@@ -73,14 +73,14 @@ impl State {
         None
     }
 
-    /// Whether another schema has the id. A version may change its own schema: nobody else can have used the id.
+    /// Whether the id belongs to another schema. A version may replace its own schema if no other version uses the id.
     fn is_taken(&self, context: &Context, id: SchemaId, content: &Content, own: (&Subject, Version)) -> bool {
         let Some(known) = self.schema(context, id) else { return false };
         **known != *content && self.index.uses(context, id).any(|one| one != own)
     }
 
-    /// The content under its id: the one that is there already, or `content`, in the text of another context if that
-    /// has the same.
+    /// Returns the shared content for this id, and inserts `content` if the id is new. An identical schema in another
+    /// context shares the same allocation.
     fn intern(&mut self, context: &Context, id: SchemaId, content: Arc<Content>) -> Arc<Content> {
         let key = (context.clone(), id);
         if let Some(known) = self.schemas.get(&key) {
@@ -117,11 +117,11 @@ impl State {
         }
     }
 
-    /// Notes what a version refers to, or forgets it.
+    /// Adds the references of a version to the index if `refers` is true, and otherwise removes them.
     fn refer(&mut self, subject: &Subject, version: Version, content: &Content, refers: bool) {
         let context = subject.context();
         for reference in content.references() {
-            // What no request could have written refers to nothing that could be deleted.
+            // An invalid or unpinned reference, which no request could have stored, protects no version from deletion.
             let (Ok(target), Ok(VersionSelector::Exactly(of))) = (reference.target(&context), reference.selector())
             else {
                 continue;
@@ -198,7 +198,7 @@ impl State {
     }
 
     fn note_foreign_key(&mut self, key: &[u8], record: &Record) {
-        // Encoding a value would cost as much as reading it; the key does not depend on it.
+        // Serialize only the key: serializing the value would cost as much as parsing it.
         let Some(ours) = record.key() else { return };
         if ours == key {
             return;

@@ -13,18 +13,18 @@ pub(crate) struct Entry {
     pub(crate) id: SchemaId,
     pub(crate) content: Arc<Content>,
     pub(crate) deleted: bool,
-    /// When the log got it, in milliseconds since 1970.
+    /// The timestamp of the version's record, in milliseconds since the Unix epoch.
     pub(crate) timestamp: Option<i64>,
 }
 
 impl Entry {
-    /// What the log says of it.
+    /// The value of the version's record.
     pub(crate) fn value(&self) -> SchemaValue {
         SchemaValue { id: self.id, content: Arc::clone(&self.content), deleted: self.deleted }
     }
 }
 
-/// Which versions a question is about.
+/// Selects live versions, soft-deleted versions, or both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Visibility {
     #[default]
@@ -34,7 +34,7 @@ pub(crate) enum Visibility {
 }
 
 impl Visibility {
-    /// Whether a version is among them.
+    /// Whether a version with this `deleted` flag is selected.
     pub(crate) fn shows(self, deleted: bool) -> bool {
         match self {
             Self::Live => !deleted,
@@ -47,11 +47,11 @@ impl Visibility {
 /// All versions of a subject that were not deleted permanently, sorted.
 #[derive(Clone, Debug)]
 pub(crate) enum Versions {
-    /// Most subjects have one version, which then needs no room of its own.
+    /// Avoids an allocation for the common case of a single version.
     One(Entry),
     Many {
         entries: Vec<Entry>,
-        /// How many of them are live: every record of the log asks.
+        /// The number of live versions. Cached, because applying any record needs it.
         live: u32,
     },
 }
@@ -79,7 +79,7 @@ impl Versions {
         position(entries, version).ok().map(|position| &entries[position])
     }
 
-    /// A subject is shown as deleted only when nothing of it is live.
+    /// Whether `visibility` selects the subject. A subject counts as deleted only if it has no live version.
     pub(crate) fn are_shown(&self, visibility: Visibility) -> bool {
         match visibility {
             Visibility::Live => self.is_live(),
@@ -103,7 +103,7 @@ impl Versions {
         self.live() > 0
     }
 
-    /// Puts an entry in a place that is free.
+    /// Inserts an entry, whose version must not exist yet.
     pub(super) fn put(&mut self, entry: Entry) {
         match std::mem::take(self) {
             Self::Many { entries, .. } if entries.is_empty() => *self = Self::One(entry),

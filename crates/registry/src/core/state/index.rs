@@ -1,4 +1,4 @@
-//! Who uses what: the questions that would otherwise take a scan of everything.
+//! Secondary indexes, for the queries that would otherwise scan the whole state.
 
 use immutable_chunkmap::map::Map;
 use immutable_chunkmap::set::Set;
@@ -7,16 +7,15 @@ use schema::identity::Identity;
 use super::NODE;
 use crate::core::names::{Context, SchemaId, Subject, Version};
 
-/// Each question is one look-up.
 #[derive(Clone, Default)]
 pub(super) struct Index {
-    /// The ids of an identity, by context.
+    /// Maps an identity hash to its id in each context.
     ids: Multimap<Identity, (Context, SchemaId)>,
-    /// The versions with an id.
+    /// Maps an id to the versions that have it.
     uses: Multimap<(Context, SchemaId), (Subject, Version)>,
-    /// The versions that refer to a version.
+    /// Maps a version to the versions that reference it.
     referrers: Multimap<(Subject, Version), (Subject, Version)>,
-    /// The subjects whose alias a subject is.
+    /// Maps a subject to its aliases.
     aliases: Multimap<Subject, Subject>,
 }
 
@@ -74,13 +73,14 @@ impl Index {
     }
 }
 
-/// Keys with one value or more, sorted.
+/// A sorted map from each key to one or more values.
 ///
-/// A sorted set of pairs would do, but finding where a key begins in one takes this library a walk over all before it.
+/// A sorted set of pairs would be simpler, but `immutable_chunkmap` finds the start of a range by scanning all earlier
+/// entries.
 #[derive(Clone)]
 struct Multimap<K: Ord + Clone, V: Ord + Clone>(Map<K, Values<V>, NODE>);
 
-/// Most keys have one value, which then needs no set of its own.
+/// Avoids allocating a set for the common case of a single value.
 #[derive(Clone)]
 enum Values<V: Ord + Clone> {
     One(V),

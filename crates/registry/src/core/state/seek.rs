@@ -1,18 +1,18 @@
-//! Where in a map the subjects begin that begin with a text.
+//! Seeks to the first subject with a given prefix in a persistent map.
 //!
-//! The map's own ranges find their start in a walk over almost everything before it.
+//! The map's own `range` is too slow: it finds its start by scanning almost all earlier entries.
 
 use immutable_chunkmap::map::NodeRef;
 
 use super::{NODE, Persistent};
 use crate::core::names::Subject;
 
-/// The entries from the first subject on that is not less than `start`, sorted.
+/// Iterates in order over the entries whose subject is at least `start`.
 pub(super) fn from<'a, V: Clone>(
     map: &'a Persistent<Subject, V>,
     start: &str,
 ) -> impl Iterator<Item = (&'a Subject, &'a V)> + use<'a, V> {
-    // The nodes with something left, the first one on top.
+    // A stack of the nodes that remain to be visited, with the smallest on top.
     let mut ahead = Vec::new();
     let mut next = map.root();
     while let Some(node) = next {
@@ -26,7 +26,7 @@ pub(super) fn from<'a, V: Clone>(
     nodes(ahead).flat_map(|node| node.pairs()).skip_while(move |(subject, _)| subject.as_str() < start.as_str())
 }
 
-/// Each node of `ahead`, and those to the right of each.
+/// Traverses each node on the stack and its right subtree, in order.
 fn nodes<V: Clone>(
     mut ahead: Vec<NodeRef<'_, Subject, V, NODE>>,
 ) -> impl Iterator<Item = NodeRef<'_, Subject, V, NODE>> {

@@ -1,4 +1,4 @@
-//! Claims about the state itself.
+//! Tests of the state and its indexes.
 
 use crate::core::content::{Content, Contract, SchemaType};
 use crate::core::names::{SchemaId, Subject, SubjectPrefix, Version};
@@ -82,7 +82,7 @@ fn a_prefix_finds_what_begins_so_and_nothing_else() {
     }
 }
 
-/// The memory of a registry is that of its schemas: a field that few of them have belongs behind a pointer.
+/// Schemas dominate the registry's memory, so a rarely used field must be boxed.
 #[test]
 fn what_every_schema_takes_is_small() {
     assert!(size_of::<Content>() <= 96, "{}", size_of::<Content>());

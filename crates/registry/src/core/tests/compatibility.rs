@@ -1,4 +1,4 @@
-//! Would a schema fit: levels, groups, reserved names, and the words for it.
+//! Tests of compatibility checks: levels, groups, reserved fields and error messages.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Contexts are name spaces for subjects and ids.
+//! Tests of contexts, the namespaces for subjects and ids.
 
 use serde_json::json;
 

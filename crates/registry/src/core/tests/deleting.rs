@@ -1,4 +1,4 @@
-//! Soft and permanent deletes.
+//! Tests of soft and permanent deletes.
 
 use serde_json::json;
 
@@ -79,7 +79,7 @@ fn the_id_of_a_deleted_schema_is_not_given_again_after_a_compaction() {
     }
     assert_eq!(registry.numbers("d", fields(&["y"])), (1, 3));
     assert_eq!(registry.numbers(":.c:d", fields(&["y"])), (1, 2));
-    // One version, and one that is not the highest: nothing more needs to be kept.
+    // Delete a single version, and then a subject without the highest id, which needs no new `HighestIds` record.
     registry.delete_version("d", "1", Deletion::Soft).unwrap();
     registry.delete_version("d", "1", Deletion::Permanent).unwrap();
     let written = registry.log.len();

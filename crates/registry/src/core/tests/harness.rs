@@ -1,4 +1,5 @@
-//! A registry without Kafka: every decision is encoded, read again and applied, as it is through the log.
+//! A registry without Kafka. The records of each decision are serialized, parsed and applied, as if they passed through
+//! the log.
 
 use serde_json::{Value, json};
 
@@ -32,7 +33,7 @@ impl Registry {
         oddity
     }
 
-    /// Commits a decision, and checks that foreseeing it comes to the same.
+    /// Commits a decision, and checks that applying it speculatively gives the same state.
     pub(super) fn commit<T>(&mut self, outcome: Outcome<T>) -> Result<T, Refusal> {
         let decision = outcome?;
         let mut foreseen = self.state.clone();
@@ -42,7 +43,7 @@ impl Registry {
         Ok(decision.answer)
     }
 
-    /// What another registry knows that reads the same log.
+    /// A new registry that has read the same log.
     pub(super) fn replayed(&self) -> Self {
         let mut state = State::default();
         for Encoded { key, value } in &self.log {
@@ -52,7 +53,7 @@ impl Registry {
         Self { state, engine: Engine::default(), log: self.log.clone() }
     }
 
-    /// What a registry knows that reads the log after Kafka compacted it and dropped the tombstones.
+    /// A new registry that has read the log after compaction and the removal of tombstones.
     pub(super) fn compacted(&self) -> Self {
         let is_last = |position: usize, key: &[u8]| self.log[position + 1..].iter().all(|later| later.key != key);
         let kept = self.log.iter().enumerate();
@@ -67,7 +68,7 @@ impl Registry {
         self.commit(outcome)
     }
 
-    /// The version and the id that a registration gets.
+    /// Registers a schema, and returns its version and id.
     pub(super) fn numbers(&mut self, name: &str, body: impl Into<Body>) -> (u32, u32) {
         let answer = self.register(name, body).unwrap();
         let id: u32 = answer.id.unwrap().to_string().parse().unwrap();
@@ -89,7 +90,7 @@ impl Registry {
         self.verdict(name, version, body, true)
     }
 
-    /// The answer to a check, with reasons if it is `verbose`.
+    /// Runs a compatibility check.
     pub(super) fn verdict(
         &self,
         name: &str,
@@ -134,7 +135,7 @@ impl Registry {
     }
 }
 
-/// Everything that can be asked of a state, for comparison.
+/// Prints the observable contents of a state, so that two states can be compared.
 pub(super) fn described(state: &State) -> String {
     use crate::core::names::SubjectPrefix;
     let mut text = format!("{:?} {:?}\n", state.size(), state.contexts());
@@ -166,7 +167,7 @@ impl From<Value> for Body {
 }
 
 impl From<&str> for Body {
-    /// An Avro schema alone.
+    /// A request that has only an Avro schema.
     fn from(schema: &str) -> Self {
         Self(json!({ "schema": schema }))
     }
@@ -206,18 +207,18 @@ pub(super) fn code<T: std::fmt::Debug>(outcome: Result<T, Refusal>) -> u32 {
     outcome.unwrap_err().code()
 }
 
-/// A record in the canonical text with a field `a` of type `int`.
+/// The canonical text of an Avro record with one `int` field, `a`.
 pub(super) fn record(name: &str) -> String {
     format!(r#"{{"type":"record","name":"{name}","fields":[{{"name":"a","type":"int"}}]}}"#)
 }
 
-/// `R` with optional fields of these names, which is compatible with every other.
+/// An Avro record `R` with the given optional fields. All such records are compatible with each other.
 pub(super) fn fields(names: &[&str]) -> String {
     let fields: Vec<_> = names.iter().map(|name| format!(r#"{{"name":"{name}","type":"int","default":0}}"#)).collect();
     format!(r#"{{"type":"record","name":"R","fields":[{}]}}"#, fields.join(","))
 }
 
-/// A reference to a version of a subject, with the name `name`.
+/// A schema reference in JSON.
 pub(super) fn reference(name: &str, subject: &str, version: i64) -> Value {
     json!({ "name": name, "subject": subject, "version": version })
 }

@@ -1,4 +1,4 @@
-//! Names and logs that nobody would write in good faith.
+//! Tests with unusual names, oversized input, and logs that other registries wrote.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Schemas that come with their ids and versions from elsewhere.
+//! Tests of import mode, in which requests supply ids and versions.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! What is read, by name, number, id and property.
+//! Tests of reads by subject, version, id and metadata property.
 
 use serde_json::json;
 

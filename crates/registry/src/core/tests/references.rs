@@ -1,4 +1,4 @@
-//! Schemas that refer to others.
+//! Tests of schema references.
 
 use serde_json::json;
 
@@ -149,7 +149,7 @@ fn what_could_not_be_understood_once_may_be_later() {
         let value = SchemaValue { id: id(number), content: content.into(), deleted: false };
         registry.append(&Record::Schema { subject: subject(name), version: Version::FIRST, value: Some(value) });
     };
-    // As another registry may write it, and not as ours does.
+    // Another registry may store a schema in non-canonical form.
     append(&mut registry, "a", 1, r#"{ "type": "array", "items": "b" }"#, "b");
     append(&mut registry, "b", 2, r#"{"type":"record","name":"other","fields":[]}"#, "");
     let array = |items: &str| json!({ "schema": format!(r#"{{"type":"array","items":"{items}"}}"#), "references": [reference("b", "b", 1)] });

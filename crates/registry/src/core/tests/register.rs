@@ -1,4 +1,4 @@
-//! Versions and ids: who gets which.
+//! Tests of registration, and of the assignment of versions and ids.
 
 use serde_json::json;
 

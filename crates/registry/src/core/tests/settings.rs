@@ -1,4 +1,4 @@
-//! Configurations and modes, and what counts where several apply.
+//! Tests of configurations and modes, and of their inheritance between scopes.
 
 use serde_json::{Value, json};
 
