@@ -19,7 +19,7 @@ use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use thiserror::Error;
 
-use crate::turns::{Turns, Undone, processors};
+use crate::limiter::{ConcurrencyLimiter, LimiterError, cpu_count};
 
 /// A user's permissions. Each role includes the permissions of the roles before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,8 +61,8 @@ pub enum AuthError {
 #[derive(Debug)]
 pub(crate) struct Users {
     path: PathBuf,
-    loaded: RwLock<Arc<Loaded>>,
-    checks: Turns,
+    contents: RwLock<Arc<UsersFile>>,
+    limiter: ConcurrencyLimiter,
 }
 
 /// An authenticated user.
@@ -74,31 +74,31 @@ pub(crate) struct User {
 
 /// Why authentication failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Denied {
+pub(crate) enum AuthFailure {
     /// The credentials are malformed, or the user name or password is wrong.
-    Unknown,
+    InvalidCredentials,
     /// The verification queue is full, so the password was not checked.
-    Crowded { waiting: usize },
+    QueueFull { queued: usize },
 }
 
 /// One version of the users file, with its cache of verified passwords. A reload discards the cache.
-struct Loaded {
+struct UsersFile {
     modified: Option<SystemTime>,
-    entries: BTreeMap<String, Entry>,
-    proofs: RwLock<BTreeMap<String, [u8; 32]>>,
+    entries: BTreeMap<String, UserEntry>,
+    verified: RwLock<BTreeMap<String, [u8; 32]>>,
     /// Makes the cached digests useless to an attacker who later reads the memory of this process.
     salt: [u8; 32],
 }
 
 /// Omits the hashes and their salt.
-impl std::fmt::Debug for Loaded {
+impl std::fmt::Debug for UsersFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Loaded").field("entries", &self.entries.keys()).finish_non_exhaustive()
+        f.debug_struct("UsersFile").field("entries", &self.entries.keys()).finish_non_exhaustive()
     }
 }
 
 #[derive(Debug, PartialEq, Eq)]
-struct Entry {
+struct UserEntry {
     hash: String,
     role: Role,
 }
@@ -111,23 +111,24 @@ struct Credentials {
 
 /// A hash with no known password. Unknown users are verified against it, so that rejecting them takes as long as
 /// rejecting a wrong password.
-const NOBODY: &str = "$2y$10$6WR.D8SmJ9MVjkuJ2VKdyOYhK6yEOtAbOJBzzd1xqaT9bwvSAdx9O";
+const DUMMY_HASH: &str = "$2y$10$6WR.D8SmJ9MVjkuJ2VKdyOYhK6yEOtAbOJBzzd1xqaT9bwvSAdx9O";
 
 /// The bcrypt cost factor (log2 of the rounds). One verification takes about 0.1 s.
-const COST: u32 = 10;
+const BCRYPT_COST: u32 = 10;
 
 /// The maximum number of queued password checks: a few seconds of work.
-const MOST_WAITING: usize = 64;
+const MAX_QUEUED_CHECKS: usize = 64;
 
 /// bcrypt silently ignores the bytes of a password beyond this length.
-const LONGEST_PASSWORD: usize = 72;
+const MAX_PASSWORD_BYTES: usize = 72;
 
 impl Users {
     /// Reads the users file.
     pub(crate) fn load(path: &Path) -> Result<Self, AuthError> {
-        let loaded = Loaded::read(path)?;
-        let (loaded, checks) = (RwLock::new(Arc::new(loaded)), Turns::new(processors() / 2, MOST_WAITING));
-        Ok(Self { path: path.to_owned(), loaded, checks })
+        let contents = UsersFile::read(path)?;
+        let (contents, limiter) =
+            (RwLock::new(Arc::new(contents)), ConcurrencyLimiter::new(cpu_count() / 2, MAX_QUEUED_CHECKS));
+        Ok(Self { path: path.to_owned(), contents, limiter })
     }
 
     /// The number of users.
@@ -141,62 +142,62 @@ impl Users {
         if modified(&self.path) == self.current().modified {
             return Ok(false);
         }
-        let loaded = Loaded::read(&self.path)?;
-        *self.loaded.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(loaded);
+        let contents = UsersFile::read(&self.path)?;
+        *self.contents.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(contents);
         Ok(true)
     }
 
     /// Authenticates an `Authorization` header. A password that is not cached is verified on the blocking thread pool.
-    pub(crate) async fn check(&self, header: &str) -> Result<User, Denied> {
-        let credentials = Credentials::parse(header).ok_or(Denied::Unknown)?;
-        let loaded = self.current();
-        if let Some(user) = loaded.remembered(&credentials) {
+    pub(crate) async fn check(&self, header: &str) -> Result<User, AuthFailure> {
+        let credentials = Credentials::parse(header).ok_or(AuthFailure::InvalidCredentials)?;
+        let contents = self.current();
+        if let Some(user) = contents.cached(&credentials) {
             return Ok(user);
         }
         // Clients often start with several concurrent requests. Checking the cache again lets them share one
         // verification.
-        let check = move || loaded.remembered(&credentials).or_else(|| loaded.verify(&credentials));
-        self.checks.run(check).await.map_err(Denied::from)?.ok_or(Denied::Unknown)
+        let check = move || contents.cached(&credentials).or_else(|| contents.verify(&credentials));
+        self.limiter.run(check).await.map_err(AuthFailure::from)?.ok_or(AuthFailure::InvalidCredentials)
     }
 
-    fn current(&self) -> Arc<Loaded> {
-        Arc::clone(&self.loaded.read().unwrap_or_else(PoisonError::into_inner))
+    fn current(&self) -> Arc<UsersFile> {
+        Arc::clone(&self.contents.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-impl From<Undone> for Denied {
-    fn from(undone: Undone) -> Self {
-        match undone {
-            Undone::Crowded { waiting, .. } => Self::Crowded { waiting },
-            Undone::Panicked => Self::Unknown,
+impl From<LimiterError> for AuthFailure {
+    fn from(error: LimiterError) -> Self {
+        match error {
+            LimiterError::QueueFull { queued, .. } => Self::QueueFull { queued },
+            LimiterError::Panicked => Self::InvalidCredentials,
         }
     }
 }
 
-impl Loaded {
+impl UsersFile {
     fn read(path: &Path) -> Result<Self, AuthError> {
         let modified = modified(path);
         let unreadable = |source| AuthError::Unreadable { path: path.to_owned(), source };
         let text = std::fs::read_to_string(path).map_err(unreadable)?;
         let entries = entries(&text).map_err(|(line, why)| AuthError::Line { path: path.to_owned(), line, why })?;
-        Ok(Self { modified, entries, proofs: RwLock::default(), salt: salt() })
+        Ok(Self { modified, entries, verified: RwLock::default(), salt: salt() })
     }
 
-    fn remembered(&self, credentials: &Credentials) -> Option<User> {
-        let proofs = self.proofs.read().unwrap_or_else(PoisonError::into_inner);
-        let right: bool = proofs.get(&credentials.name)?.ct_eq(&self.proof(credentials)).into();
-        if right { self.user(&credentials.name) } else { None }
+    fn cached(&self, credentials: &Credentials) -> Option<User> {
+        let verified = self.verified.read().unwrap_or_else(PoisonError::into_inner);
+        let is_valid: bool = verified.get(&credentials.name)?.ct_eq(&self.digest(credentials)).into();
+        if is_valid { self.user(&credentials.name) } else { None }
     }
 
     fn verify(&self, credentials: &Credentials) -> Option<User> {
-        let hash = self.entries.get(&credentials.name).map_or(NOBODY, |entry| &entry.hash);
-        let right = bcrypt::verify(&credentials.password, hash).unwrap_or(false);
-        if !right || credentials.password.len() > LONGEST_PASSWORD {
+        let hash = self.entries.get(&credentials.name).map_or(DUMMY_HASH, |entry| &entry.hash);
+        let is_valid = bcrypt::verify(&credentials.password, hash).unwrap_or(false);
+        if !is_valid || credentials.password.len() > MAX_PASSWORD_BYTES {
             return None;
         }
         let user = self.user(&credentials.name)?;
-        let mut proofs = self.proofs.write().unwrap_or_else(PoisonError::into_inner);
-        proofs.insert(credentials.name.clone(), self.proof(credentials));
+        let mut verified = self.verified.write().unwrap_or_else(PoisonError::into_inner);
+        verified.insert(credentials.name.clone(), self.digest(credentials));
         Some(user)
     }
 
@@ -204,7 +205,7 @@ impl Loaded {
         self.entries.get(name).map(|entry| User { name: name.to_owned(), role: entry.role })
     }
 
-    fn proof(&self, credentials: &Credentials) -> [u8; 32] {
+    fn digest(&self, credentials: &Credentials) -> [u8; 32] {
         let hash = Sha256::new().chain_update(self.salt).chain_update(&credentials.password);
         hash.finalize().into()
     }
@@ -255,14 +256,14 @@ pub fn user_line(name: &str, password: &str, role: Role) -> Result<String, Strin
             break"
         ));
     }
-    if password.is_empty() || password.len() > LONGEST_PASSWORD {
-        return Err(format!("a password must be 1 to {LONGEST_PASSWORD} bytes long"));
+    if password.is_empty() || password.len() > MAX_PASSWORD_BYTES {
+        return Err(format!("a password must be 1 to {MAX_PASSWORD_BYTES} bytes long"));
     }
-    let hash = bcrypt::hash_with_result(password, COST).map_err(|error| error.to_string())?;
+    let hash = bcrypt::hash_with_result(password, BCRYPT_COST).map_err(|error| error.to_string())?;
     Ok(format!("{name}:{}:{}", hash.format_for_version(bcrypt::Version::TwoY), role.as_str()))
 }
 
-fn entries(text: &str) -> Result<BTreeMap<String, Entry>, (usize, String)> {
+fn entries(text: &str) -> Result<BTreeMap<String, UserEntry>, (usize, String)> {
     let mut entries = BTreeMap::new();
     for (index, line) in text.lines().enumerate() {
         let line = line.trim();
@@ -277,7 +278,7 @@ fn entries(text: &str) -> Result<BTreeMap<String, Entry>, (usize, String)> {
     if entries.is_empty() { Err((1, "the file lists no users".to_owned())) } else { Ok(entries) }
 }
 
-fn entry(line: &str) -> Result<(&str, Entry), String> {
+fn entry(line: &str) -> Result<(&str, UserEntry), String> {
     let mut fields = line.splitn(3, ':').map(str::trim);
     let name = fields.next().filter(|name| !name.is_empty()).ok_or("the name is missing")?;
     let hash = fields.next().filter(|hash| !hash.is_empty()).ok_or("expected a line of the form NAME:HASH:ROLE")?;
@@ -289,7 +290,7 @@ fn entry(line: &str) -> Result<(&str, Entry), String> {
         )
     })?;
     let role = fields.next().map_or(Ok(Role::Read), str::parse)?;
-    Ok((name, Entry { hash: hash.to_owned(), role }))
+    Ok((name, UserEntry { hash: hash.to_owned(), role }))
 }
 
 fn modified(path: &Path) -> Option<SystemTime> {
@@ -308,10 +309,10 @@ mod tests {
     use super::*;
 
     fn file(text: &str) -> (tempfile::TempDir, PathBuf) {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("users");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("users");
         std::fs::write(&path, text).unwrap();
-        (folder, path)
+        (directory, path)
     }
 
     /// A user entry with the lowest bcrypt cost, to keep the tests fast.
@@ -324,27 +325,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn lets_in_who_knows_the_password() {
-        let (_folder, path) = file(&format!("# ours\n\n{}{}", line("ann", "a:b", ":admin"), line("ben", "c", "")));
+    async fn authenticates_only_the_correct_password() {
+        let (_directory, path) = file(&format!("# ours\n\n{}{}", line("ann", "a:b", ":admin"), line("ben", "c", "")));
         let users = Users::load(&path).unwrap();
         for _ in 0..2 {
             let ann = users.check(&basic("ann:a:b")).await;
             assert_eq!(ann, Ok(User { name: "ann".to_owned(), role: Role::Admin }));
             assert_eq!(users.check(&basic("ben:c")).await.unwrap().role, Role::Read);
             for wrong in ["ann:c", "ben:a:b", "cas:c", "ann", ":", "ann:"] {
-                assert_eq!(users.check(&basic(wrong)).await, Err(Denied::Unknown), "{wrong}");
+                assert_eq!(users.check(&basic(wrong)).await, Err(AuthFailure::InvalidCredentials), "{wrong}");
             }
         }
         for wrong in ["", "Basic", "Basic !", "Bearer YW5uOmE6Yg==", "Basic /w=="] {
-            assert_eq!(users.check(wrong).await, Err(Denied::Unknown), "{wrong}");
+            assert_eq!(users.check(wrong).await, Err(AuthFailure::InvalidCredentials), "{wrong}");
         }
     }
 
     #[tokio::test]
-    async fn who_was_let_in_once_does_not_wait_for_those_who_guess() {
-        let (_folder, path) = file(&line("ann", "a", ""));
+    async fn cached_logins_bypass_a_full_verification_queue() {
+        let (_directory, path) = file(&line("ann", "a", ""));
         let mut users = Users::load(&path).unwrap();
-        users.checks = Turns::new(1, 1);
+        users.limiter = ConcurrencyLimiter::new(1, 1);
         assert!(users.check(&basic("ann:a")).await.is_ok());
         let (guesses, ann) = (["eve:1", "eve:2", "eve:3"].map(basic), basic("ann:a"));
         let (first, second, third, ann) = tokio::join!(
@@ -355,14 +356,14 @@ mod tests {
         );
         assert_eq!(
             [first, second, third].map(Result::unwrap_err),
-            [Denied::Unknown, Denied::Unknown, Denied::Crowded { waiting: 1 }]
+            [AuthFailure::InvalidCredentials, AuthFailure::InvalidCredentials, AuthFailure::QueueFull { queued: 1 }]
         );
         assert_eq!(ann.unwrap().name, "ann");
     }
 
     #[tokio::test]
-    async fn forgets_who_is_taken_out_of_the_file() {
-        let (_folder, path) = file(&line("ann", "a", ""));
+    async fn reload_revokes_removed_users() {
+        let (_directory, path) = file(&line("ann", "a", ""));
         let users = Users::load(&path).unwrap();
         assert!(users.check(&basic("ann:a")).await.is_ok());
         assert!(!users.reload().unwrap());
@@ -375,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn says_which_line_is_wrong() {
+    fn invalid_entries_are_reported_with_their_line() {
         let wrong = |text: &str| Users::load(&file(text).1).unwrap_err().to_string();
         let good = line("ann", "a", "");
         for (text, line) in [("ann\n", 1), ("ann:secret\n", 1), (":x\n", 1), ("", 1)] {
@@ -383,11 +384,14 @@ mod tests {
         }
         assert_eq!(entries(&format!("{good}{good}")).unwrap_err().0, 2);
         assert_eq!(entries(&format!("{}:owner", good.trim_end())).unwrap_err().0, 1);
-        assert!(!entries("ann:secret").unwrap_err().1.contains("secret"), "messages go into logs");
+        assert!(
+            !entries("ann:secret").unwrap_err().1.contains("secret"),
+            "messages are logged, so they must not contain the hash"
+        );
     }
 
     #[test]
-    fn writes_lines_that_it_reads() {
+    fn generated_entries_can_be_parsed() {
         let line = user_line("ann", "secret", Role::Write).unwrap();
         let entries = entries(&line).unwrap();
         assert_eq!(entries["ann"].role, Role::Write);
@@ -396,8 +400,8 @@ mod tests {
     }
 
     #[test]
-    fn nobody_has_a_hash_that_costs_what_others_cost() {
-        let parts: bcrypt::HashParts = NOBODY.parse().unwrap();
+    fn the_dummy_hash_costs_as_much_as_real_hashes() {
+        let parts: bcrypt::HashParts = DUMMY_HASH.parse().unwrap();
         assert!(parts.get_cost() >= 10);
     }
 }

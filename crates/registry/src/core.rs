@@ -14,14 +14,14 @@
 //! This module does not wait, read a clock or use the network.
 
 pub(crate) mod names;
-pub(crate) mod refusal;
+pub(crate) mod error;
 pub(crate) mod content;
 pub(crate) mod config;
 pub(crate) mod mode;
 pub(crate) mod record;
 pub(crate) mod state;
 pub(crate) mod request;
-pub(crate) mod answer;
+pub(crate) mod response;
 pub(crate) mod engine;
 pub(crate) mod read;
 pub(crate) mod decide;

@@ -16,16 +16,16 @@ use crate::Error;
 use crate::tls;
 
 /// The request header that marks a forwarded request.
-pub(crate) const FORWARDED: HeaderName = HeaderName::from_static("x-forward");
+pub(crate) const FORWARDED_HEADER: HeaderName = HeaderName::from_static("x-forward");
 
 /// The response header with the log offset that a follower must reach to see the forwarded write.
-pub(crate) const APPLIED: HeaderName = HeaderName::from_static("topology-log-offset");
+pub(crate) const LOG_OFFSET_HEADER: HeaderName = HeaderName::from_static("topology-log-offset");
 
 /// The request headers that are forwarded to the leader.
-const PASSED_ON: [HeaderName; 4] = [ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderName::from_static("x-request-id")];
+const REQUEST_HEADERS: [HeaderName; 4] = [ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderName::from_static("x-request-id")];
 
 /// The leader's response headers that are returned to the client.
-const PASSED_BACK: [HeaderName; 3] = [CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE];
+const RESPONSE_HEADERS: [HeaderName; 3] = [CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE];
 
 /// A registry that does not accept a connection within this time is considered unreachable.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A client's request, to be forwarded to the leader.
 #[derive(Clone)]
-pub(crate) struct Forwarded {
+pub(crate) struct ForwardedRequest {
     pub(crate) method: Method,
     /// The path and query string.
     pub(crate) path: String,
@@ -44,32 +44,35 @@ pub(crate) struct Forwarded {
 }
 
 /// Omits the headers, which contain the client's password.
-impl std::fmt::Debug for Forwarded {
+impl std::fmt::Debug for ForwardedRequest {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Forwarded").field("method", &self.method).field("path", &self.path).finish_non_exhaustive()
+        f.debug_struct("ForwardedRequest")
+            .field("method", &self.method)
+            .field("path", &self.path)
+            .finish_non_exhaustive()
     }
 }
 
-impl Forwarded {
+impl ForwardedRequest {
     /// Whether a retry has no further effect and gets the same response.
-    pub(crate) fn is_repeatable(&self) -> bool {
+    pub(crate) fn is_safe_to_retry(&self) -> bool {
         self.method != Method::DELETE
     }
 }
 
 /// The leader's response, to be returned to the client.
 #[derive(Clone, Debug)]
-pub(crate) struct Answer {
+pub(crate) struct LeaderResponse {
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Vec<u8>,
     /// The log offset that a follower must reach to see the write.
-    pub(crate) applied: Option<i64>,
+    pub(crate) log_offset: Option<i64>,
 }
 
-impl Answer {
+impl LeaderResponse {
     /// Whether the response is error 50004, which means that the other registry is not the leader.
-    pub(crate) fn is_from_a_follower(&self) -> bool {
+    pub(crate) fn is_not_leader(&self) -> bool {
         #[derive(serde::Deserialize)]
         struct Body {
             error_code: u32,
@@ -80,16 +83,16 @@ impl Answer {
 
 /// Why a forwarded request got no response.
 #[derive(Debug)]
-pub(crate) enum Silence {
+pub(crate) enum ForwardError {
     /// The request was not sent.
-    Unreached(String),
+    NotSent(String),
     /// The request may have been received and applied.
-    Lost(String),
+    NoResponse(String),
 }
 
-impl Silence {
+impl ForwardError {
     pub(crate) fn into_reason(self) -> String {
-        let (Self::Unreached(reason) | Self::Lost(reason)) = self;
+        let (Self::NotSent(reason) | Self::NoResponse(reason)) = self;
         reason
     }
 }
@@ -98,53 +101,62 @@ impl Silence {
 #[derive(Debug)]
 pub(crate) struct Forwarder {
     /// The client for `http` URLs. It needs no CA certificates, which the system may lack.
-    plain: Client,
+    http: Client,
     /// The client for `https` URLs, created on first use.
-    encrypted: OnceLock<Client>,
+    https: OnceLock<Client>,
     /// CA certificates that are trusted in addition to the system's.
     authorities: Vec<Certificate>,
 }
 
 impl Forwarder {
     pub(crate) fn new(authorities: Option<&Path>) -> Result<Self, Error> {
-        let impossible = |error: reqwest::Error| Error::Forwarding(Box::new(error));
+        let setup_error = |error: reqwest::Error| Error::Forwarding(Box::new(error));
         // `reqwest` uses the process-wide crypto provider, which may already be installed.
         drop(rustls::crypto::ring::default_provider().install_default());
         let certificates = authorities.map(tls::certificates).transpose().map_err(Error::Tls)?;
         let certificates = certificates.iter().flatten().map(|certificate| Certificate::from_der(certificate));
-        let authorities = certificates.collect::<Result<_, _>>().map_err(impossible)?;
-        let plain = builder().tls_certs_only([]).build().map_err(impossible)?;
-        Ok(Self { plain, encrypted: OnceLock::new(), authorities })
+        let authorities = certificates.collect::<Result<_, _>>().map_err(setup_error)?;
+        let http = builder().tls_certs_only([]).build().map_err(setup_error)?;
+        Ok(Self { http, https: OnceLock::new(), authorities })
     }
 
     fn client(&self, url: &str) -> Result<&Client, reqwest::Error> {
         if !url.starts_with("https:") {
-            return Ok(&self.plain);
+            return Ok(&self.http);
         }
-        if let Some(client) = self.encrypted.get() {
+        if let Some(client) = self.https.get() {
             return Ok(client);
         }
         let client = builder().tls_certs_merge(self.authorities.iter().cloned()).build()?;
-        Ok(self.encrypted.get_or_init(|| client))
+        Ok(self.https.get_or_init(|| client))
     }
 
     /// Forwards a request to the registry at `url`.
-    pub(crate) async fn send(&self, url: &str, request: &Forwarded, patience: Duration) -> Result<Answer, Silence> {
-        let mut headers = only(&PASSED_ON, &request.headers);
-        headers.insert(FORWARDED, HeaderValue::from_static("true"));
-        let silence = |error: reqwest::Error| {
+    pub(crate) async fn send(
+        &self,
+        url: &str,
+        request: &ForwardedRequest,
+        timeout: Duration,
+    ) -> Result<LeaderResponse, ForwardError> {
+        let mut headers = select_headers(&REQUEST_HEADERS, &request.headers);
+        headers.insert(FORWARDED_HEADER, HeaderValue::from_static("true"));
+        let classify = |error: reqwest::Error| {
             let text = describe(&error);
-            if error.is_connect() || error.is_builder() { Silence::Unreached(text) } else { Silence::Lost(text) }
+            if error.is_connect() || error.is_builder() {
+                ForwardError::NotSent(text)
+            } else {
+                ForwardError::NoResponse(text)
+            }
         };
-        let client = self.client(url).map_err(silence)?;
+        let client = self.client(url).map_err(classify)?;
         let builder = client.request(request.method.clone(), format!("{url}{}", request.path));
-        let response = builder.headers(headers).body(request.body.clone()).timeout(patience).send().await;
-        let response = response.map_err(silence)?;
-        let applied = response.headers().get(APPLIED).and_then(|value| value.to_str().ok()?.parse().ok());
-        let headers = only(&PASSED_BACK, response.headers());
+        let response = builder.headers(headers).body(request.body.clone()).timeout(timeout).send().await;
+        let response = response.map_err(classify)?;
+        let log_offset = response.headers().get(LOG_OFFSET_HEADER).and_then(|value| value.to_str().ok()?.parse().ok());
+        let headers = select_headers(&RESPONSE_HEADERS, response.headers());
         let status = response.status().as_u16();
-        let body = response.bytes().await.map_err(silence)?.to_vec();
-        Ok(Answer { status, headers, body, applied })
+        let body = response.bytes().await.map_err(classify)?.to_vec();
+        Ok(LeaderResponse { status, headers, body, log_offset })
     }
 
     /// Probes the liveness of the registry at `url`, and returns the reason if the probe fails.
@@ -161,7 +173,7 @@ fn builder() -> ClientBuilder {
     Client::builder().connect_timeout(CONNECT_TIMEOUT).no_proxy()
 }
 
-fn only(names: &[HeaderName], headers: &HeaderMap) -> HeaderMap {
+fn select_headers(names: &[HeaderName], headers: &HeaderMap) -> HeaderMap {
     names.iter().filter_map(|name| Some((name.clone(), headers.get(name)?.clone()))).collect()
 }
 
@@ -186,7 +198,7 @@ mod tests {
     use super::*;
 
     /// Starts a mock registry that responds to one request with `head`, and returns its URL.
-    async fn answering(head: &'static str) -> String {
+    async fn mock_registry(head: &'static str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(async move {
@@ -198,28 +210,32 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_clients_act_on_is_passed_back() {
+    async fn retry_and_authentication_headers_are_returned_to_the_client() {
         let forwarder = Forwarder::new(None).unwrap();
-        let request =
-            Forwarded { method: Method::POST, path: "/".to_owned(), headers: HeaderMap::new(), body: Vec::new() };
-        let busy = answering("429 Too Many Requests\r\nRetry-After: 3\r\nServer: other").await;
-        let answer = forwarder.send(&busy, &request, PROBE_TIMEOUT).await.unwrap();
+        let request = ForwardedRequest {
+            method: Method::POST,
+            path: "/".to_owned(),
+            headers: HeaderMap::new(),
+            body: Vec::new(),
+        };
+        let busy = mock_registry("429 Too Many Requests\r\nRetry-After: 3\r\nServer: other").await;
+        let response = forwarder.send(&busy, &request, PROBE_TIMEOUT).await.unwrap();
         assert_eq!(
-            (answer.status, answer.headers.len(), &answer.headers[RETRY_AFTER]),
+            (response.status, response.headers.len(), &response.headers[RETRY_AFTER]),
             (429, 1, &"3".parse().unwrap())
         );
-        let closed = answering("401 Unauthorized\r\nWWW-Authenticate: Basic").await;
-        let answer = forwarder.send(&closed, &request, PROBE_TIMEOUT).await.unwrap();
-        assert_eq!(answer.headers[WWW_AUTHENTICATE], "Basic");
+        let closed = mock_registry("401 Unauthorized\r\nWWW-Authenticate: Basic").await;
+        let response = forwarder.send(&closed, &request, PROBE_TIMEOUT).await.unwrap();
+        assert_eq!(response.headers[WWW_AUTHENTICATE], "Basic");
     }
 
     #[tokio::test]
-    async fn says_why_a_registry_is_not_reached() {
+    async fn a_failed_probe_reports_the_reason() {
         let forwarder = Forwarder::new(None).unwrap();
-        assert_eq!(forwarder.probe(&answering("200 OK").await).await, Ok(()));
-        let why = forwarder.probe(&answering("503 Service Unavailable").await).await.unwrap_err();
-        assert!(why.contains("answers 503"), "{why}");
-        let why = forwarder.probe("http://127.0.0.1:1").await.unwrap_err();
-        assert!(why.contains("refused"), "{why}");
+        assert_eq!(forwarder.probe(&mock_registry("200 OK").await).await, Ok(()));
+        let reason = forwarder.probe(&mock_registry("503 Service Unavailable").await).await.unwrap_err();
+        assert!(reason.contains("answers 503"), "{reason}");
+        let reason = forwarder.probe("http://127.0.0.1:1").await.unwrap_err();
+        assert!(reason.contains("refused"), "{reason}");
     }
 }

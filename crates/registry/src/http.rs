@@ -13,9 +13,9 @@
 
 pub(crate) mod settings;
 pub(crate) mod server;
-pub(crate) mod gate;
+pub(crate) mod middleware;
 pub(crate) mod api;
-mod asked;
+mod request;
 mod subjects;
 mod schemas;
 mod compatibility;
@@ -26,15 +26,15 @@ mod cluster;
 mod health;
 mod route;
 mod query;
-mod media;
+mod media_type;
 mod body;
-mod stall;
+mod write_timeout;
 mod idle;
 mod reply;
-mod fault;
-mod leader;
-mod again;
-mod rate;
+mod error;
+mod forwarding;
+mod retry_advice;
+mod rate_limit;
 mod metrics;
 
 pub(crate) use health::Status;

@@ -18,7 +18,7 @@
 mod core;
 pub mod properties;
 mod log;
-mod turns;
+mod limiter;
 mod auth;
 mod tls;
 mod forward;
@@ -44,14 +44,14 @@ pub use crate::tls::{Tls, TlsError, TlsFiles};
 use crate::auth::Users;
 use crate::http::Status;
 use crate::http::api::Api;
-use crate::http::gate::Gate;
+use crate::http::middleware::Middleware;
 use crate::http::server::Server;
 use crate::log::reader::Reader;
 use crate::log::topic;
 use crate::service::Service;
 
 /// How long shutdown waits for the requests in flight.
-const GRACE: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The configuration of a registry.
 #[derive(Clone)]
@@ -168,7 +168,7 @@ pub enum Error {
     /// The Kafka client was built without a feature that its configuration requires.
     #[error(
         "the Kafka client in this build does not support {setting} ({reason}); supported features: {features}. {}",
-        Self::WITHOUT_FEATURE
+        Self::MISSING_FEATURE_ADVICE
     )]
     MissingFeature {
         /// The setting that requires the feature.
@@ -274,7 +274,7 @@ pub enum Error {
 
 impl Error {
     /// The advice in the message of [`Error::MissingFeature`].
-    const WITHOUT_FEATURE: &str = if cfg!(feature = "tls") {
+    const MISSING_FEATURE_ADVICE: &str = if cfg!(feature = "tls") {
         "Set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, which the cluster has to allow for this user"
     } else {
         "This build has no TLS or SCRAM support: build it with its default features (cargo build --release -p \
@@ -334,24 +334,24 @@ pub async fn serve_with_credentials(
     let listen = |source| Error::Listen { listen: config.listen, source };
     let listener = TcpListener::bind(config.listen).await.map_err(listen)?;
     let address = listener.local_addr().map_err(listen)?;
-    let url = advertised(&config, address)?;
+    let url = advertised_url(&config, address)?;
     let service = Arc::new(Service::new(&config, &url)?);
     let status = Status::default();
     status.set("waiting for the Kafka cluster");
     let (stop, stopped) = watch::channel(false);
-    announce(&config, address, users.as_ref());
+    log_listening(&config, address, users.as_ref());
     let api = Api::new(&config, &service, status.clone());
-    let gate = Arc::new(Gate::new(config.http.clone(), users, api));
-    let server = spawn_server(Server { listener, gate, tls }, stopped);
+    let middleware = Arc::new(Middleware::new(config.http.clone(), users, api));
+    let server = spawn_server(Server { listener, middleware, tls }, stopped);
     // This task outlives the server, because requests in flight depend on the log reader and on leader election.
-    let mut following = spawn_follower(config, Arc::clone(&service), status);
+    let mut log_task = spawn_log_task(config, Arc::clone(&service), status);
     let outcome = tokio::select! {
         () = shutdown => Ok(()),
-        Some(outcome) = following.join_next() => outcome.unwrap_or_else(|error| Err(unfollowed(error))),
+        Some(outcome) = log_task.join_next() => outcome.unwrap_or_else(|error| Err(propagate_panic(error))),
     };
     stop.send_replace(true);
     let finished = finish(server).await;
-    following.shutdown().await;
+    log_task.shutdown().await;
     tracing::info!("registry stopped");
     outcome.and(finished)
 }
@@ -362,31 +362,31 @@ fn spawn_server(server: Server, stopped: watch::Receiver<bool>) -> JoinHandle<st
     tokio::spawn(server.run(stopped))
 }
 
-fn spawn_follower(config: ServerConfig, service: Arc<Service>, status: Status) -> JoinSet<Result<(), Error>> {
-    let mut following = JoinSet::new();
-    following.spawn(follow(config, service, status));
-    following
+fn spawn_log_task(config: ServerConfig, service: Arc<Service>, status: Status) -> JoinSet<Result<(), Error>> {
+    let mut log_task = JoinSet::new();
+    log_task.spawn(run_log(config, service, status));
+    log_task
 }
 
 /// The log task is never cancelled, so a join error is a panic, which is propagated.
-fn unfollowed(error: JoinError) -> Error {
+fn propagate_panic(error: JoinError) -> Error {
     error.try_into_panic().map_or(Error::ReaderEnded, |panic| std::panic::resume_unwind(panic))
 }
 
 /// Prepares the topic, and then runs the log reader and leader election until the reader or the writer fails.
-async fn follow(config: ServerConfig, service: Arc<Service>, status: Status) -> Result<(), Error> {
+async fn run_log(config: ServerConfig, service: Arc<Service>, status: Status) -> Result<(), Error> {
     topic::prepare(&config).await?;
     status.set("reading the log");
     let mut reader = Reader::start(&config, &service.replica)?;
     tokio::select! {
         error = reader.failure() => Err(error),
         () = service.writer_failure() => Err(Error::WriterEnded),
-        () = service.keep_a_leader() => Ok(()),
+        () = service.maintain_leader() => Ok(()),
     }
 }
 
 /// The URL at which other registries reach this registry.
-fn advertised(config: &Config, listening: SocketAddr) -> Result<String, Error> {
+fn advertised_url(config: &Config, listening: SocketAddr) -> Result<String, Error> {
     let Some(url) = &config.advertise else {
         let host = if listening.ip().is_unspecified() { host::name() } else { None };
         let host = host.unwrap_or_else(|| match listening.ip() {
@@ -401,7 +401,7 @@ fn advertised(config: &Config, listening: SocketAddr) -> Result<String, Error> {
 }
 
 /// Logs the listen address, and warns if a non-loopback address lacks authentication or TLS.
-fn announce(config: &Config, address: SocketAddr, users: Option<&Users>) {
+fn log_listening(config: &Config, address: SocketAddr, users: Option<&Users>) {
     let encrypted = config.http.tls.is_some();
     let users_count = users.map_or(0, Users::count);
     tracing::info!(
@@ -423,7 +423,7 @@ fn announce(config: &Config, address: SocketAddr, users: Option<&Users>) {
 }
 
 async fn finish(mut server: JoinHandle<Result<(), std::io::Error>>) -> Result<(), Error> {
-    if let Ok(Ok(ended)) = tokio::time::timeout(GRACE, &mut server).await {
+    if let Ok(Ok(ended)) = tokio::time::timeout(SHUTDOWN_TIMEOUT, &mut server).await {
         return ended.map_err(Error::Http);
     }
     tracing::warn!("aborted the requests that were still in flight");
@@ -443,8 +443,8 @@ mod tests {
     }
 
     #[test]
-    fn the_address_is_advertised_as_it_is_listened_on() {
-        let url = |address: &str| advertised(&Config::new("localhost:9092"), address.parse().unwrap()).unwrap();
+    fn the_advertised_url_defaults_to_the_listen_address() {
+        let url = |address: &str| advertised_url(&Config::new("localhost:9092"), address.parse().unwrap()).unwrap();
         assert_eq!(url("127.0.0.1:8081"), "http://127.0.0.1:8081");
         assert_eq!(url("[::1]:8081"), "http://[::1]:8081");
         assert_eq!(url("[2001:db8:0:1:0:1:0:1]:80"), "http://[2001:db8:0:1:0:1:0:1]:80");
@@ -452,7 +452,7 @@ mod tests {
     }
 
     /// The error message from creating a Kafka client with these properties.
-    fn said(properties: &[(&str, &str)]) -> String {
+    fn creation_error(properties: &[(&str, &str)]) -> String {
         let mut config = Config::new("localhost:9092");
         config.client_properties =
             properties.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
@@ -462,16 +462,19 @@ mod tests {
     }
 
     #[test]
-    fn what_the_kafka_client_cannot_do_is_said_with_what_to_do() {
-        let kerberos = said(&[("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "GSSAPI")]);
+    fn a_missing_client_feature_is_reported_with_advice() {
+        let kerberos = creation_error(&[("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "GSSAPI")]);
         assert!(kerberos.contains("does not support sasl.mechanism=GSSAPI"), "{kerberos}");
-        let unsaid = said(&[("security.protocol", "sasl_plaintext")]);
-        assert!(unsaid.contains("does not support the default sasl.mechanism (GSSAPI)"), "{unsaid}");
-        for text in [kerberos, unsaid] {
+        let default_mechanism = creation_error(&[("security.protocol", "sasl_plaintext")]);
+        assert!(
+            default_mechanism.contains("does not support the default sasl.mechanism (GSSAPI)"),
+            "{default_mechanism}"
+        );
+        for text in [kerberos, default_mechanism] {
             let advice = if cfg!(feature = "tls") { "Set sasl.mechanism to PLAIN" } else { "libssl-dev" };
             assert!(text.contains("supported features: ") && text.contains(advice), "{text}");
         }
-        let mistaken = said(&[("security.protocol", "nonsense")]);
-        assert_eq!(mistaken, "the Kafka client rejects its configuration");
+        let invalid = creation_error(&[("security.protocol", "nonsense")]);
+        assert_eq!(invalid, "the Kafka client rejects its configuration");
     }
 }

@@ -8,7 +8,7 @@
 //! * [`writer`] is the transactional producer, which fences the previous leader.
 //! * [`commit`] decides write requests and commits them in batches.
 
-mod denied;
+mod diagnosis;
 pub(crate) mod topic;
 pub(crate) mod claim;
 pub(crate) mod reader;
@@ -28,9 +28,9 @@ pub(crate) const PARTITION: i32 = 0;
 
 /// Logs librdkafka's messages and errors at debug level. Errors that matter are logged where they are handled.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Quiet;
+pub(crate) struct QuietContext;
 
-impl ClientContext for Quiet {
+impl ClientContext for QuietContext {
     fn log(&self, _: RDKafkaLogLevel, facility: &str, message: &str) {
         tracing::debug!(facility, "librdkafka: {message}");
     }
@@ -40,7 +40,7 @@ impl ClientContext for Quiet {
     }
 }
 
-impl ConsumerContext for Quiet {}
+impl ConsumerContext for QuietContext {}
 
 /// The transactional id that all registries on the topic share, so that a new leader fences the previous leader.
 fn transactional_id(config: &ServerConfig) -> String {

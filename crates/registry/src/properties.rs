@@ -69,13 +69,13 @@ fn lines(text: &str) -> Vec<(usize, String)> {
         }
         // Two backslashes are an escaped backslash, not a line continuation.
         let backslashes = line.len() - line.trim_end_matches('\\').len();
-        let goes_on = backslashes % 2 == 1;
-        let part = &line[..line.len() - usize::from(goes_on)];
+        let continues = backslashes % 2 == 1;
+        let part = &line[..line.len() - usize::from(continues)];
         match whole.last_mut().filter(|_| is_joined) {
             Some(last) => *last = (number, format!("{}{part}", last.1)),
             None => whole.push((number, part.to_owned())),
         }
-        is_joined = goes_on;
+        is_joined = continues;
     }
     whole
 }
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_a_login_as_kafkas_tools_take_it() {
+    fn translates_java_sasl_and_tls_properties() {
         let text = "# a comment\nbootstrap.servers=elsewhere:9092\nsecurity.protocol = SASL_SSL\nsasl.mechanism: PLAIN\n\
                     sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n  \
                     username=\"al ice\" password=\"p\\\\\\\"w;\";\nssl.truststore.type=PEM\nssl.truststore.location=/ca.pem\n";
@@ -183,21 +183,25 @@ mod tests {
     }
 
     #[test]
-    fn a_backslash_at_the_end_joins_lines_and_two_do_not() {
+    fn only_an_unescaped_trailing_backslash_continues_a_line() {
         assert_eq!(parse("a=1\\\n  2\\\n  3\nb=4"), Ok(map(&[("a", "123"), ("b", "4")])));
-        assert_eq!(parse("a=1\nb=2\\"), Ok(map(&[("a", "1"), ("b", "2")])), "the last setting counts, too");
+        assert_eq!(
+            parse("a=1\nb=2\\"),
+            Ok(map(&[("a", "1"), ("b", "2")])),
+            "a continuation on the last line is not dropped"
+        );
         assert_eq!(parse("a=1\\\\\nb=2"), Ok(map(&[("a", "1\\"), ("b", "2")])));
         assert_eq!(parse("a=C:\\\\x\\ty\\:"), Ok(map(&[("a", "C:\\x\ty:")])));
     }
 
     #[test]
-    fn librdkafkas_own_names_go_through() {
+    fn librdkafka_properties_pass_through() {
         let pairs = [("sasl.username", "a"), ("socket.keepalive.enable", "true")];
         assert_eq!(parse("sasl.username=a\nsocket.keepalive.enable=true"), Ok(map(&pairs)));
     }
 
     #[test]
-    fn says_what_cannot_be_used_and_what_to_do() {
+    fn malformed_and_unsupported_properties_are_reported() {
         assert_eq!(parse("\nnonsense"), Err(Unusable::Line { line: 2, text: "nonsense".to_owned() }));
         assert!(parse("ssl.truststore.location=/a.jks").unwrap_err().to_string().contains("convert the store"));
         let jaas = "sasl.jaas.config=Plain required username=\"a\";";

@@ -54,11 +54,11 @@ pub enum TlsError {
 #[derive(Debug)]
 pub struct Tls {
     files: TlsFiles,
-    current: RwLock<Current>,
+    current: RwLock<LoadedConfig>,
 }
 
 #[derive(Clone, Debug)]
-struct Current {
+struct LoadedConfig {
     modified: [Option<SystemTime>; 2],
     config: Arc<ServerConfig>,
 }
@@ -66,7 +66,7 @@ struct Current {
 impl Tls {
     /// Loads the certificate and key.
     pub fn load(files: TlsFiles) -> Result<Self, TlsError> {
-        let current = Current::read(&files)?;
+        let current = LoadedConfig::read(&files)?;
         Ok(Self { files, current: RwLock::new(current) })
     }
 
@@ -80,17 +80,17 @@ impl Tls {
         if modified(&self.files) == self.current().modified {
             return Ok(false);
         }
-        let current = Current::read(&self.files)?;
+        let current = LoadedConfig::read(&self.files)?;
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = current;
         Ok(true)
     }
 
-    fn current(&self) -> Current {
+    fn current(&self) -> LoadedConfig {
         self.current.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-impl Current {
+impl LoadedConfig {
     fn read(files: &TlsFiles) -> Result<Self, TlsError> {
         let modified = modified(files);
         let TlsFiles { certificate, key } = files;

@@ -56,50 +56,50 @@ pub(crate) struct Config {
 impl Config {
     /// The configuration in effect for a scope: its own fields, then those of each parent scope, then the defaults.
     pub(crate) fn effective(state: &State, scope: &Scope) -> Self {
-        let scopes = std::iter::successors(Some(scope.clone()), Scope::wider);
+        let scopes = std::iter::successors(Some(scope.clone()), Scope::parent);
         let mut merged = scopes
             .filter_map(|scope| state.config(&scope))
-            .fold(Self::default(), |narrow, wide| Self::merged(wide, &narrow));
+            .fold(Self::default(), |child, parent| Self::merged(parent, &child));
         merged.compatibility_level.get_or_insert_with(|| DEFAULT_LEVEL.as_str().to_owned());
         merged
     }
 
     /// Merges two configurations. The fields of `child` take precedence.
-    fn merged(wide: &Self, narrow: &Self) -> Self {
-        fn either<T: Clone>(narrow: Option<&T>, wide: Option<&T>) -> Option<T> {
-            narrow.or(wide).cloned()
+    fn merged(parent: &Self, child: &Self) -> Self {
+        fn either<T: Clone>(child: Option<&T>, parent: Option<&T>) -> Option<T> {
+            child.or(parent).cloned()
         }
-        let mut other = wide.other.clone();
-        other.extend(narrow.other.clone());
+        let mut other = parent.other.clone();
+        other.extend(child.other.clone());
         Self {
             // An alias applies to one subject, so it is not inherited.
-            alias: narrow.alias.clone(),
-            alias_for_deks: narrow.alias_for_deks.clone(),
-            normalize: narrow.normalize.or(wide.normalize),
-            validate_fields: narrow.validate_fields.or(wide.validate_fields),
-            validate_new_schemas: narrow.validate_new_schemas.or(wide.validate_new_schemas),
-            validate_rules: narrow.validate_rules.or(wide.validate_rules),
-            compatibility_level: either(narrow.compatibility_level.as_ref(), wide.compatibility_level.as_ref()),
-            compatibility_policy: either(narrow.compatibility_policy.as_ref(), wide.compatibility_policy.as_ref()),
-            compatibility_group: either(narrow.compatibility_group.as_ref(), wide.compatibility_group.as_ref()),
+            alias: child.alias.clone(),
+            alias_for_deks: child.alias_for_deks.clone(),
+            normalize: child.normalize.or(parent.normalize),
+            validate_fields: child.validate_fields.or(parent.validate_fields),
+            validate_new_schemas: child.validate_new_schemas.or(parent.validate_new_schemas),
+            validate_rules: child.validate_rules.or(parent.validate_rules),
+            compatibility_level: either(child.compatibility_level.as_ref(), parent.compatibility_level.as_ref()),
+            compatibility_policy: either(child.compatibility_policy.as_ref(), parent.compatibility_policy.as_ref()),
+            compatibility_group: either(child.compatibility_group.as_ref(), parent.compatibility_group.as_ref()),
             default_metadata: effective_metadata(
-                wide.default_metadata.as_ref(),
-                narrow.default_metadata.as_ref(),
+                parent.default_metadata.as_ref(),
+                child.default_metadata.as_ref(),
                 None,
             ),
             override_metadata: effective_metadata(
-                wide.override_metadata.as_ref(),
-                narrow.override_metadata.as_ref(),
+                parent.override_metadata.as_ref(),
+                child.override_metadata.as_ref(),
                 None,
             ),
             default_rule_set: effective_rule_set(
-                wide.default_rule_set.as_ref(),
-                narrow.default_rule_set.as_ref(),
+                parent.default_rule_set.as_ref(),
+                child.default_rule_set.as_ref(),
                 None,
             ),
             override_rule_set: effective_rule_set(
-                wide.override_rule_set.as_ref(),
-                narrow.override_rule_set.as_ref(),
+                parent.override_rule_set.as_ref(),
+                child.override_rule_set.as_ref(),
                 None,
             ),
             other,
@@ -119,7 +119,7 @@ impl Config {
     }
 
     /// Whether this configuration adds metadata or rules to new schemas.
-    pub(crate) fn adds_to_schemas(&self) -> bool {
+    pub(crate) fn adds_metadata_or_rules(&self) -> bool {
         self.default_metadata.is_some()
             || self.override_metadata.is_some()
             || self.default_rule_set.is_some()

@@ -12,8 +12,8 @@ use schema::identity::{Identity, ReferenceKey};
 use schema::{Document, Format};
 use serde::{Deserialize, Serialize};
 
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::{Context, Subject, Version, VersionSelector};
-use crate::core::refusal::{Refusal, quoted};
 
 pub(crate) use text::Text;
 
@@ -47,12 +47,12 @@ impl SchemaType {
     /// # Errors
     ///
     /// Fails if this registry does not support the type.
-    pub(crate) fn format(&self) -> Result<Format, Refusal> {
+    pub(crate) fn format(&self) -> Result<Format, ApiError> {
         match self {
             Self::Known(format) => Ok(*format),
-            Self::Other(name) => Err(Refusal::InvalidSchema(format!(
+            Self::Other(name) => Err(ApiError::InvalidSchema(format!(
                 "Invalid schema type {}: this registry understands AVRO, PROTOBUF and JSON",
-                quoted(name)
+                truncated(name)
             ))),
         }
     }
@@ -73,7 +73,7 @@ impl Reference {
     /// # Errors
     ///
     /// Fails if the subject name is invalid.
-    pub(crate) fn target(&self, context: &Context) -> Result<Subject, Refusal> {
+    pub(crate) fn target(&self, context: &Context) -> Result<Subject, ApiError> {
         Subject::within(context, &self.subject)
     }
 
@@ -82,12 +82,12 @@ impl Reference {
     /// # Errors
     ///
     /// Fails if the number is neither a valid version nor -1.
-    pub(crate) fn selector(&self) -> Result<VersionSelector, Refusal> {
+    pub(crate) fn selector(&self) -> Result<VersionSelector, ApiError> {
         if self.version == -1 {
             return Ok(VersionSelector::Latest);
         }
         let version = Version::try_from(i64::from(self.version));
-        version.map(VersionSelector::Exactly).map_err(|_| Refusal::InvalidVersion(self.version.to_string()))
+        version.map(VersionSelector::Exactly).map_err(|_| ApiError::InvalidVersion(self.version.to_string()))
     }
 
     fn key(&self) -> ReferenceKey<'_> {
@@ -108,7 +108,7 @@ pub(crate) struct Content {
     schema_type: SchemaType,
     text: Text,
     /// Boxed, because most schemas have neither references nor a data contract.
-    beside: Option<Box<Beside>>,
+    extras: Option<Box<Extras>>,
     identity: Identity,
     /// Caches the result of [`Content::equivalence`].
     equivalence: OnceLock<Box<Identity>>,
@@ -116,7 +116,7 @@ pub(crate) struct Content {
 
 /// The references and data contract of a schema.
 #[derive(Debug)]
-struct Beside {
+struct Extras {
     references: Box<[Reference]>,
     contract: Contract,
 }
@@ -134,11 +134,11 @@ impl Content {
     /// different schemas.
     pub(crate) fn new(schema_type: SchemaType, text: &str, references: Vec<Reference>, contract: Contract) -> Self {
         let identity = identity(text, &references, &contract);
-        let is_alone = references.is_empty() && contract == Contract::default();
+        let is_text_only = references.is_empty() && contract == Contract::default();
         Self {
             schema_type,
             text: Text::new(text),
-            beside: (!is_alone).then(|| Box::new(Beside { references: references.into(), contract })),
+            extras: (!is_text_only).then(|| Box::new(Extras { references: references.into(), contract })),
             identity,
             equivalence: OnceLock::new(),
         }
@@ -154,15 +154,15 @@ impl Content {
     }
 
     pub(crate) fn references(&self) -> &[Reference] {
-        self.beside.as_ref().map_or(&[], |beside| &beside.references)
+        self.extras.as_ref().map_or(&[], |extras| &extras.references)
     }
 
     pub(crate) fn metadata(&self) -> Option<&Metadata> {
-        self.beside.as_ref()?.contract.metadata.as_ref()
+        self.extras.as_ref()?.contract.metadata.as_ref()
     }
 
     pub(crate) fn rule_set(&self) -> Option<&RuleSet> {
-        self.beside.as_ref()?.contract.rule_set.as_ref()
+        self.extras.as_ref()?.contract.rule_set.as_ref()
     }
 
     /// Confluent's identity hash, which is displayed as the schema's GUID.

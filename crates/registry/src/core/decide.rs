@@ -14,10 +14,10 @@ pub(crate) mod delete;
 pub(crate) mod settings;
 pub(crate) mod context;
 
+use crate::core::error::ApiError;
 use crate::core::mode::Mode;
 use crate::core::names::Scope;
 use crate::core::record::Record;
-use crate::core::refusal::Refusal;
 use crate::core::state::State;
 
 pub(crate) use delete::Deletion;
@@ -25,37 +25,37 @@ pub(crate) use delete::Deletion;
 /// A response, and the records that must be committed in one transaction before the response is sent.
 #[derive(Debug)]
 pub(crate) struct Decision<T> {
-    pub(crate) answer: T,
+    pub(crate) response: T,
     pub(crate) records: Vec<Record>,
 }
 
 /// A decision, or the error with which the request is rejected.
-pub(crate) type Outcome<T> = Result<Decision<T>, Refusal>;
+pub(crate) type Outcome<T> = Result<Decision<T>, ApiError>;
 
 impl<T> Decision<T> {
     /// A decision that writes nothing.
-    pub(crate) fn known(answer: T) -> Self {
-        Self { answer, records: Vec::new() }
+    pub(crate) fn without_records(response: T) -> Self {
+        Self { response, records: Vec::new() }
     }
 }
 
 /// Adds a `HighestIds` record, if necessary, to records that remove or replace versions, so that their ids are not
 /// reused.
-fn keeping_ids(state: &State, mut records: Vec<Record>) -> Vec<Record> {
+fn with_highest_ids(state: &State, mut records: Vec<Record>) -> Vec<Record> {
     records.extend(state.highest_ids_without(&records));
     records
 }
 
 /// Fails if the scope is read-only.
-fn changeable(state: &State, scope: &Scope) -> Result<(), Refusal> {
+fn ensure_writable(state: &State, scope: &Scope) -> Result<(), ApiError> {
     let mode = Mode::effective(state, scope);
     if mode.is_read_only() { Err(not_permitted(scope, "in read-only mode")) } else { Ok(()) }
 }
 
-fn not_permitted(scope: &Scope, why: &str) -> Refusal {
-    Refusal::OperationNotPermitted(match scope {
-        Scope::Subject(subject) => format!("Subject {subject} is {why}"),
-        Scope::Context(context) => format!("Context {context} is {why}"),
-        Scope::Global => format!("Subject null is {why}"),
+fn not_permitted(scope: &Scope, reason: &str) -> ApiError {
+    ApiError::OperationNotPermitted(match scope {
+        Scope::Subject(subject) => format!("Subject {subject} is {reason}"),
+        Scope::Context(context) => format!("Context {context} is {reason}"),
+        Scope::Global => format!("Subject null is {reason}"),
     })
 }

@@ -6,9 +6,9 @@ mod references;
 mod documents;
 mod draft;
 mod candidate;
-mod verdicts;
+mod compatibility_cache;
 mod compare;
-mod present;
+mod output_format;
 
 use std::sync::Arc;
 
@@ -16,19 +16,19 @@ use quick_cache::sync::Cache;
 use schema::Document;
 
 pub(crate) use self::candidate::Candidate;
+use self::compatibility_cache::CompatibilityCache;
 pub(crate) use self::documents::Unparsed;
-use self::documents::{Key, Weigher};
-pub(crate) use self::present::Presentation;
+use self::documents::{CacheKey, Weigher};
+pub(crate) use self::output_format::OutputFormat;
 pub(crate) use self::references::resolve;
-use self::verdicts::Verdicts;
 
 /// The approximate memory limit of the cache of parsed schemas.
-const DOCUMENT_BYTES: u64 = 16 * 1024 * 1024;
+const DOCUMENT_CACHE_BYTES: u64 = 16 * 1024 * 1024;
 
 /// The caches of parsed schemas and of compatibility results.
 pub(crate) struct Engine {
-    documents: Cache<Key, Arc<Document>, Weigher>,
-    verdicts: Verdicts,
+    documents: Cache<CacheKey, Arc<Document>, Weigher>,
+    compatibility_cache: CompatibilityCache,
 }
 
 impl std::fmt::Debug for Engine {
@@ -39,14 +39,17 @@ impl std::fmt::Debug for Engine {
 
 impl Default for Engine {
     fn default() -> Self {
-        Self { documents: Cache::with_weighter(1_000, DOCUMENT_BYTES, Weigher), verdicts: Verdicts::default() }
+        Self {
+            documents: Cache::with_weighter(1_000, DOCUMENT_CACHE_BYTES, Weigher),
+            compatibility_cache: CompatibilityCache::default(),
+        }
     }
 }
 
 #[cfg(test)]
 impl Engine {
     /// The number of cached compatibility results.
-    pub(in crate::core) fn verdict_count(&self) -> usize {
-        self.verdicts.count()
+    pub(in crate::core) fn cached_comparisons(&self) -> usize {
+        self.compatibility_cache.count()
     }
 }

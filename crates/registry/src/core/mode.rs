@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::Scope;
-use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::State;
 
 /// A mode, with the same names as in Confluent's registry.
@@ -57,18 +57,18 @@ impl Mode {
         if let Some(mode) = overriding.iter().filter_map(|scope| state.mode(scope)).find(is_override) {
             return mode;
         }
-        let mut scopes = std::iter::successors(Some(scope.clone()), Scope::wider);
+        let mut scopes = std::iter::successors(Some(scope.clone()), Scope::parent);
         scopes.find_map(|scope| state.mode(&scope)).unwrap_or(Self::ReadWrite)
     }
 }
 
 impl FromStr for Mode {
-    type Err = Refusal;
+    type Err = ApiError;
 
-    fn from_str(text: &str) -> Result<Self, Refusal> {
+    fn from_str(text: &str) -> Result<Self, ApiError> {
         let all = [Self::ReadWrite, Self::ReadOnly, Self::ReadOnlyOverride, Self::Import, Self::Forward];
         let found = all.into_iter().find(|mode| mode.as_str().eq_ignore_ascii_case(text));
-        found.ok_or_else(|| Refusal::InvalidMode(quoted(text)))
+        found.ok_or_else(|| ApiError::InvalidMode(truncated(text)))
     }
 }
 

@@ -73,13 +73,13 @@ pub(crate) struct Encoded {
 
 /// Why a record of the log cannot be parsed.
 #[derive(Debug, Error)]
-pub(crate) enum Poison {
+pub(crate) enum RecordError {
     #[error("it has no key")]
     NoKey,
     #[error("its key is not a schema registry key")]
     Key(#[source] serde_json::Error),
     #[error("its key lacks {0}")]
-    Lacks(&'static str),
+    MissingKeyField(&'static str),
     #[error("its value does not match its key type")]
     Value(#[source] serde_json::Error),
     #[error("its key has the magic number {0}")]
@@ -98,8 +98,8 @@ impl Record {
     /// # Errors
     ///
     /// Fails for a poison record. The reader skips such a record and continues.
-    pub(crate) fn parse(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Self, Poison> {
-        json::parse(key.ok_or(Poison::NoKey)?, value.filter(|bytes| !bytes.is_empty()))
+    pub(crate) fn parse(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Self, RecordError> {
+        json::parse(key.ok_or(RecordError::NoKey)?, value.filter(|bytes| !bytes.is_empty()))
     }
 
     /// Serializes the record. Returns `None` for [`Record::Unknown`], which is never written.

@@ -6,9 +6,9 @@ use serde_json::{Map, Value};
 
 use crate::core::config::{ConfigUpdate, Field};
 use crate::core::content::{Contract, Reference, SchemaType};
+use crate::core::error::{ApiError, truncated};
 use crate::core::mode::Mode;
 use crate::core::names::{SchemaId, Version};
-use crate::core::refusal::{Refusal, quoted};
 
 /// The body of a registration, a lookup or a compatibility check.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,7 +39,7 @@ struct Body {
 }
 
 /// Response fields that clients may send back in a request. They are ignored.
-const ECHOES: [&str; 5] = ["subject", "guid", "ts", "deleted", "propagateSchemaTags"];
+const RESPONSE_FIELDS: [&str; 5] = ["subject", "guid", "ts", "deleted", "propagateSchemaTags"];
 
 impl SchemaRequest {
     /// Parses a request body.
@@ -47,19 +47,19 @@ impl SchemaRequest {
     /// # Errors
     ///
     /// Fails if the body is not valid JSON, or has an unknown or invalid field.
-    pub(crate) fn parse(body: &[u8]) -> Result<Self, Refusal> {
+    pub(crate) fn parse(body: &[u8]) -> Result<Self, ApiError> {
         let body: Body = from_json(body)?;
-        refuse_unknown(body.other.iter().filter(|(field, _)| !ECHOES.contains(&field.as_str())))?;
+        reject_unknown(body.other.iter().filter(|(field, _)| !RESPONSE_FIELDS.contains(&field.as_str())))?;
         let references = body.references.unwrap_or_default();
         for reference in &references {
             reference.selector()?;
         }
         let metadata = body.metadata.filter(|metadata| !metadata.is_empty());
         let rule_set = body.rule_set.filter(|rules| !rules.is_empty());
-        if let Some(fault) = rule_set.as_ref().and_then(RuleSet::fault) {
-            return Err(Refusal::InvalidRuleSet(fault));
+        if let Some(reason) = rule_set.as_ref().and_then(RuleSet::fault) {
+            return Err(ApiError::InvalidRuleSet(reason));
         }
-        let version = |number: i64| Version::try_from(number).map_err(|_| Refusal::InvalidVersion(number.to_string()));
+        let version = |number: i64| Version::try_from(number).map_err(|_| ApiError::InvalidVersion(number.to_string()));
         let version = body.version.filter(|&version| version > 0).map(version).transpose()?;
         let id = body.id.filter(|&id| id > 0).map(SchemaId::try_from).transpose();
         Ok(Self {
@@ -68,7 +68,7 @@ impl SchemaRequest {
             references,
             contract: Contract { metadata, rule_set },
             version,
-            id: id.map_err(Refusal::OperationNotPermitted)?,
+            id: id.map_err(ApiError::OperationNotPermitted)?,
         })
     }
 }
@@ -78,28 +78,28 @@ impl SchemaRequest {
 /// # Errors
 ///
 /// Fails if the body is not valid JSON, or has an unknown or invalid field.
-pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, Refusal> {
+pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, ApiError> {
     let fields: Map<String, Value> = from_json(body)?;
     let update: ConfigUpdate = from_json(body)?;
     let known = serde_json::to_value(every_field()).unwrap_or_default();
     let is_known = |field: &str| field == "compatibilityLevel" || known.get(field).is_some();
-    refuse_unknown(fields.iter().filter(|(field, _)| !is_known(field)))?;
-    update.checked()
+    reject_unknown(fields.iter().filter(|(field, _)| !is_known(field)))?;
+    update.validated()
 }
 
 /// An update in which every field is set. Serializing it yields the known field names.
 fn every_field() -> ConfigUpdate {
-    let word = || Field::Value(String::new());
+    let text = || Field::Value(String::new());
     ConfigUpdate {
-        alias: word(),
-        alias_for_deks: word(),
+        alias: text(),
+        alias_for_deks: text(),
         normalize: Field::Value(true),
         validate_fields: Field::Value(true),
         validate_new_schemas: Field::Value(true),
         validate_rules: Field::Value(true),
-        compatibility: word(),
-        compatibility_policy: word(),
-        compatibility_group: word(),
+        compatibility: text(),
+        compatibility_policy: text(),
+        compatibility_group: text(),
         default_metadata: Field::Value(Metadata::default()),
         override_metadata: Field::Value(Metadata::default()),
         default_rule_set: Field::Value(RuleSet::default()),
@@ -112,7 +112,7 @@ fn every_field() -> ConfigUpdate {
 /// # Errors
 ///
 /// Fails if the body is not valid JSON, has an unknown field, or has no valid mode.
-pub(crate) fn mode(body: &[u8]) -> Result<Mode, Refusal> {
+pub(crate) fn mode(body: &[u8]) -> Result<Mode, ApiError> {
     #[derive(Deserialize)]
     struct ModeBody {
         mode: Option<String>,
@@ -120,28 +120,28 @@ pub(crate) fn mode(body: &[u8]) -> Result<Mode, Refusal> {
         other: Map<String, Value>,
     }
     let body: ModeBody = from_json(body)?;
-    refuse_unknown(body.other.iter())?;
-    body.mode.ok_or_else(|| Refusal::InvalidMode("(none)".to_owned()))?.parse()
+    reject_unknown(body.other.iter())?;
+    body.mode.ok_or_else(|| ApiError::InvalidMode("(none)".to_owned()))?.parse()
 }
 
-fn from_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Refusal> {
-    serde_json::from_slice(body).map_err(|error| Refusal::MalformedBody(quoted(&error.to_string())))
+fn from_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, ApiError> {
+    serde_json::from_slice(body).map_err(|error| ApiError::MalformedBody(truncated(&error.to_string())))
 }
 
 /// Rejects unknown fields, unless they are empty.
-fn refuse_unknown<'a>(mut fields: impl Iterator<Item = (&'a String, &'a Value)>) -> Result<(), Refusal> {
-    match fields.find(|(_, value)| says_something(value)) {
-        Some((field, _)) => Err(Refusal::UnsupportedField(quoted(field))),
+fn reject_unknown<'a>(mut fields: impl Iterator<Item = (&'a String, &'a Value)>) -> Result<(), ApiError> {
+    match fields.find(|(_, value)| is_non_empty(value)) {
+        Some((field, _)) => Err(ApiError::UnsupportedField(truncated(field))),
         None => Ok(()),
     }
 }
 
 /// Clients send `null`, `false` or empty collections for the features that they do not use.
-fn says_something(value: &Value) -> bool {
+fn is_non_empty(value: &Value) -> bool {
     match value {
         Value::Null | Value::Bool(false) => false,
         Value::Array(items) => !items.is_empty(),
-        Value::Object(members) => members.values().any(says_something),
+        Value::Object(members) => members.values().any(is_non_empty),
         _ => true,
     }
 }

@@ -40,20 +40,20 @@ use crate::core::mode::Mode;
 use crate::core::names::{Context, SchemaId, Scope, Subject, SubjectPrefix, Version};
 use crate::core::record::{Encoded, Record};
 
-pub(crate) use apply::Oddity;
+pub(crate) use apply::Conflict;
 pub(crate) use entry::{Entry, Versions, Visibility};
 use index::Index;
 
 /// The number of entries in a map node. Nodes are small, because a write to a shared map copies several nodes.
-const NODE: usize = 32;
+const NODE_SIZE: usize = 32;
 
-type Persistent<K, V> = Map<K, V, NODE>;
+type Persistent<K, V> = Map<K, V, NODE_SIZE>;
 
 /// The registry's contents.
 #[derive(Clone, Default)]
 pub(crate) struct State {
     subjects: Persistent<Subject, Arc<Versions>>,
-    contexts: Persistent<Context, Space>,
+    contexts: Persistent<Context, ContextState>,
     schemas: Persistent<(Context, SchemaId), Arc<Content>>,
     index: Index,
     configs: Persistent<Scope, Arc<Config>>,
@@ -71,10 +71,10 @@ impl std::fmt::Debug for State {
 
 /// The state of one context.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Space {
+struct ContextState {
     highest_id: Option<SchemaId>,
     /// The highest id in a `HighestIds` record, which outlives the schema that had the id.
-    kept_id: Option<SchemaId>,
+    recorded_id: Option<SchemaId>,
     /// Whether a `CONTEXT` record exists. A context with subjects also exists without that record.
     declared: bool,
     subjects: u32,
@@ -100,13 +100,13 @@ impl State {
     pub(crate) fn subjects(&self, prefix: &SubjectPrefix, visibility: Visibility) -> Vec<&Subject> {
         let every = prefix.context.is_none().then(|| self.subjects.into_iter());
         let every = every.into_iter().flatten().filter(|(subject, _)| subject.name().starts_with(&prefix.name));
-        let of_one = prefix.context.iter().flat_map(|context| self.beginning_with(context, &prefix.name));
-        let found = every.chain(of_one).filter(|(_, versions)| versions.are_shown(visibility));
+        let of_one = prefix.context.iter().flat_map(|context| self.with_prefix(context, &prefix.name));
+        let found = every.chain(of_one).filter(|(_, versions)| versions.is_visible(visibility));
         found.map(|(subject, _)| subject).collect()
     }
 
     /// The subjects of one context whose names start with `name`, with all their versions.
-    fn beginning_with<'a>(
+    fn with_prefix<'a>(
         &'a self,
         context: &Context,
         name: &str,
@@ -131,7 +131,7 @@ impl State {
         visibility: Visibility,
     ) -> impl DoubleEndedIterator<Item = &Entry> {
         let entries = self.subject(subject).into_iter().flat_map(Versions::all);
-        entries.filter(move |entry| visibility.shows(entry.deleted))
+        entries.filter(move |entry| visibility.includes(entry.deleted))
     }
 
     /// One version of a subject, even if it is soft-deleted.
@@ -141,7 +141,7 @@ impl State {
 
     /// Whether the subject exists and matches `visibility`.
     pub(crate) fn has(&self, subject: &Subject, visibility: Visibility) -> bool {
-        self.subject(subject).is_some_and(|versions| versions.are_shown(visibility))
+        self.subject(subject).is_some_and(|versions| versions.is_visible(visibility))
     }
 
     /// The number of the subject's next version. The numbers of soft-deleted versions stay reserved.
@@ -152,14 +152,15 @@ impl State {
 
     /// The default context, and the contexts that have subjects or a `CONTEXT` record, sorted.
     pub(crate) fn contexts(&self) -> Vec<Context> {
-        let known = self.contexts.into_iter().filter(|(_, space)| space.declared || space.subjects > 0);
+        let known =
+            self.contexts.into_iter().filter(|(_, context_state)| context_state.declared || context_state.subjects > 0);
         let others = known.map(|(context, _)| context.clone()).filter(|context| !context.is_default());
         std::iter::once(Context::DEFAULT).chain(others).collect()
     }
 
     /// Whether the context has a `CONTEXT` record.
     pub(crate) fn is_declared(&self, context: &Context) -> bool {
-        self.contexts.get(context).is_some_and(|space| space.declared)
+        self.contexts.get(context).is_some_and(|context_state| context_state.declared)
     }
 
     /// The schema with this id.
@@ -213,14 +214,19 @@ impl State {
             _ => None,
         });
         let is_highest = |(context, id): &(Context, SchemaId)| {
-            self.contexts.get(context).is_some_and(|space| space.highest_id == Some(*id) && space.kept_id != Some(*id))
+            self.contexts.get(context).is_some_and(|context_state| {
+                context_state.highest_id == Some(*id) && context_state.recorded_id != Some(*id)
+            })
         };
         let fresh: BTreeMap<_, _> = removed.filter(is_highest).collect();
         if fresh.is_empty() {
             return None;
         }
         // The new record replaces the previous record, so it must cover all contexts.
-        let known = self.contexts.into_iter().filter_map(|(context, space)| Some((context.clone(), space.kept_id?)));
+        let known = self
+            .contexts
+            .into_iter()
+            .filter_map(|(context, context_state)| Some((context.clone(), context_state.recorded_id?)));
         Some(Record::HighestIds(known.chain(fresh).collect()))
     }
 

@@ -10,4 +10,4 @@ mod importing;
 mod contexts;
 mod reading;
 mod compatibility;
-mod hostile;
+mod untrusted_input;

@@ -8,15 +8,15 @@ use hyper::body::{Body, Bytes};
 use hyper::header::EXPECT;
 use tokio::time::timeout;
 
-use super::fault::Fault;
+use super::error::HttpError;
 use super::settings::HttpSettings;
 
 /// The maximum time spent on discarding a body.
-const PATIENCE: Duration = Duration::from_secs(10);
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reads a request body. A body whose declared length exceeds the limit is rejected unread, and no more than the limit
 /// is ever buffered.
-pub(crate) async fn read<B>(request: &mut Request<B>, settings: &HttpSettings) -> Result<Bytes, Fault>
+pub(crate) async fn read<B>(request: &mut Request<B>, settings: &HttpSettings) -> Result<Bytes, HttpError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Into<Box<dyn std::error::Error + Send + Sync>>,
@@ -24,13 +24,13 @@ where
     let limit = settings.max_body;
     let body = request.body_mut();
     if body.size_hint().lower() > u64::try_from(limit).unwrap_or(u64::MAX) {
-        return Err(Fault::BodyTooLarge { limit });
+        return Err(HttpError::BodyTooLarge { limit });
     }
     match timeout(settings.body_timeout, Limited::new(body, limit).collect()).await {
         Ok(Ok(collected)) => Ok(collected.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Fault::BodyTooLarge { limit }),
-        Ok(Err(_)) => Err(Fault::BodyCutOff),
-        Err(_) => Err(Fault::BodyTooSlow(settings.body_timeout)),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(HttpError::BodyTooLarge { limit }),
+        Ok(Err(_)) => Err(HttpError::IncompleteBody),
+        Err(_) => Err(HttpError::BodyTimeout(settings.body_timeout)),
     }
 }
 
@@ -45,7 +45,7 @@ where
         return;
     }
     let body = request.body_mut();
-    let to_its_end = async { while let Some(Ok(_)) = body.frame().await {} };
+    let drain = async { while let Some(Ok(_)) = body.frame().await {} };
     // The response is sent even after a timeout. If part of the body is still unread, hyper then closes the connection.
-    drop(timeout(PATIENCE, to_its_end).await);
+    drop(timeout(DISCARD_TIMEOUT, drain).await);
 }

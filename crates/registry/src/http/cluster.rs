@@ -13,30 +13,30 @@ use crate::ServerConfig;
 use crate::log::client_config;
 
 /// The timeout for fetching the cluster id.
-const PATIENCE: Duration = Duration::from_secs(5);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The minimum interval between two attempts.
-const REST: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Serves `GET /v1/metadata/id`.
 #[derive(Debug)]
-pub(super) struct Cluster {
+pub(super) struct ClusterIdCache {
     config: ServerConfig,
     id: OnceLock<String>,
     /// The start of the last attempt. The lock is held during an attempt.
-    asked: Mutex<Option<Instant>>,
+    last_attempt: Mutex<Option<Instant>>,
 }
 
-impl Cluster {
+impl ClusterIdCache {
     pub(super) fn new(config: &ServerConfig) -> Self {
-        Self { config: config.clone(), id: OnceLock::new(), asked: Mutex::default() }
+        Self { config: config.clone(), id: OnceLock::new(), last_attempt: Mutex::default() }
     }
 
     /// `GET /v1/metadata/id`
     pub(super) async fn reply(&self) -> Reply {
         if self.id.get().is_none() {
             // The timeout includes the wait for the lock, so it also bounds concurrent requests.
-            drop(timeout(PATIENCE, self.look_up()).await);
+            drop(timeout(FETCH_TIMEOUT, self.look_up()).await);
         }
         let clusters = json!({
             "kafka-cluster": self.id.get().map_or("", String::as_str),
@@ -46,20 +46,20 @@ impl Cluster {
     }
 
     async fn look_up(&self) {
-        let mut asked = self.asked.lock().await;
-        if self.id.get().is_some() || asked.is_some_and(|at| at.elapsed() < REST) {
+        let mut last_attempt = self.last_attempt.lock().await;
+        if self.id.get().is_some() || last_attempt.is_some_and(|at| at.elapsed() < RETRY_INTERVAL) {
             return;
         }
-        *asked = Some(Instant::now());
+        *last_attempt = Some(Instant::now());
         let settings = client_config(&self.config);
-        let ask = move || {
+        let fetch = move || {
             settings
                 .create_with(rdkafka::ClientConfig::create::<BaseConsumer>)
                 .ok()?
                 .client()
-                .fetch_cluster_id(PATIENCE)
+                .fetch_cluster_id(FETCH_TIMEOUT)
         };
-        if let Ok(Some(id)) = tokio::task::spawn_blocking(ask).await {
+        if let Ok(Some(id)) = tokio::task::spawn_blocking(fetch).await {
             self.id.get_or_init(|| id);
         }
     }
@@ -70,14 +70,14 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_cluster_that_is_away_is_asked_once_for_all_who_want_to_know() {
-        let cluster = Cluster::new(&crate::Config::new("127.0.0.1:1").into());
+    async fn an_unreachable_cluster_is_queried_once_per_retry_interval() {
+        let cluster = ClusterIdCache::new(&crate::Config::new("127.0.0.1:1").into());
         let before = Instant::now();
         cluster.look_up().await;
-        let asked = *cluster.asked.lock().await;
-        assert!(asked > Some(before));
+        let last_attempt = *cluster.last_attempt.lock().await;
+        assert!(last_attempt > Some(before));
         tokio::join!(cluster.look_up(), cluster.look_up());
         cluster.reply().await;
-        assert_eq!(*cluster.asked.lock().await, asked, "it rests after it was in vain");
+        assert_eq!(*cluster.last_attempt.lock().await, last_attempt, "a failed attempt is not retried immediately");
     }
 }

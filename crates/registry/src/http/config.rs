@@ -3,19 +3,19 @@
 use hyper::Method;
 
 use super::api::Api;
-use super::asked::Asked;
-use super::fault::Fault;
+use super::error::HttpError;
 use super::reply::Reply;
+use super::request::ApiRequest;
 use crate::core::decide::settings as decide;
 use crate::core::read::settings::{self, Fallback};
 use crate::core::request;
 
 /// `GET`, `PUT` and `DELETE` of `/config` and `/config/{subject}`
-pub(super) async fn answer(api: &Api, asked: &Asked) -> Result<Reply, Fault> {
-    let scope = asked.scope()?;
-    match asked.method {
+pub(super) async fn handle(api: &Api, request: &ApiRequest) -> Result<Reply, HttpError> {
+    let scope = request.scope()?;
+    match request.method {
         Method::PUT => {
-            let update = request::config_update(&asked.body)?;
+            let update = request::config_update(&request.body)?;
             let set = api.write(move |state| decide::set_config(state, &scope, &update));
             Ok(Reply::json(&set.await?))
         }
@@ -23,11 +23,11 @@ pub(super) async fn answer(api: &Api, asked: &Asked) -> Result<Reply, Fault> {
             let deleted = api.write(move |state| decide::delete_config(state, &scope));
             Ok(Reply::json(&deleted.await?))
         }
-        _ => Ok(Reply::json(&api.read(|state, _| settings::config(state, &scope, fallback(asked)))?)),
+        _ => Ok(Reply::json(&api.read(|state, _| settings::config(state, &scope, fallback(request)))?)),
     }
 }
 
 /// The parameter `defaultToGlobal`.
-pub(super) fn fallback(asked: &Asked) -> Fallback {
-    if asked.query.flag("defaultToGlobal") { Fallback::Effective } else { Fallback::None }
+pub(super) fn fallback(request: &ApiRequest) -> Fallback {
+    if request.query.flag("defaultToGlobal") { Fallback::Effective } else { Fallback::None }
 }

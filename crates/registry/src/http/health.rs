@@ -11,15 +11,15 @@ use serde_json::json;
 
 use super::reply::Reply;
 use crate::core::state::State;
-use crate::service::{Role, Service};
+use crate::service::{InstanceRole, Service};
 
 /// Describes the current startup phase, for responses before the registry is ready.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Status(Arc<Mutex<&'static str>>);
 
 impl Status {
-    pub(crate) fn set(&self, doing: &'static str) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = doing;
+    pub(crate) fn set(&self, phase: &'static str) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = phase;
     }
 
     fn get(&self) -> &'static str {
@@ -40,18 +40,18 @@ pub(super) fn ready(service: &Service, status: &Status) -> Reply {
             Reply::json(&body).with_status(StatusCode::SERVICE_UNAVAILABLE)
         }
         None => Reply::json(&match service.role() {
-            Role::Leader => json!({ "status": "ready", "role": "leader" }),
-            Role::Follower(Some(leader)) => json!({ "status": "ready", "role": "follower", "leader": leader }),
-            Role::Follower(None) => json!({ "status": "ready", "role": "follower" }),
+            InstanceRole::Leader => json!({ "status": "ready", "role": "leader" }),
+            InstanceRole::Follower(Some(leader)) => json!({ "status": "ready", "role": "follower", "leader": leader }),
+            InstanceRole::Follower(None) => json!({ "status": "ready", "role": "follower" }),
         }),
     }
 }
 
 /// `GET /_health`, in Karapace's format.
-pub(super) fn karapace(service: &Service, status: &Status, begun: Instant) -> Reply {
+pub(super) fn karapace(service: &Service, status: &Status, started: Instant) -> Reply {
     let reason = not_ready(service, status);
     let body = json!({
-        "process_uptime_sec": begun.elapsed().as_secs(),
+        "process_uptime_sec": started.elapsed().as_secs(),
         "service_name": "topology-registry",
         "service_version": env!("CARGO_PKG_VERSION"),
         "status": { "schema_registry_ready": reason.is_none() },
@@ -62,7 +62,7 @@ pub(super) fn karapace(service: &Service, status: &Status, begun: Instant) -> Re
 
 /// `GET /master_available`, in Karapace's format.
 pub(super) fn master_available(service: &Service, status: &Status) -> Reply {
-    let is_known = service.role() != Role::Follower(None);
+    let is_known = service.role() != InstanceRole::Follower(None);
     Reply::json(&json!({ "master_available": is_known && not_ready(service, status).is_none() }))
 }
 
@@ -83,7 +83,7 @@ pub(super) fn metrics(service: &Service) -> Registry {
     let mut metrics = Registry::with_prefix("topology_registry");
     metrics.register("ready", "Whether the schemas topic has been read to its end", flag(progress.caught_up));
     let help = "Whether this registry is the leader, which writes to the schemas topic";
-    metrics.register("leader", help, flag(service.role() == Role::Leader));
+    metrics.register("leader", help, flag(service.role() == InstanceRole::Leader));
     let help = "The offset after the last record applied";
     metrics.register("log_offset", help, ConstGauge::new(progress.next_offset.max(0)));
     let help = "Records of the schemas topic that were skipped as unusable";

@@ -12,12 +12,12 @@ use tokio::sync::Notify;
 
 /// The idle connections of a server.
 #[derive(Debug, Default)]
-pub(super) struct Idle {
-    waiting: Mutex<Waiting>,
+pub(super) struct IdleConnections {
+    queue: Mutex<IdleQueue>,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct IdleQueue {
     last: u64,
     /// The eviction signal of each connection, in the order in which the connections became idle.
     connections: BTreeMap<u64, Arc<Notify>>,
@@ -25,37 +25,37 @@ struct Waiting {
 
 /// Tracks whether one connection is idle.
 #[derive(Debug)]
-pub(super) struct Place {
-    all: Arc<Idle>,
+pub(super) struct ConnectionState {
+    all: Arc<IdleConnections>,
     /// The connection's key in the idle queue, or `None` while a request is in flight.
     number: Mutex<Option<u64>>,
-    end: Arc<Notify>,
+    evict: Arc<Notify>,
     is_writing: Arc<AtomicBool>,
 }
 
 /// Marks a connection as busy until it is dropped.
 #[derive(Debug)]
-pub(super) struct Busy<'a>(&'a Place);
+pub(super) struct BusyGuard<'a>(&'a ConnectionState);
 
-impl Idle {
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+impl IdleConnections {
+    fn lock(&self) -> MutexGuard<'_, IdleQueue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Signals the connection that has been idle the longest to close.
-    pub(super) fn end_one(&self) {
-        if let Some((_, end)) = self.lock().connections.pop_first() {
-            end.notify_one();
+    pub(super) fn evict_oldest(&self) {
+        if let Some((_, evict)) = self.lock().connections.pop_first() {
+            evict.notify_one();
         }
     }
 }
 
-impl Place {
-    pub(super) fn new(all: &Arc<Idle>) -> Self {
-        let place =
-            Self { all: Arc::clone(all), number: Mutex::default(), end: Arc::default(), is_writing: Arc::default() };
-        place.wait();
-        place
+impl ConnectionState {
+    pub(super) fn new(all: &Arc<IdleConnections>) -> Self {
+        let connection =
+            Self { all: Arc::clone(all), number: Mutex::default(), evict: Arc::default(), is_writing: Arc::default() };
+        connection.mark_idle();
+        connection
     }
 
     /// The flag that the stream sets while a write is blocked.
@@ -64,31 +64,31 @@ impl Place {
     }
 
     /// Marks the connection as busy until the returned guard is dropped.
-    pub(super) fn begin(&self) -> Busy<'_> {
-        self.leave();
-        Busy(self)
+    pub(super) fn begin(&self) -> BusyGuard<'_> {
+        self.unmark_idle();
+        BusyGuard(self)
     }
 
     /// Waits until the connection is evicted and can be closed without losing a request or response.
-    pub(super) async fn ended(&self) {
+    pub(super) async fn evicted(&self) {
         loop {
-            self.end.notified().await;
-            let is_waiting = self.number().is_some();
-            if is_waiting && !self.is_writing.load(Ordering::Relaxed) {
+            self.evict.notified().await;
+            let is_idle = self.number().is_some();
+            if is_idle && !self.is_writing.load(Ordering::Relaxed) {
                 return;
             }
         }
     }
 
-    fn wait(&self) {
-        let mut waiting = self.all.lock();
-        waiting.last += 1;
-        let number = waiting.last;
-        waiting.connections.insert(number, Arc::clone(&self.end));
+    fn mark_idle(&self) {
+        let mut queue = self.all.lock();
+        queue.last += 1;
+        let number = queue.last;
+        queue.connections.insert(number, Arc::clone(&self.evict));
         *self.number() = Some(number);
     }
 
-    fn leave(&self) {
+    fn unmark_idle(&self) {
         let number = self.number().take();
         if let Some(number) = number {
             self.all.lock().connections.remove(&number);
@@ -100,15 +100,15 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionState {
     fn drop(&mut self) {
-        self.leave();
+        self.unmark_idle();
     }
 }
 
-impl Drop for Busy<'_> {
+impl Drop for BusyGuard<'_> {
     fn drop(&mut self) {
-        self.0.wait();
+        self.0.mark_idle();
     }
 }
 
@@ -120,34 +120,38 @@ mod tests {
 
     use super::*;
 
-    async fn ends(place: &Place) -> bool {
-        timeout(Duration::from_millis(20), place.ended()).await.is_ok()
+    async fn is_evicted(connection: &ConnectionState) -> bool {
+        timeout(Duration::from_millis(20), connection.evicted()).await.is_ok()
     }
 
     #[tokio::test]
-    async fn who_has_waited_the_longest_makes_room() {
+    async fn the_longest_idle_connection_is_evicted_first() {
         let all = Arc::default();
-        let [first, second, third] = [Place::new(&all), Place::new(&all), Place::new(&all)];
+        let [first, second, third] =
+            [ConnectionState::new(&all), ConnectionState::new(&all), ConnectionState::new(&all)];
         drop(first.begin());
         let busy = second.begin();
-        all.end_one();
-        assert!(ends(&third).await && !ends(&first).await && !ends(&second).await);
-        all.end_one();
-        all.end_one();
-        assert!(ends(&first).await && !ends(&second).await, "a request is under way on the second");
+        all.evict_oldest();
+        assert!(is_evicted(&third).await && !is_evicted(&first).await && !is_evicted(&second).await);
+        all.evict_oldest();
+        all.evict_oldest();
+        assert!(
+            is_evicted(&first).await && !is_evicted(&second).await,
+            "the second connection has a request in flight"
+        );
         drop(busy);
-        all.end_one();
-        assert!(ends(&second).await);
+        all.evict_oldest();
+        assert!(is_evicted(&second).await);
         drop((first, second, third));
         assert!(all.lock().connections.is_empty());
     }
 
     #[tokio::test]
-    async fn an_answer_on_its_way_is_not_cut_off() {
+    async fn a_connection_with_a_blocked_write_is_not_evicted() {
         let all = Arc::default();
-        let place = Place::new(&all);
-        place.is_writing().store(true, Ordering::Relaxed);
-        all.end_one();
-        assert!(!ends(&place).await);
+        let connection = ConnectionState::new(&all);
+        connection.is_writing().store(true, Ordering::Relaxed);
+        all.evict_oldest();
+        assert!(!is_evicted(&connection).await);
     }
 }

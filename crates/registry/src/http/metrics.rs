@@ -15,23 +15,23 @@ use prometheus_client::registry::Registry;
 use super::reply::Reply;
 
 /// The upper bounds of the latency buckets, in seconds.
-const BOUNDS: [f64; 13] = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
+const LATENCY_BUCKETS: [f64; 13] = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// The labels of a series: the route pattern and the method.
-type Asked = (&'static str, &'static str);
+type SeriesKey = (&'static str, &'static str);
 
 /// The counts and latencies of completed requests, and the number of requests in flight.
 #[derive(Debug, Default)]
 pub(crate) struct Requests {
-    answered: Mutex<BTreeMap<Asked, Series>>,
-    under_way: AtomicU64,
+    completed: Mutex<BTreeMap<SeriesKey, Series>>,
+    in_flight: AtomicU64,
 }
 
 /// Counts a request as in flight until it is dropped, which also covers cancelled requests.
 #[derive(Debug)]
-pub(crate) struct UnderWay<'a>(&'a AtomicU64);
+pub(crate) struct InFlightGuard<'a>(&'a AtomicU64);
 
-impl Drop for UnderWay<'_> {
+impl Drop for InFlightGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
@@ -45,24 +45,24 @@ struct Series {
 
 impl Requests {
     /// Records the start of a request.
-    pub(crate) fn begin(&self) -> UnderWay<'_> {
-        self.under_way.fetch_add(1, Ordering::Relaxed);
-        UnderWay(&self.under_way)
+    pub(crate) fn begin(&self) -> InFlightGuard<'_> {
+        self.in_flight.fetch_add(1, Ordering::Relaxed);
+        InFlightGuard(&self.in_flight)
     }
 
     /// Records a completed request.
-    pub(crate) fn note(&self, route: &'static str, method: &'static str, status: u16, took: Duration) {
-        let mut requests = self.answered.lock().unwrap_or_else(PoisonError::into_inner);
-        let empty = || Series { statuses: BTreeMap::new(), latency: Histogram::new(BOUNDS) };
+    pub(crate) fn record(&self, route: &'static str, method: &'static str, status: u16, latency: Duration) {
+        let mut requests = self.completed.lock().unwrap_or_else(PoisonError::into_inner);
+        let empty = || Series { statuses: BTreeMap::new(), latency: Histogram::new(LATENCY_BUCKETS) };
         let series = requests.entry((route, method)).or_insert_with(empty);
         *series.statuses.entry(status).or_default() += 1;
-        series.latency.observe(took.as_secs_f64());
+        series.latency.observe(latency.as_secs_f64());
     }
 }
 
 impl Collector for Requests {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let requests = self.answered.lock().unwrap_or_else(PoisonError::into_inner);
+        let requests = self.completed.lock().unwrap_or_else(PoisonError::into_inner);
         let help = "Completed requests, by route, method and status.";
         let mut family = encoder.encode_descriptor("requests", help, None, MetricType::Counter)?;
         for (&(route, method), series) in &*requests {
@@ -78,7 +78,7 @@ impl Collector for Requests {
         }
         let mut family =
             encoder.encode_descriptor("requests_under_way", "Requests in flight.", None, MetricType::Gauge)?;
-        family.encode_gauge(&self.under_way.load(Ordering::Relaxed))
+        family.encode_gauge(&self.in_flight.load(Ordering::Relaxed))
     }
 }
 
@@ -101,7 +101,7 @@ mod tests {
     fn counts_by_route_method_and_status() {
         let requests = Requests::default();
         for (status, millis) in [(200, 1), (200, 3), (404, 20_000)] {
-            requests.note("/subjects", "GET", status, Duration::from_millis(millis));
+            requests.record("/subjects", "GET", status, Duration::from_millis(millis));
         }
         let mut metrics = Registry::default();
         metrics.register_collector(Box::new(requests));

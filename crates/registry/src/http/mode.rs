@@ -3,29 +3,29 @@
 use hyper::Method;
 
 use super::api::Api;
-use super::asked::Asked;
 use super::config::fallback;
-use super::fault::Fault;
+use super::error::HttpError;
 use super::reply::Reply;
-use crate::core::decide::settings::{self as decide, Insistence, Reach};
+use super::request::ApiRequest;
+use crate::core::decide::settings::{self as decide, Force, Recursive};
 use crate::core::read::settings;
 use crate::core::request;
 
 /// `GET`, `PUT` and `DELETE` of `/mode` and `/mode/{subject}`
-pub(super) async fn answer(api: &Api, asked: &Asked) -> Result<Reply, Fault> {
-    let scope = asked.scope()?;
-    match asked.method {
+pub(super) async fn handle(api: &Api, request: &ApiRequest) -> Result<Reply, HttpError> {
+    let scope = request.scope()?;
+    match request.method {
         Method::PUT => {
-            let mode = request::mode(&asked.body)?;
-            let insistence = if asked.query.flag("force") { Insistence::Force } else { Insistence::Ask };
-            let set = api.write(move |state| decide::set_mode(state, &scope, mode, insistence));
+            let mode = request::mode(&request.body)?;
+            let force = if request.query.flag("force") { Force::Yes } else { Force::No };
+            let set = api.write(move |state| decide::set_mode(state, &scope, mode, force));
             Ok(Reply::json(&set.await?))
         }
         Method::DELETE => {
-            let reach = if asked.query.flag("recursive") { Reach::Recursive } else { Reach::Own };
-            let deleted = api.write(move |state| decide::delete_mode(state, &scope, reach));
+            let recursive = if request.query.flag("recursive") { Recursive::Yes } else { Recursive::No };
+            let deleted = api.write(move |state| decide::delete_mode(state, &scope, recursive));
             Ok(Reply::json(&deleted.await?))
         }
-        _ => Ok(Reply::json(&api.read(|state, _| settings::mode(state, &scope, fallback(asked)))?)),
+        _ => Ok(Reply::json(&api.read(|state, _| settings::mode(state, &scope, fallback(request)))?)),
     }
 }

@@ -4,8 +4,8 @@
 
 use std::borrow::Cow;
 
-use super::fault::Fault;
-use crate::core::refusal::quoted;
+use super::error::HttpError;
+use crate::core::error::truncated;
 
 /// The query parameters of a request.
 #[derive(Clone, Debug, Default)]
@@ -13,9 +13,9 @@ pub(crate) struct Query(Vec<(String, String)>);
 
 impl Query {
     /// Parses a query string, without the leading `?`.
-    pub(crate) fn parse(query: Option<&str>) -> Result<Self, Fault> {
+    pub(crate) fn parse(query: Option<&str>) -> Result<Self, HttpError> {
         let pairs = query.unwrap_or_default().split('&').filter(|pair| !pair.is_empty());
-        pairs.map(pair).collect::<Option<_>>().map(Self).ok_or(Fault::UnreadableQuery)
+        pairs.map(pair).collect::<Option<_>>().map(Self).ok_or(HttpError::InvalidQueryEncoding)
     }
 
     /// The first value of a parameter.
@@ -34,10 +34,12 @@ impl Query {
     }
 
     /// An optional parameter that must be a 32-bit integer.
-    pub(crate) fn number(&self, name: &'static str) -> Result<Option<i64>, Fault> {
+    pub(crate) fn number(&self, name: &'static str) -> Result<Option<i64>, HttpError> {
         let text = self.text(name).filter(|text| !text.is_empty());
-        text.map(|text| text.parse::<i32>().map(i64::from).map_err(|_| Fault::NotANumber { name, text: quoted(text) }))
-            .transpose()
+        text.map(|text| {
+            text.parse::<i32>().map(i64::from).map_err(|_| HttpError::NotANumber { name, text: truncated(text) })
+        })
+        .transpose()
     }
 }
 
@@ -61,14 +63,14 @@ mod tests {
     }
 
     #[test]
-    fn reads_flags_texts_and_repeated_texts() {
+    fn parses_flags_and_repeated_parameters() {
         let query = query("deleted=TRUE&verbose=yes&key=a&key=b%26c+d&&flag");
         assert!(query.flag("deleted") && !query.flag("verbose") && !query.flag("flag") && !query.flag("none"));
         assert_eq!(query.texts("key").collect::<Vec<_>>(), ["a", "b&c d"]);
     }
 
     #[test]
-    fn reads_whole_numbers_of_java() {
+    fn numbers_must_be_32_bit_integers() {
         assert_eq!(query("limit=-1").number("limit").unwrap(), Some(-1));
         assert_eq!(query("limit=").number("limit").unwrap(), None);
         for wrong in ["limit=x", "limit=2147483648", "limit=1.5"] {
@@ -77,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_not_text() {
+    fn invalid_utf8_is_rejected() {
         assert!(Query::parse(Some("a=%FF")).is_err());
     }
 }

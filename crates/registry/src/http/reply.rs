@@ -10,12 +10,12 @@ use hyper::header::{
 use hyper::{HeaderMap, Response, StatusCode};
 use serde::Serialize;
 
-use super::fault::Fault;
-use super::media::MediaType;
+use super::error::HttpError;
+use super::media_type::MediaType;
 use super::settings::ApiLevel;
 
 /// A complete HTTP response.
-pub(crate) type Answer = Response<Full<Bytes>>;
+pub(crate) type HttpResponse = Response<Full<Bytes>>;
 
 /// The result of a handler, before content negotiation.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct Reply {
     status: StatusCode,
     body: Bytes,
     kind: Kind,
-    lasting: bool,
+    cacheable: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,13 +33,13 @@ enum Kind {
     /// A fixed media type.
     Other(&'static str),
     /// No body.
-    Nothing,
+    Empty,
 }
 
 impl Reply {
     /// A JSON body.
     pub(crate) fn json(value: &impl Serialize) -> Self {
-        let body = serde_json::to_vec(value).expect("answers have string keys and no failing parts");
+        let body = serde_json::to_vec(value).expect("responses have string keys and infallible serializers");
         Self::registry(body.into())
     }
 
@@ -50,17 +50,17 @@ impl Reply {
     }
 
     fn registry(body: Bytes) -> Self {
-        Self { status: StatusCode::OK, body, kind: Kind::Registry, lasting: false }
+        Self { status: StatusCode::OK, body, kind: Kind::Registry, cacheable: false }
     }
 
     /// A body with a fixed media type.
     pub(crate) fn other(media_type: &'static str, body: impl Into<Bytes>) -> Self {
-        Self { status: StatusCode::OK, body: body.into(), kind: Kind::Other(media_type), lasting: false }
+        Self { status: StatusCode::OK, body: body.into(), kind: Kind::Other(media_type), cacheable: false }
     }
 
     /// A response with status 204.
     pub(crate) fn no_content() -> Self {
-        Self { status: StatusCode::NO_CONTENT, body: Bytes::new(), kind: Kind::Nothing, lasting: false }
+        Self { status: StatusCode::NO_CONTENT, body: Bytes::new(), kind: Kind::Empty, cacheable: false }
     }
 
     pub(crate) fn with_status(self, status: StatusCode) -> Self {
@@ -68,38 +68,38 @@ impl Reply {
     }
 
     /// Adds an `ETag` to a response that rarely changes, so that clients can send conditional requests.
-    pub(crate) fn lasting(self) -> Self {
-        Self { lasting: true, ..self }
+    pub(crate) fn cacheable(self) -> Self {
+        Self { cacheable: true, ..self }
     }
 
     /// Builds the HTTP response for a request with these headers. The status is 304 if `If-None-Match` matches.
-    pub(crate) fn into_answer(self, headers: &HeaderMap, media_type: MediaType) -> Answer {
-        let tag = self.lasting.then(|| tag(&self.body, media_type));
-        if let Some(tag) = tag.as_ref().filter(|tag| has(headers, tag)) {
-            let mut answer = Answer::default();
-            *answer.status_mut() = StatusCode::NOT_MODIFIED;
-            answer.headers_mut().insert(ETAG, tag.clone());
-            return answer;
+    pub(crate) fn into_response(self, headers: &HeaderMap, media_type: MediaType) -> HttpResponse {
+        let tag = self.cacheable.then(|| tag(&self.body, media_type));
+        if let Some(tag) = tag.as_ref().filter(|tag| matches_if_none_match(headers, tag)) {
+            let mut response = HttpResponse::default();
+            *response.status_mut() = StatusCode::NOT_MODIFIED;
+            response.headers_mut().insert(ETAG, tag.clone());
+            return response;
         }
-        let mut answer = Response::new(Full::new(self.body));
-        *answer.status_mut() = self.status;
+        let mut response = Response::new(Full::new(self.body));
+        *response.status_mut() = self.status;
         let content_type = match self.kind {
             Kind::Registry => Some(media_type.header()),
             Kind::Other(media_type) => Some(HeaderValue::from_static(media_type)),
-            Kind::Nothing => None,
+            Kind::Empty => None,
         };
-        content_type.map(|content_type| answer.headers_mut().insert(CONTENT_TYPE, content_type));
+        content_type.map(|content_type| response.headers_mut().insert(CONTENT_TYPE, content_type));
         if let Some(tag) = tag {
-            answer.headers_mut().insert(ETAG, tag);
-            answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+            response.headers_mut().insert(ETAG, tag);
+            response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
         }
-        answer
+        response
     }
 }
 
-impl Fault {
+impl HttpError {
     /// Builds the error response in Confluent's format.
-    pub(crate) fn into_answer(self, level: ApiLevel, media_type: MediaType) -> Answer {
+    pub(crate) fn into_response(self, level: ApiLevel, media_type: MediaType) -> HttpResponse {
         #[derive(Serialize)]
         struct Body {
             error_code: u32,
@@ -111,7 +111,7 @@ impl Fault {
         };
         let status = StatusCode::from_u16(self.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         let body = Reply::json(&Body { error_code, message: self.to_string() }).with_status(status);
-        let mut answer = body.into_answer(&HeaderMap::new(), media_type);
+        let mut response = body.into_response(&HeaderMap::new(), media_type);
         let header = match &self {
             Self::Unauthorized => Some((WWW_AUTHENTICATE, "Basic realm=\"schema registry\"".to_owned())),
             Self::MethodNotAllowed { allowed } => Some((ALLOW, allowed.clone())),
@@ -120,9 +120,9 @@ impl Fault {
             _ => None,
         };
         if let Some((name, Ok(value))) = header.map(|(name, text)| (name, HeaderValue::try_from(text))) {
-            answer.headers_mut().insert(name, value);
+            response.headers_mut().insert(name, value);
         }
-        answer
+        response
     }
 }
 
@@ -131,10 +131,10 @@ fn tag(body: &[u8], media_type: MediaType) -> HeaderValue {
     let mut hasher = DefaultHasher::new();
     hasher.write(body);
     hasher.write_u8(media_type.number());
-    HeaderValue::try_from(format!("\"{:016x}\"", hasher.finish())).expect("hexadecimal digits can stand in a header")
+    HeaderValue::try_from(format!("\"{:016x}\"", hasher.finish())).expect("hexadecimal digits are valid in a header")
 }
 
-fn has(headers: &HeaderMap, tag: &HeaderValue) -> bool {
+fn matches_if_none_match(headers: &HeaderMap, tag: &HeaderValue) -> bool {
     let tags = headers.get_all(IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok());
     let mut tags = tags.flat_map(|value| value.split(',')).map(|tag| tag.trim().trim_start_matches("W/"));
     tags.any(|candidate| candidate == "*" || candidate.as_bytes() == tag.as_bytes())
@@ -145,24 +145,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_that_has_the_answer_is_not_sent_it_again() {
-        let reply = || Reply::text("\"int\"").lasting();
-        let first = reply().into_answer(&HeaderMap::new(), MediaType::default());
+    fn a_matching_etag_gets_not_modified() {
+        let reply = || Reply::text("\"int\"").cacheable();
+        let first = reply().into_response(&HeaderMap::new(), MediaType::default());
         let tag = first.headers()[ETAG].clone();
         let again = HeaderMap::from_iter([(IF_NONE_MATCH, tag.clone())]);
-        assert_eq!(reply().into_answer(&again, MediaType::default()).status(), StatusCode::NOT_MODIFIED);
+        assert_eq!(reply().into_response(&again, MediaType::default()).status(), StatusCode::NOT_MODIFIED);
         let weak = format!("\"x\", W/{}", tag.to_str().unwrap());
         let again = HeaderMap::from_iter([(IF_NONE_MATCH, HeaderValue::try_from(weak).unwrap())]);
-        assert_eq!(reply().into_answer(&again, MediaType::default()).status(), StatusCode::NOT_MODIFIED);
-        let changed = Reply::text("\"long\"").lasting().into_answer(&again, MediaType::default());
+        assert_eq!(reply().into_response(&again, MediaType::default()).status(), StatusCode::NOT_MODIFIED);
+        let changed = Reply::text("\"long\"").cacheable().into_response(&again, MediaType::default());
         assert_eq!(changed.status(), StatusCode::OK);
     }
 
     #[test]
-    fn refusals_carry_the_headers_that_clients_act_on() {
-        let answer = |fault: Fault| fault.into_answer(ApiLevel::Eight, MediaType::default());
-        assert!(answer(Fault::Unauthorized).headers().contains_key(WWW_AUTHENTICATE));
-        let busy = answer(Fault::TooManyRequests { retry_after: std::time::Duration::from_secs(3) });
+    fn errors_have_retry_and_authentication_headers() {
+        let response = |error: HttpError| error.into_response(ApiLevel::Eight, MediaType::default());
+        assert!(response(HttpError::Unauthorized).headers().contains_key(WWW_AUTHENTICATE));
+        let busy = response(HttpError::TooManyRequests { retry_after: std::time::Duration::from_secs(3) });
         assert_eq!((busy.status().as_u16(), &busy.headers()[RETRY_AFTER]), (429, &HeaderValue::from_static("3")));
     }
 }

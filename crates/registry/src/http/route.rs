@@ -46,7 +46,7 @@ pub(crate) enum Endpoint {
 
 impl Endpoint {
     /// Whether the endpoint is unavailable until the log has been read.
-    pub(crate) fn needs_the_log(self) -> bool {
+    pub(crate) fn requires_ready(self) -> bool {
         use Endpoint::{
             ClusterId, Deployment, KarapaceHealth, Live, MasterAvailable, Metrics, OpenApi, Ready, Root, SchemaTypes,
             ServerVersion, StatusReady,
@@ -68,7 +68,7 @@ impl Endpoint {
     }
 
     /// Whether the endpoint works with any `Accept` header, because it serves operators and monitoring tools.
-    pub(crate) fn has_its_own_media_type(self) -> bool {
+    pub(crate) fn ignores_accept(self) -> bool {
         use Endpoint::{KarapaceHealth, Live, MasterAvailable, Metrics, OpenApi, Ready, StatusReady};
         matches!(self, OpenApi | Metrics | Live | Ready | StatusReady | KarapaceHealth | MasterAvailable)
     }
@@ -98,7 +98,7 @@ pub(crate) struct Route {
 
 /// The route that matches a path, with the path's context prefix and parameters.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct RouteMatch {
     pub(crate) route: &'static Route,
     pub(crate) context: Option<String>,
     pub(crate) parameters: Vec<String>,
@@ -161,33 +161,33 @@ const fn route(endpoint: Endpoint, pattern: &'static str, methods: &'static [(Me
 }
 
 /// Matches a percent-encoded path, which may have the prefix `/contexts/{context}`.
-pub(crate) fn find(path: &str) -> Option<Found> {
+pub(crate) fn find(path: &str) -> Option<RouteMatch> {
     let segments: Vec<&str> = path.strip_prefix('/')?.split('/').collect();
     // Ignore a trailing slash.
     let segments = segments.strip_suffix(&[""]).unwrap_or(&segments);
     if let Some((route, parameters)) = matching(segments) {
-        return Some(Found { route, context: None, parameters });
+        return Some(RouteMatch { route, context: None, parameters });
     }
     let ["contexts", context, rest @ ..] = segments else { return None };
     let (route, parameters) = matching(rest)?;
-    Some(Found { route, context: Some(decoded(context)?), parameters })
+    Some(RouteMatch { route, context: Some(decoded(context)?), parameters })
 }
 
 fn matching(segments: &[&str]) -> Option<(&'static Route, Vec<String>)> {
-    let route = ROUTES.iter().find(|route| fits(route.pattern, segments))?;
+    let route = ROUTES.iter().find(|route| matches_pattern(route.pattern, segments))?;
     let parts = parts(route.pattern).zip(segments);
     let parameters = parts.filter(|(part, _)| part.starts_with('{')).map(|(_, segment)| decoded(segment));
     Some((route, parameters.collect::<Option<_>>()?))
 }
 
-fn fits(pattern: &'static str, segments: &[&str]) -> bool {
+fn matches_pattern(pattern: &'static str, segments: &[&str]) -> bool {
     let mut segments = segments.iter();
-    let fitting = |part: &str| {
+    let matches_part = |part: &str| {
         segments
             .next()
             .is_some_and(|segment| if part.starts_with('{') { !segment.is_empty() } else { part == *segment })
     };
-    parts(pattern).all(fitting) && segments.next().is_none()
+    parts(pattern).all(matches_part) && segments.next().is_none()
 }
 
 fn parts(pattern: &'static str) -> impl Iterator<Item = &'static str> {
@@ -204,12 +204,12 @@ mod tests {
     use super::*;
 
     fn found(path: &str) -> (Endpoint, Option<String>, Vec<String>) {
-        let found = find(path).unwrap_or_else(|| panic!("{path} is no path"));
+        let found = find(path).unwrap_or_else(|| panic!("{path} matches no route"));
         (found.route.endpoint, found.context, found.parameters)
     }
 
     #[test]
-    fn tells_paths_apart() {
+    fn paths_match_their_endpoints() {
         assert_eq!(found("/"), (Endpoint::Root, None, vec![]));
         assert_eq!(found("/subjects/"), (Endpoint::Subjects, None, vec![]));
         assert_eq!(found("/subjects/a/versions/1"), (Endpoint::Version, None, vec!["a".into(), "1".into()]));
@@ -218,20 +218,20 @@ mod tests {
     }
 
     #[test]
-    fn decodes_names_only_after_they_were_told_apart() {
+    fn parameters_are_decoded_after_the_path_is_split() {
         let name = "a/b \"%\"\n+ü".to_owned();
         assert_eq!(found("/subjects/a%2Fb%20%22%25%22%0A+%C3%BC/versions"), (Endpoint::Versions, None, vec![name]));
     }
 
     #[test]
-    fn takes_a_context_in_front_of_everything() {
+    fn paths_accept_a_context_prefix() {
         assert_eq!(found("/contexts/.c/subjects"), (Endpoint::Subjects, Some(".c".into()), vec![]));
         assert_eq!(found("/contexts/:.c:/config/a"), (Endpoint::Config, Some(":.c:".into()), vec!["a".into()]));
         assert_eq!(found("/contexts/.c/"), (Endpoint::Context, None, vec![".c".into()]));
     }
 
     #[test]
-    fn refuses_what_is_no_path() {
+    fn unknown_and_malformed_paths_do_not_match() {
         for path in [
             "/subject",
             "/subjects//versions",
@@ -242,12 +242,12 @@ mod tests {
             "x",
             "",
         ] {
-            assert!(find(path).is_none(), "{path} is no path");
+            assert!(find(path).is_none(), "{path} must match no route");
         }
     }
 
     #[test]
-    fn the_openapi_text_has_every_path_and_no_other() {
+    fn the_openapi_document_matches_the_routing_table() {
         let text: serde_json::Value = serde_json::from_str(crate::http::api::OPENAPI).unwrap();
         let paths = text["paths"].as_object().unwrap();
         assert_eq!(paths.len(), ROUTES.len());

@@ -18,14 +18,14 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
-use super::gate::Gate;
-use super::idle::{Idle, Place};
+use super::idle::{ConnectionState, IdleConnections};
+use super::middleware::Middleware;
 use super::settings::HttpSettings;
-use super::stall::Unstalled;
+use super::write_timeout::WriteTimeout;
 use crate::tls::Tls;
 
 /// The maximum size of the request line and headers. hyper rejects a larger request with status 431.
-const HEAD_LIMIT: usize = 32 * 1024;
+const MAX_HEAD_BYTES: usize = 32 * 1024;
 
 /// The timeout of the TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -34,39 +34,39 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long to wait for an evicted connection to close before evicting another.
-const ROOM_TIMEOUT: Duration = Duration::from_millis(50);
+const EVICTION_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// A server that is bound, but does not accept connections yet.
 pub(crate) struct Server {
     pub(crate) listener: TcpListener,
-    pub(crate) gate: Arc<Gate>,
+    pub(crate) middleware: Arc<Middleware>,
     pub(crate) tls: Option<Arc<Tls>>,
 }
 
 /// The state that all connections share.
-struct Acceptance {
-    gate: Arc<Gate>,
+struct Acceptor {
+    middleware: Arc<Middleware>,
     tls: Option<Arc<Tls>>,
     builder: Builder<TokioExecutor>,
-    places: Arc<Semaphore>,
-    idle: Arc<Idle>,
+    permits: Arc<Semaphore>,
+    idle: Arc<IdleConnections>,
 }
 
 impl Server {
     /// Accepts connections until shutdown is signalled, and then waits for the requests in flight.
     pub(crate) async fn run(self, mut stopped: watch::Receiver<bool>) -> io::Result<()> {
-        let Self { listener, gate, tls } = self;
-        let places = Arc::new(Semaphore::new(gate.settings().max_connections));
-        let builder = builder(gate.settings());
-        let acceptance = Arc::new(Acceptance { gate, tls, builder, places, idle: Arc::default() });
+        let Self { listener, middleware, tls } = self;
+        let permits = Arc::new(Semaphore::new(middleware.settings().max_connections));
+        let builder = builder(middleware.settings());
+        let acceptor = Arc::new(Acceptor { middleware, tls, builder, permits, idle: Arc::default() });
         let graceful = GracefulShutdown::new();
-        let reloading = tokio::spawn(keep_files_current(Arc::clone(&acceptance)));
+        let reloading = tokio::spawn(reload_files(Arc::clone(&acceptor)));
         loop {
             // Only one accepted connection waits here for a permit. Other connections wait in the kernel's listen
             // backlog.
             let next = async {
                 let accepted = listener.accept().await?;
-                Ok((accepted, acceptance.place().await))
+                Ok((accepted, acceptor.acquire_permit().await))
             };
             let accepted = tokio::select! {
                 next = next => next,
@@ -74,10 +74,10 @@ impl Server {
                 _ = stopped.wait_for(|stopped| *stopped) => break,
             };
             match accepted {
-                Ok(((stream, peer), place)) => {
-                    tokio::spawn(Arc::clone(&acceptance).serve(stream, peer, graceful.watcher(), place));
+                Ok(((stream, peer), permit)) => {
+                    tokio::spawn(Arc::clone(&acceptor).serve(stream, peer, graceful.watcher(), permit));
                 }
-                Err(error) => rest_after(&error).await,
+                Err(error) => back_off_after(&error).await,
             }
         }
         reloading.abort();
@@ -87,17 +87,16 @@ impl Server {
     }
 }
 
-impl Acceptance {
+impl Acceptor {
     /// Acquires a permit for a new connection. At the limit, evicts idle connections one by one.
-    async fn place(&self) -> OwnedSemaphorePermit {
-        let closed = "the semaphore is never closed";
-        if let Ok(place) = Arc::clone(&self.places).try_acquire_owned() {
-            return place;
+    async fn acquire_permit(&self) -> OwnedSemaphorePermit {
+        if let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() {
+            return permit;
         }
         loop {
-            self.idle.end_one();
-            if let Ok(place) = timeout(ROOM_TIMEOUT, Arc::clone(&self.places).acquire_owned()).await {
-                return place.expect(closed);
+            self.idle.evict_oldest();
+            if let Ok(permit) = timeout(EVICTION_TIMEOUT, Arc::clone(&self.permits).acquire_owned()).await {
+                return permit.expect("the semaphore is never closed");
             }
         }
     }
@@ -107,33 +106,33 @@ impl Acceptance {
         stream: TcpStream,
         peer: SocketAddr,
         watcher: Watcher,
-        place: OwnedSemaphorePermit,
+        permit: OwnedSemaphorePermit,
     ) {
         // Responses are small and written whole, so Nagle's algorithm would only delay them.
         drop(stream.set_nodelay(true));
         let Some(tls) = &self.tls else {
-            return self.converse(stream, peer, watcher, place).await;
+            return self.serve_http(stream, peer, watcher, permit).await;
         };
         match timeout(HANDSHAKE_TIMEOUT, tls.acceptor().accept(stream)).await {
-            Ok(Ok(stream)) => self.converse(stream, peer, watcher, place).await,
+            Ok(Ok(stream)) => self.serve_http(stream, peer, watcher, permit).await,
             Ok(Err(error)) => tracing::debug!(%peer, "TLS handshake failed: {error}"),
             Err(_) => tracing::debug!(%peer, "TLS handshake timed out"),
         }
     }
 
-    async fn converse<S>(&self, stream: S, peer: SocketAddr, watcher: Watcher, _place: OwnedSemaphorePermit)
+    async fn serve_http<S>(&self, stream: S, peer: SocketAddr, watcher: Watcher, _permit: OwnedSemaphorePermit)
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let (gate, place) = (&self.gate, Arc::new(Place::new(&self.idle)));
+        let (middleware, state) = (&self.middleware, Arc::new(ConnectionState::new(&self.idle)));
         let service = service_fn(|request| {
-            let (gate, place) = (Arc::clone(gate), Arc::clone(&place));
+            let (middleware, state) = (Arc::clone(middleware), Arc::clone(&state));
             async move {
-                let _busy = place.begin();
-                Ok::<_, Infallible>(gate.answer(request, peer.ip()).await)
+                let _busy = state.begin();
+                Ok::<_, Infallible>(middleware.handle(request, peer.ip()).await)
             }
         });
-        let stream = TokioIo::new(Unstalled::new(stream, gate.settings().idle_timeout, place.is_writing()));
+        let stream = TokioIo::new(WriteTimeout::new(stream, middleware.settings().idle_timeout, state.is_writing()));
         let connection = self.builder.serve_connection(stream, service);
         tokio::select! {
             // Poll the connection first, so that a request that has already arrived is handled.
@@ -141,7 +140,7 @@ impl Acceptance {
             ended = watcher.watch(connection) => if let Err(error) = ended {
                 tracing::debug!(%peer, "a connection ended early: {error}");
             },
-            () = place.ended() => tracing::debug!(%peer, "closed a connection to make room for a new one"),
+            () = state.evicted() => tracing::debug!(%peer, "closed a connection to make room for a new one"),
         }
     }
 }
@@ -153,13 +152,13 @@ fn builder(settings: &HttpSettings) -> Builder<TokioExecutor> {
         .timer(TokioTimer::new())
         // This timeout also closes idle keep-alive connections.
         .header_read_timeout(settings.idle_timeout)
-        .max_buf_size(HEAD_LIMIT);
+        .max_buf_size(MAX_HEAD_BYTES);
     builder
 }
 
 /// Backs off after a failed `accept`, unless the client caused it. The process has probably run out of file
 /// descriptors.
-async fn rest_after(error: &io::Error) {
+async fn back_off_after(error: &io::Error) {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
     if !matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset) {
         tracing::warn!("a connection could not be accepted: {error}");
@@ -167,28 +166,28 @@ async fn rest_after(error: &io::Error) {
     }
 }
 
-async fn keep_files_current(acceptance: Arc<Acceptance>) {
-    let (mut certificate, mut file_of_users) = (Watched::new("certificate"), Watched::new("users file"));
+async fn reload_files(acceptor: Arc<Acceptor>) {
+    let (mut certificate, mut users_file) = (ReloadLog::new("certificate"), ReloadLog::new("users file"));
     loop {
         sleep(RELOAD_INTERVAL).await;
-        if let Some(tls) = &acceptance.tls {
+        if let Some(tls) = &acceptor.tls {
             certificate.report(tls.reload().map_err(|error| describe(&error)));
         }
-        if let Some(users) = acceptance.gate.users() {
-            file_of_users.report(users.reload().map_err(|error| describe(&error)));
+        if let Some(users) = acceptor.middleware.users() {
+            users_file.report(users.reload().map_err(|error| describe(&error)));
         }
     }
 }
 
 /// Logs the reloads of one file.
-struct Watched {
+struct ReloadLog {
     what: &'static str,
-    said: Option<String>,
+    last_error: Option<String>,
 }
 
-impl Watched {
+impl ReloadLog {
     fn new(what: &'static str) -> Self {
-        Self { what, said: None }
+        Self { what, last_error: None }
     }
 
     /// A failed reload is retried at every interval, because the file may only lack a permission. The same error is
@@ -197,15 +196,15 @@ impl Watched {
         let what = self.what;
         match reloaded {
             Ok(is_new) => {
-                self.said = None;
+                self.last_error = None;
                 if is_new {
                     tracing::info!("reloaded the {what}");
                 }
             }
-            Err(error) if self.said.as_ref() == Some(&error) => {}
+            Err(error) if self.last_error.as_ref() == Some(&error) => {}
             Err(error) => {
                 tracing::warn!("cannot reload the changed {what}, so the previous one stays in use: {error}");
-                self.said = Some(error);
+                self.last_error = Some(error);
             }
         }
     }

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::core::answer::SchemaAnswer;
+use crate::core::response::SchemaResponse;
 use crate::tls::TlsFiles;
 
 /// The settings of the registry's HTTP server.
@@ -49,10 +49,10 @@ pub enum ApiLevel {
 
 impl ApiLevel {
     /// Converts a response to the format of this release.
-    pub(crate) fn shaped(self, answer: SchemaAnswer) -> SchemaAnswer {
+    pub(crate) fn for_api_level(self, response: SchemaResponse) -> SchemaResponse {
         match self {
-            Self::Seven => answer.before_8(),
-            Self::Eight => answer,
+            Self::Seven => response.into_v7(),
+            Self::Eight => response,
         }
     }
 }

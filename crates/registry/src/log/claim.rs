@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_the_claim_that_an_instance_writes() {
+    fn claim_headers_round_trip() {
         let instance = Instance::new("http://a:8081/");
         let claim = Claim::read(&instance.headers(), 7).unwrap();
         assert_eq!((&*claim.instance.url, claim.offset), ("http://a:8081", 7));
@@ -72,12 +72,12 @@ mod tests {
     }
 
     #[test]
-    fn two_starts_of_one_address_are_two_instances() {
+    fn instances_with_the_same_url_have_different_ids() {
         assert_ne!(Instance::new("http://a"), Instance::new("http://a"));
     }
 
     #[test]
-    fn other_headers_are_no_claim() {
+    fn a_claim_requires_both_headers() {
         let headers = OwnedHeaders::new().insert(Header { key: URL, value: Some("http://a") });
         assert_eq!(Claim::read(&headers, 0), None);
     }

@@ -21,23 +21,23 @@ use tokio::sync::{oneshot, watch};
 
 use super::claim::Instance;
 use super::reader::Replica;
-use super::writer::{Broken, Failure, Message, Session};
+use super::writer::{Failure, Message, Session, Unconfirmed};
 use crate::core::decide::Decision;
+use crate::core::error::ApiError;
 use crate::core::record::{Encoded, Record};
-use crate::core::refusal::Refusal;
 use crate::core::state::State;
 use crate::{Error, ServerConfig};
 
 /// The maximum number of requests in one transaction. They are decided serially, so this bounds the latency.
-const MOST: usize = 500;
+const MAX_BATCH_SIZE: usize = 500;
 
 /// How often a batch is attempted when its transaction is aborted.
-const ATTEMPTS: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;
 
 /// The handle of the writer thread, through which all writes pass. Dropping the handle stops the thread.
 #[derive(Debug)]
 pub(crate) struct Committer {
-    orders: Sender<Order>,
+    commands: Sender<Command>,
     me: Instance,
     replica: Arc<Replica>,
     leads: Arc<AtomicBool>,
@@ -45,9 +45,9 @@ pub(crate) struct Committer {
     thread: watch::Receiver<()>,
 }
 
-enum Order {
+enum Command {
     Write(Box<dyn Job>),
-    Claim { over: Option<i64>, reply: oneshot::Sender<Result<(), Failure>> },
+    Claim { expected: Option<i64>, reply: oneshot::Sender<Result<(), Failure>> },
 }
 
 impl Committer {
@@ -57,7 +57,7 @@ impl Committer {
     ///
     /// Fails if the thread cannot be spawned.
     pub(crate) fn start(config: &ServerConfig, me: &Instance, replica: &Arc<Replica>) -> Result<Self, Error> {
-        let (orders, receiver) = mpsc::channel();
+        let (commands, receiver) = mpsc::channel();
         let leads = Arc::new(AtomicBool::new(false));
         let worker = Worker {
             config: config.clone(),
@@ -65,7 +65,7 @@ impl Committer {
             replica: Arc::clone(replica),
             session: None,
             leads: Arc::clone(&leads),
-            claimed: Instant::now(),
+            claimed_at: Instant::now(),
         };
         let (running, thread) = watch::channel(());
         let body = move || {
@@ -73,7 +73,7 @@ impl Committer {
             drop(running);
         };
         thread::Builder::new().name("log-writer".to_owned()).spawn(body).map_err(Error::Thread)?;
-        Ok(Self { orders, me: me.clone(), replica: Arc::clone(replica), leads, thread })
+        Ok(Self { commands, me: me.clone(), replica: Arc::clone(replica), leads, thread })
     }
 
     /// Waits until the writer thread exits, which happens only because of a bug in this crate.
@@ -91,20 +91,20 @@ impl Committer {
     /// Decides a request, commits its records, and returns the response once the reader has applied them.
     pub(crate) async fn write<T: Send + 'static>(
         &self,
-        decide: impl Fn(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
-        let (reply, answer) = oneshot::channel();
-        let job = Request { decide, decided: None, reply: Some(reply) };
-        let ended = || Refusal::Store("the registry is stopping".to_owned());
-        self.orders.send(Order::Write(Box::new(job))).map_err(|_| ended())?;
-        answer.await.unwrap_or_else(|_| Err(ended()))
+        decide: impl Fn(&State) -> Result<Decision<T>, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let (reply, response) = oneshot::channel();
+        let job = WriteJob { decide, decided: None, reply: Some(reply) };
+        let stopping = || ApiError::Store("the registry is stopping".to_owned());
+        self.commands.send(Command::Write(Box::new(job))).map_err(|_| stopping())?;
+        response.await.unwrap_or_else(|_| Err(stopping()))
     }
 
     /// Makes this registry the leader and catches up with the log, if the last claim is still at the offset `expected`.
-    pub(crate) async fn claim(&self, over: Option<i64>) -> Result<(), Failure> {
-        let (reply, answer) = oneshot::channel();
-        self.orders.send(Order::Claim { over, reply }).map_err(|_| Failure::Late)?;
-        answer.await.unwrap_or(Err(Failure::Late))
+    pub(crate) async fn claim(&self, expected: Option<i64>) -> Result<(), Failure> {
+        let (reply, response) = oneshot::channel();
+        self.commands.send(Command::Claim { expected, reply }).map_err(|_| Failure::TimedOut)?;
+        response.await.unwrap_or(Err(Failure::TimedOut))
     }
 }
 
@@ -115,68 +115,68 @@ trait Job: Send {
     /// Decides the request, and returns the records to commit before responding. Replaces any earlier decision.
     fn decide(&mut self, state: &State) -> Vec<Record>;
     /// Sends the result of the last decision.
-    fn answer(&mut self);
-    fn refuse(&mut self, refusal: Refusal);
+    fn complete(&mut self);
+    fn fail(&mut self, error: ApiError);
 }
 
-struct Request<T, F> {
+struct WriteJob<T, F> {
     decide: F,
-    decided: Option<Result<T, Refusal>>,
-    reply: Option<oneshot::Sender<Result<T, Refusal>>>,
+    decided: Option<Result<T, ApiError>>,
+    reply: Option<oneshot::Sender<Result<T, ApiError>>>,
 }
 
-impl<T: Send, F: Fn(&State) -> Result<Decision<T>, Refusal> + Send> Request<T, F> {
-    fn reply(&mut self, answer: Result<T, Refusal>) {
+impl<T: Send, F: Fn(&State) -> Result<Decision<T>, ApiError> + Send> WriteJob<T, F> {
+    fn reply(&mut self, response: Result<T, ApiError>) {
         if let Some(reply) = self.reply.take() {
             // A write that has started completes even if its client has disconnected.
-            drop(reply.send(answer));
+            drop(reply.send(response));
         }
     }
 }
 
-impl<T: Send, F: Fn(&State) -> Result<Decision<T>, Refusal> + Send> Job for Request<T, F> {
+impl<T: Send, F: Fn(&State) -> Result<Decision<T>, ApiError> + Send> Job for WriteJob<T, F> {
     fn is_abandoned(&self) -> bool {
         self.reply.as_ref().is_none_or(oneshot::Sender::is_closed)
     }
 
     fn decide(&mut self, state: &State) -> Vec<Record> {
-        let panicked = |_| Err(Refusal::Store("the write handler panicked".to_owned()));
+        let panicked = |_| Err(ApiError::Store("the write handler panicked".to_owned()));
         let decided = catch_unwind(AssertUnwindSafe(|| (self.decide)(state))).unwrap_or_else(panicked);
-        let (answer, records) = match decided {
-            Ok(Decision { answer, records }) => (Ok(answer), records),
-            Err(refusal) => (Err(refusal), Vec::new()),
+        let (response, records) = match decided {
+            Ok(Decision { response, records }) => (Ok(response), records),
+            Err(error) => (Err(error), Vec::new()),
         };
-        self.decided = Some(answer);
+        self.decided = Some(response);
         records
     }
 
-    fn answer(&mut self) {
-        if let Some(answer) = self.decided.take() {
-            self.reply(answer);
+    fn complete(&mut self) {
+        if let Some(response) = self.decided.take() {
+            self.reply(response);
         }
     }
 
-    fn refuse(&mut self, refusal: Refusal) {
-        self.reply(Err(refusal));
+    fn fail(&mut self, error: ApiError) {
+        self.reply(Err(error));
     }
 }
 
 /// How long a fenced registry waits for the claim of the new leader, which may have died since.
-const CLAIM_PATIENCE: Duration = Duration::from_secs(2);
+const FENCED_CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a registry waits for another leader's claim after a failed write, before it claims leadership again.
-const RIVAL_PATIENCE: Duration = Duration::from_millis(500);
+const RIVAL_CLAIM_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How often the leader renews its claim. A `NOOP` is a tombstone, which compaction removes after a day.
-const REFRESH: Duration = Duration::from_hours(1);
+const CLAIM_RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
 
 type Jobs = Vec<Box<dyn Job>>;
 
 /// The outcome of a transaction.
-enum Fate {
+enum TransactionOutcome {
     Written,
     /// None of its records is committed, or ever will be.
-    Unwritten(Failure),
+    NotWritten(Failure),
     Unknown(Failure),
 }
 
@@ -187,34 +187,35 @@ struct Worker {
     session: Option<Session>,
     leads: Arc<AtomicBool>,
     /// The time of the last claim, or of the last renewal that was skipped as a follower.
-    claimed: Instant,
+    claimed_at: Instant,
 }
 
 impl Worker {
-    fn run(mut self, orders: &Receiver<Order>) {
+    fn run(mut self, commands: &Receiver<Command>) {
         let mut jobs: Jobs = Vec::new();
         loop {
             // Check on every iteration, so that a busy leader also renews its claim. Losing the claim to compaction
             // would cause a leader change.
-            if self.claimed.elapsed() >= REFRESH {
-                self.refresh();
+            if self.claimed_at.elapsed() >= CLAIM_RENEWAL_INTERVAL {
+                self.renew_claim();
             }
-            let mut next = match orders.recv_timeout(REFRESH.saturating_sub(self.claimed.elapsed())) {
-                Ok(order) => Some(order),
+            let mut next = match commands.recv_timeout(CLAIM_RENEWAL_INTERVAL.saturating_sub(self.claimed_at.elapsed()))
+            {
+                Ok(command) => Some(command),
                 Err(RecvTimeoutError::Timeout) => continue,
                 Err(RecvTimeoutError::Disconnected) => return,
             };
-            while let Some(order) = next.take() {
-                match order {
-                    Order::Write(job) => jobs.push(job),
-                    Order::Claim { over, reply } => {
+            while let Some(command) = next.take() {
+                match command {
+                    Command::Write(job) => jobs.push(job),
+                    Command::Claim { expected, reply } => {
                         self.write(std::mem::take(&mut jobs));
                         // The caller may have stopped waiting.
-                        drop(reply.send(self.claim(over)));
+                        drop(reply.send(self.claim(expected)));
                     }
                 }
-                if jobs.len() < MOST {
-                    next = orders.try_recv().ok();
+                if jobs.len() < MAX_BATCH_SIZE {
+                    next = commands.try_recv().ok();
                 }
             }
             self.write(std::mem::take(&mut jobs));
@@ -232,11 +233,11 @@ impl Worker {
         self.session = None;
     }
 
-    fn claim(&mut self, over: Option<i64>) -> Result<(), Failure> {
+    fn claim(&mut self, expected: Option<i64>) -> Result<(), Failure> {
         if self.is_leader() {
             return Ok(());
         }
-        if self.replica.claim().map(|claim| claim.offset) != over {
+        if self.replica.claim().map(|claim| claim.offset) != expected {
             return Err(Failure::Fenced);
         }
         self.open()
@@ -247,13 +248,13 @@ impl Worker {
         self.close();
         let deadline = self.deadline();
         let session = Session::open(&self.config, deadline)?;
-        let claimed = session.claim(self.claim_message(), &self.replica, deadline);
-        let offset = claimed.map_err(|broken| broken.failure)?;
-        self.claimed = Instant::now();
+        let claimed_at = session.claim(self.claim_message(), &self.replica, deadline);
+        let offset = claimed_at.map_err(|unconfirmed| unconfirmed.failure)?;
+        self.claimed_at = Instant::now();
         if !self.replica.wait_for(offset, deadline) {
-            return Err(Failure::Late);
+            return Err(Failure::TimedOut);
         }
-        self.replica.note_end();
+        self.replica.mark_caught_up();
         self.session = Some(session);
         if !self.is_leader() {
             self.close();
@@ -264,12 +265,12 @@ impl Worker {
         Ok(())
     }
 
-    fn refresh(&mut self) {
+    fn renew_claim(&mut self) {
         // A follower writes no claim, but must also reset the timer, or the loop would spin.
-        self.claimed = Instant::now();
+        self.claimed_at = Instant::now();
         let claim = self.claim_message();
         let Some(session) = self.session.as_ref().filter(|_| self.is_leader()) else { return };
-        if let Err(Broken { failure, .. }) = session.claim(claim, &self.replica, self.deadline()) {
+        if let Err(Unconfirmed { failure, .. }) = session.claim(claim, &self.replica, self.deadline()) {
             tracing::warn!(topic = %self.config.topic, "the leadership claim was not confirmed: {failure}");
             // If this registry was fenced, another registry is now the leader. Otherwise the next election opens a new
             // session.
@@ -278,105 +279,105 @@ impl Worker {
     }
 
     fn claim_message(&self) -> Message {
-        let encoded = Record::Noop.encode().expect("a NOOP can be written");
+        let encoded = Record::Noop.encode().expect("a NOOP record is always encodable");
         Message { encoded, headers: Some(self.me.headers()) }
     }
 
     fn write(&mut self, mut jobs: Jobs) {
-        let mut failure = Failure::Late;
-        for _ in 0..ATTEMPTS {
+        let mut failure = Failure::TimedOut;
+        for _ in 0..MAX_ATTEMPTS {
             jobs.retain(|job| !job.is_abandoned());
             if jobs.is_empty() {
                 return;
             }
             if !self.is_leader() {
                 self.close();
-                let refusal =
-                    Refusal::UnknownLeader("this registry is not the leader, and the leader is unknown".to_owned());
-                return jobs.iter_mut().for_each(|job| job.refuse(refusal.clone()));
+                let error =
+                    ApiError::UnknownLeader("this registry is not the leader, and the leader is unknown".to_owned());
+                return jobs.iter_mut().for_each(|job| job.fail(error.clone()));
             }
             match self.attempt(&mut jobs) {
-                Fate::Written => return jobs.iter_mut().for_each(|job| job.answer()),
-                Fate::Unwritten(reason) if reason.is_of_the_records() && jobs.len() > 1 => {
+                TransactionOutcome::Written => return jobs.iter_mut().for_each(|job| job.complete()),
+                TransactionOutcome::NotWritten(reason) if reason.is_record_error() && jobs.len() > 1 => {
                     // One request caused the failure. Retry each request alone, so that the others succeed.
                     return jobs.into_iter().for_each(|job| self.write(vec![job]));
                 }
-                Fate::Unwritten(reason) if reason.is_of_the_records() => {
-                    return jobs.iter_mut().for_each(|job| job.refuse(reason.clone().into_refusal()));
+                TransactionOutcome::NotWritten(reason) if reason.is_record_error() => {
+                    return jobs.iter_mut().for_each(|job| job.fail(reason.clone().into_api_error()));
                 }
-                Fate::Unwritten(reason) => failure = reason,
-                Fate::Unknown(reason) => {
+                TransactionOutcome::NotWritten(reason) => failure = reason,
+                TransactionOutcome::Unknown(reason) => {
                     tracing::warn!(topic = %self.config.topic, "a write was not confirmed: {reason}");
-                    let refusal = Refusal::Timeout(reason.to_string());
-                    return jobs.iter_mut().for_each(|job| job.refuse(refusal.clone()));
+                    let error = ApiError::Timeout(reason.to_string());
+                    return jobs.iter_mut().for_each(|job| job.fail(error.clone()));
                 }
             }
         }
         tracing::warn!(topic = %self.config.topic, "nothing could be written: {failure}");
         for job in &mut jobs {
-            job.refuse(failure.clone().into_refusal());
+            job.fail(failure.clone().into_api_error());
         }
     }
 
     /// Decides all jobs, and commits their records in one transaction.
-    fn attempt(&mut self, jobs: &mut Jobs) -> Fate {
+    fn attempt(&mut self, jobs: &mut Jobs) -> TransactionOutcome {
         let messages = self.decide(jobs);
         if messages.is_empty() {
-            return Fate::Written;
+            return TransactionOutcome::Written;
         }
         let deadline = self.deadline();
         let session = self.session.as_ref().expect("a leader has a session");
         match session.commit(&messages, &self.replica, deadline) {
-            Ok(offset) if self.replica.wait_for(offset, deadline) => Fate::Written,
+            Ok(offset) if self.replica.wait_for(offset, deadline) => TransactionOutcome::Written,
             Ok(_) => {
                 // A decision on a state without these records would reuse their ids. The next session starts with a
                 // claim, and is not used until the reader has applied everything up to that claim.
                 self.close();
-                Fate::Unknown(Failure::Late)
+                TransactionOutcome::Unknown(Failure::TimedOut)
             }
-            Err(broken) => self.settle(broken),
+            Err(unconfirmed) => self.resolve_outcome(unconfirmed),
         }
     }
 
     fn decide(&self, jobs: &mut Jobs) -> Vec<Message> {
-        let mut ahead = self.replica.snapshot();
+        let mut speculative = self.replica.snapshot();
         let mut messages = Vec::new();
         for job in jobs {
-            let records = job.decide(&ahead);
+            let records = job.decide(&speculative);
             for encoded in records.iter().filter_map(Record::encode) {
                 // Other registries may have serialized the same key differently, and each serialization needs a
                 // tombstone.
                 if encoded.value.is_none() {
-                    let keys = ahead.foreign_keys(&encoded);
+                    let keys = speculative.foreign_keys(&encoded);
                     messages.extend(keys.into_iter().map(|key| message(Encoded { key, value: None })));
                 }
                 messages.push(message(encoded));
             }
-            ahead.foresee(&records);
+            speculative.apply_speculatively(&records);
         }
         messages
     }
 
     /// Determines the outcome of an unconfirmed transaction, and opens a new session unless another registry has become
     /// the leader.
-    fn settle(&mut self, Broken { failure, offset }: Broken) -> Fate {
+    fn resolve_outcome(&mut self, Unconfirmed { failure, offset }: Unconfirmed) -> TransactionOutcome {
         tracing::warn!(topic = %self.config.topic, "a transaction was not confirmed: {failure}");
         self.close();
-        let patience = match &failure {
+        let wait = match &failure {
             // The registry that fenced this registry writes a claim, and the transaction ends before that claim.
-            Failure::Fenced => CLAIM_PATIENCE,
-            failure if failure.is_of_the_records() => Duration::ZERO,
+            Failure::Fenced => FENCED_CLAIM_TIMEOUT,
+            failure if failure.is_record_error() => Duration::ZERO,
             // This process may have been paused and replaced, and may not have read the new leader's claim yet.
-            _ => RIVAL_PATIENCE,
+            _ => RIVAL_CLAIM_TIMEOUT,
         };
-        let until = Instant::now() + patience.min(self.config.write_timeout);
+        let until = Instant::now() + wait.min(self.config.write_timeout);
         // Opening a session also ends the transaction, and reading up to the new claim reveals the outcome.
-        let settled = self.replica.wait_for_claim_of_another(&self.me, until) || self.open().is_ok();
+        let is_resolved = self.replica.wait_for_other_leader(&self.me, until) || self.open().is_ok();
         match offset {
-            None => Fate::Unwritten(failure),
-            Some(offset) if settled && self.replica.has_seen(offset) => Fate::Written,
-            Some(_) if settled => Fate::Unwritten(failure),
-            Some(_) => Fate::Unknown(failure),
+            None => TransactionOutcome::NotWritten(failure),
+            Some(offset) if is_resolved && self.replica.has_seen(offset) => TransactionOutcome::Written,
+            Some(_) if is_resolved => TransactionOutcome::NotWritten(failure),
+            Some(_) => TransactionOutcome::Unknown(failure),
         }
     }
 
@@ -394,17 +395,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_registry_that_follows_waits_for_orders_as_long_as_one_that_leads() {
-        let long_ago = Instant::now().checked_sub(2 * REFRESH).unwrap();
+    fn a_follower_also_resets_the_renewal_timer() {
+        let long_ago = Instant::now().checked_sub(2 * CLAIM_RENEWAL_INTERVAL).unwrap();
         let mut worker = Worker {
             config: crate::Config::new("localhost:9092").into(),
             me: Instance::new("http://localhost:8081"),
             replica: Arc::default(),
             session: None,
             leads: Arc::default(),
-            claimed: long_ago,
+            claimed_at: long_ago,
         };
-        worker.refresh();
-        assert!(worker.claimed.elapsed() < REFRESH, "it would look again at once, and again");
+        worker.renew_claim();
+        assert!(worker.claimed_at.elapsed() < CLAIM_RENEWAL_INTERVAL, "the writer loop would spin");
     }
 }

@@ -18,29 +18,29 @@ use rdkafka::{Offset, TopicPartitionList};
 use tokio::sync::{oneshot, watch};
 
 use super::claim::{Claim, Instance};
-use super::{PARTITION, Quiet, client_config, denied};
-use crate::core::record::{Poison, Position, Record};
-use crate::core::state::{Oddity, State};
+use super::{PARTITION, QuietContext, client_config, diagnosis};
+use crate::core::record::{Position, Record, RecordError};
+use crate::core::state::{Conflict, State};
 use crate::{Error, ServerConfig};
 
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The timeout of one request for the log start offset.
-const START_TIMEOUT: Duration = Duration::from_secs(5);
+const START_OFFSET_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long brokers may report the topic as unknown, just after it was verified, before it is considered deleted.
-const UNKNOWN_FOR: Duration = Duration::from_secs(10);
+const UNKNOWN_TOPIC_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The local copy of the state and the reader's progress, shared by the reader, the writer and the request handlers.
 #[derive(Debug)]
 pub(crate) struct Replica {
     state: RwLock<State>,
     progress: Mutex<Progress>,
-    moved: Condvar,
+    changed: Condvar,
     /// A copy of the offset in `progress`, which async tasks can wait on.
     next_offset: watch::Sender<i64>,
     /// The input of leader election.
-    standing: watch::Sender<Standing>,
+    leader_state: watch::Sender<LeaderState>,
     stop: AtomicBool,
     poison: AtomicU64,
 }
@@ -53,13 +53,13 @@ pub(crate) struct Progress {
     /// Whether the reader has reached the end of the log at least once.
     pub(crate) caught_up: bool,
     /// The last offset of the writer's transaction. The writer needs to know whether that record was read or skipped.
-    lookout: Option<i64>,
+    watched_offset: Option<i64>,
     seen: bool,
 }
 
 /// Whether the reader has caught up, and the last leader claim that it read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Standing {
+pub(crate) struct LeaderState {
     pub(crate) caught_up: bool,
     pub(crate) claim: Option<Claim>,
 }
@@ -69,9 +69,9 @@ impl Default for Replica {
         Self {
             state: RwLock::default(),
             progress: Mutex::default(),
-            moved: Condvar::new(),
+            changed: Condvar::new(),
             next_offset: watch::Sender::new(0),
-            standing: watch::Sender::new(Standing::default()),
+            leader_state: watch::Sender::new(LeaderState::default()),
             stop: AtomicBool::new(false),
             poison: AtomicU64::new(0),
         }
@@ -94,12 +94,12 @@ impl Replica {
 
     /// The last claim that was read.
     pub(crate) fn claim(&self) -> Option<Claim> {
-        self.standing.borrow().claim.clone()
+        self.leader_state.borrow().claim.clone()
     }
 
     /// Subscribes to changes of the leader state.
-    pub(crate) fn standing(&self) -> watch::Receiver<Standing> {
-        self.standing.subscribe()
+    pub(crate) fn watch_leader_state(&self) -> watch::Receiver<LeaderState> {
+        self.leader_state.subscribe()
     }
 
     /// The number of records that were skipped as invalid.
@@ -131,20 +131,20 @@ impl Replica {
                 return false;
             }
             let slice = remaining.min(Duration::from_millis(100));
-            progress = self.moved.wait_timeout(progress, slice).unwrap_or_else(PoisonError::into_inner).0;
+            progress = self.changed.wait_timeout(progress, slice).unwrap_or_else(PoisonError::into_inner).0;
         }
         true
     }
 
     /// Blocks until the last claim belongs to an instance other than `me`. Returns `false` if `deadline` passes first.
-    pub(crate) fn wait_for_claim_of_another(&self, me: &Instance, deadline: Instant) -> bool {
+    pub(crate) fn wait_for_other_leader(&self, me: &Instance, deadline: Instant) -> bool {
         self.wait_until(deadline, |_| self.claim().is_some_and(|claim| claim.instance != *me))
     }
 
     /// Asks the reader to record whether it reads a record at `offset`. Replaces the previously watched offset.
-    pub(crate) fn look_out_for(&self, offset: i64) {
+    pub(crate) fn watch_offset(&self, offset: i64) {
         let mut progress = self.lock();
-        progress.lookout = Some(offset);
+        progress.watched_offset = Some(offset);
         progress.seen = false;
     }
 
@@ -152,25 +152,25 @@ impl Replica {
     /// record, its transaction was aborted.
     pub(crate) fn has_seen(&self, offset: i64) -> bool {
         let progress = self.lock();
-        progress.lookout == Some(offset) && progress.seen
+        progress.watched_offset == Some(offset) && progress.seen
     }
 
     /// Records that everything that was in the log at startup has been applied.
     ///
     /// The consumer reports the end of the partition only after an empty fetch. The writer knows it sooner, from its
     /// own claim.
-    pub(crate) fn note_end(&self) {
+    pub(crate) fn mark_caught_up(&self) {
         self.advance(|progress| progress.caught_up = true);
-        self.standing.send_if_modified(|standing| !std::mem::replace(&mut standing.caught_up, true));
+        self.leader_state.send_if_modified(|leader_state| !std::mem::replace(&mut leader_state.caught_up, true));
     }
 
-    fn note_claim(&self, claim: Claim) {
-        self.standing.send_modify(|standing| standing.claim = Some(claim));
+    fn set_claim(&self, claim: Claim) {
+        self.leader_state.send_modify(|leader_state| leader_state.claim = Some(claim));
     }
 
     fn advance(&self, change: impl FnOnce(&mut Progress)) {
         change(&mut self.lock());
-        self.moved.notify_all();
+        self.changed.notify_all();
     }
 }
 
@@ -214,8 +214,8 @@ impl Drop for Reader {
     }
 }
 
-fn consumer(config: &ServerConfig) -> Result<Authenticated<BaseConsumer<Quiet>>, KafkaError> {
-    let consumer: Authenticated<BaseConsumer<Quiet>> = client_config(config)
+fn consumer(config: &ServerConfig) -> Result<Authenticated<BaseConsumer<QuietContext>>, KafkaError> {
+    let consumer: Authenticated<BaseConsumer<QuietContext>> = client_config(config)
         .set("group.id", "topology-registry")
         .set("enable.auto.commit", "false")
         .set("enable.auto.offset.store", "false")
@@ -230,7 +230,7 @@ fn consumer(config: &ServerConfig) -> Result<Authenticated<BaseConsumer<Quiet>>,
         .set("fetch.queue.backoff.ms", "2")
         // Startup waits for one empty fetch to detect the end of the log, so keep that fetch short.
         .set("fetch.wait.max.ms", "100")
-        .create_with_context(Quiet)?;
+        .create_with_context(QuietContext)?;
     Ok(consumer)
 }
 
@@ -238,26 +238,26 @@ fn consumer(config: &ServerConfig) -> Result<Authenticated<BaseConsumer<Quiet>>,
 ///
 /// The offset is fetched explicitly. With `Offset::Beginning`, a consumer that does not know the partition leader yet
 /// backs off for half a second.
-fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
+fn assign(consumer: &BaseConsumer<QuietContext>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
     let topic = &config.topic;
-    let (begun, mut said) = (Instant::now(), String::new());
+    let (started, mut last_logged) = (Instant::now(), String::new());
     let start = loop {
-        match consumer.fetch_watermarks(topic, PARTITION, START_TIMEOUT) {
+        match consumer.fetch_watermarks(topic, PARTITION, START_OFFSET_TIMEOUT) {
             Ok((start, _)) => break start,
             Err(_) if replica.is_stopping() => return Ok(()),
             Err(error) if denial(config, &error).is_some() => return Err(denied_or_lost(config, error)),
-            Err(error) if is_loss(&error) && begun.elapsed() > UNKNOWN_FOR => {
+            Err(error) if is_log_lost(&error) && started.elapsed() > UNKNOWN_TOPIC_TIMEOUT => {
                 return Err(denied_or_lost(config, error));
             }
             Err(error) => {
                 let reason = error.to_string();
-                if said != reason {
+                if last_logged != reason {
                     tracing::info!("the log start offset is not known yet: {reason}");
-                    said = reason;
+                    last_logged = reason;
                 }
             }
         }
-        thread::sleep(POLL);
+        thread::sleep(POLL_INTERVAL);
     };
     if start > 0 {
         let lost = "earlier records were deleted, and their schemas are lost unless they were written again";
@@ -268,46 +268,46 @@ fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConf
     added.and_then(|()| consumer.assign(&partitions)).map_err(Error::Settings)
 }
 
-fn read(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
+fn read(consumer: &BaseConsumer<QuietContext>, replica: &Replica, config: &ServerConfig) -> Result<(), Error> {
     assign(consumer, replica, config)?;
-    let mut trouble = false;
+    let mut is_failing = false;
     while !replica.is_stopping() {
-        match consumer.poll(POLL) {
+        match consumer.poll(POLL_INTERVAL) {
             None => {}
             Some(Ok(message)) => {
                 apply(replica, &message);
-                note_recovery(&mut trouble);
+                log_recovery(&mut is_failing);
             }
             Some(Err(KafkaError::PartitionEOF(_))) => {
-                replica.note_end();
-                note_recovery(&mut trouble);
+                replica.mark_caught_up();
+                log_recovery(&mut is_failing);
             }
             // The client looks up the group coordinator, but this error is harmless because it never joins the group.
             Some(Err(error)) if error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed) => {}
             Some(Err(error)) => {
                 let denial = denial(config, &error);
-                if is_loss(&error) || (denial.is_some() && !replica.progress().caught_up) {
+                if is_log_lost(&error) || (denial.is_some() && !replica.progress().caught_up) {
                     return Err(denied_or_lost(config, error));
                 }
-                if !trouble {
+                if !is_failing {
                     let reason = denial.unwrap_or_else(|| error.to_string());
                     tracing::warn!("cannot read the schemas topic; serving the schemas read so far: {reason}");
                 }
-                trouble = true;
+                is_failing = true;
             }
         }
     }
     Ok(())
 }
 
-fn note_recovery(trouble: &mut bool) {
-    if std::mem::take(trouble) {
+fn log_recovery(is_failing: &mut bool) {
+    if std::mem::take(is_failing) {
         tracing::info!("the schemas topic is readable again");
     }
 }
 
 fn denial(config: &ServerConfig, error: &KafkaError) -> Option<String> {
-    denied::advice(config, error.rdkafka_error_code()?)
+    diagnosis::advice(config, error.rdkafka_error_code()?)
 }
 
 fn denied_or_lost(config: &ServerConfig, error: KafkaError) -> Error {
@@ -318,7 +318,7 @@ fn denied_or_lost(config: &ServerConfig, error: KafkaError) -> Error {
 }
 
 /// Whether the error means that the topic was deleted, recreated or truncated.
-fn is_loss(error: &KafkaError) -> bool {
+fn is_log_lost(error: &KafkaError) -> bool {
     matches!(error, KafkaError::MessageConsumptionFatal(_))
         || matches!(
             error.rdkafka_error_code(),
@@ -339,11 +339,11 @@ fn apply(replica: &Replica, message: &BorrowedMessage<'_>) {
             if record == Record::Noop
                 && let Some(claim) = message.headers().and_then(|headers| Claim::read(headers, offset))
             {
-                replica.note_claim(claim);
+                replica.set_claim(claim);
             }
             let at = Position { offset, timestamp: message.timestamp().to_millis() };
             let mut state = replica.state.write().unwrap_or_else(PoisonError::into_inner);
-            if let Some(Oddity::IdTaken { id, .. }) = state.apply(key, record, at) {
+            if let Some(Conflict::IdTaken { id, .. }) = state.apply(key, record, at) {
                 replica.poison.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!(
                     offset,
@@ -352,16 +352,16 @@ fn apply(replica: &Replica, message: &BorrowedMessage<'_>) {
                 );
             }
         }
-        Err(poison) => warn_of(replica, offset, &poison),
+        Err(poison) => skip_invalid(replica, offset, &poison),
     }
     replica.advance(|progress| {
         progress.next_offset = offset + 1;
-        progress.seen |= progress.lookout == Some(offset);
+        progress.seen |= progress.watched_offset == Some(offset);
     });
     replica.next_offset.send_replace(offset + 1);
 }
 
-fn warn_of(replica: &Replica, offset: i64, poison: &Poison) {
+fn skip_invalid(replica: &Replica, offset: i64, poison: &RecordError) {
     replica.poison.fetch_add(1, Ordering::Relaxed);
     let cause = poison.source().map(|cause| format!(": {cause}")).unwrap_or_default();
     tracing::warn!(offset, "skipped a record of the schemas topic: {poison}{cause}");

@@ -11,8 +11,8 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, ResourceSpecifier, Top
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use tokio::time::{Instant, sleep};
 
-use super::denied::{self, Silence};
-use super::{Quiet, client_config};
+use super::diagnosis::{self, Diagnosis};
+use super::{QuietContext, client_config};
 use crate::{Error, ServerConfig};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -20,21 +20,21 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
 /// The first backoff between attempts, which doubles up to the maximum. It is short because the embedded cluster
 /// creates topics immediately.
-const FIRST_PAUSE: Duration = Duration::from_millis(10);
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(10);
+const MAX_BACKOFF: Duration = Duration::from_millis(500);
 
 /// How long to retry when the broker returns no configuration for the topic, before skipping the verification. The
 /// client library does not distinguish a broker that does not know a new topic yet from a missing `DescribeConfigs`
 /// ACL.
-const UNTOLD: Duration = Duration::from_secs(5);
+const DESCRIBE_CONFIGS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of one attempt to prepare the topic.
 enum Attempt {
     Done,
     /// The attempt must be retried, for the given reason.
-    Later(String),
+    Retry(String),
     /// The topic exists, but the broker did not return its configuration.
-    Untold,
+    ConfigUnavailable,
 }
 
 /// Waits for the cluster, then creates or verifies the topic.
@@ -44,14 +44,16 @@ enum Attempt {
 /// Fails if the cluster is unavailable for `config.startup_timeout`, or if the topic could lose schemas.
 pub(crate) async fn prepare(config: &ServerConfig) -> Result<(), Error> {
     let deadline = Instant::now() + config.startup_timeout;
-    let mut said = String::new();
-    let mut pause = FIRST_PAUSE;
-    let mut untold: Option<Instant> = None;
+    let mut last_logged = String::new();
+    let mut backoff = INITIAL_BACKOFF;
+    let mut unavailable_since: Option<Instant> = None;
     loop {
         let reason = match attempt(config).await? {
             Attempt::Done => return Ok(()),
-            Attempt::Later(reason) => reason,
-            Attempt::Untold if untold.get_or_insert_with(Instant::now).elapsed() >= UNTOLD => {
+            Attempt::Retry(reason) => reason,
+            Attempt::ConfigUnavailable
+                if unavailable_since.get_or_insert_with(Instant::now).elapsed() >= DESCRIBE_CONFIGS_TIMEOUT =>
+            {
                 tracing::warn!(
                     topic = %config.topic,
                     "cannot read the configuration of the schemas topic: make sure that its cleanup.policy is \
@@ -59,73 +61,74 @@ pub(crate) async fn prepare(config: &ServerConfig) -> Result<(), Error> {
                 );
                 return Ok(());
             }
-            Attempt::Untold => format!("the cluster returned no configuration for topic {}", config.topic),
+            Attempt::ConfigUnavailable => format!("the cluster returned no configuration for topic {}", config.topic),
         };
         if Instant::now() >= deadline {
             let bootstrap_servers = config.bootstrap_servers.clone();
             return Err(Error::ClusterUnavailable { bootstrap_servers, waited: config.startup_timeout, reason });
         }
-        if reason != said {
+        if reason != last_logged {
             tracing::info!(bootstrap_servers = %config.bootstrap_servers, "waiting for the Kafka cluster: {reason}");
-            said = reason;
+            last_logged = reason;
         }
-        sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_PAUSE);
+        sleep(backoff).await;
+        backoff = (backoff * 2).min(MAX_BACKOFF);
     }
 }
 
 async fn attempt(config: &ServerConfig) -> Result<Attempt, Error> {
-    let refused = |error| Error::settings(config, error);
-    let admin: Authenticated<AdminClient<Quiet>> = client_config(config).create_with_context(Quiet).map_err(refused)?;
+    let config_error = |error| Error::settings(config, error);
+    let admin: Authenticated<AdminClient<QuietContext>> =
+        client_config(config).create_with_context(QuietContext).map_err(config_error)?;
     let topic = config.topic.clone();
-    let asked = tokio::task::spawn_blocking(move || (observe(&admin, &topic), admin)).await;
-    let (observed, admin) = asked.expect("observing does not panic");
-    let Cluster { brokers, topic } = match observed {
+    let task = tokio::task::spawn_blocking(move || (observe(&admin, &topic), admin)).await;
+    let (observed, admin) = task.expect("the metadata request does not panic");
+    let ClusterMetadata { brokers, topic } = match observed {
         Ok(cluster) => cluster,
-        Err(KafkaError::MetadataFetch(code)) => return silence(config, code).await,
-        Err(error) => return later_or_settings(config, &error),
+        Err(KafkaError::MetadataFetch(code)) => return diagnose_timeout(config, code).await,
+        Err(error) => return retry_or_fail(config, &error),
     };
     match topic {
-        Some(Layout { partitions: 1, replicas }) => verify_settings(config, &admin, replicas, brokers).await,
-        Some(Layout { partitions, .. }) => Err(Error::WrongPartitions { topic: config.topic.clone(), partitions }),
+        Some(TopicLayout { partitions: 1, replicas }) => verify_settings(config, &admin, replicas, brokers).await,
+        Some(TopicLayout { partitions, .. }) => Err(Error::WrongPartitions { topic: config.topic.clone(), partitions }),
         None => create(config, &admin, brokers).await,
     }
 }
 
 /// Determines why no broker responded to the metadata request.
-async fn silence(config: &ServerConfig, code: RDKafkaErrorCode) -> Result<Attempt, Error> {
-    let asked = config.clone();
-    let listened = tokio::task::spawn_blocking(move || denied::listen(&asked, METADATA_TIMEOUT)).await;
-    match listened.expect("listening does not panic") {
-        Silence::Lasting(error) => Err(*error),
-        Silence::Passing(reason) => Ok(Attempt::Later(match reason {
+async fn diagnose_timeout(config: &ServerConfig, code: RDKafkaErrorCode) -> Result<Attempt, Error> {
+    let config_copy = config.clone();
+    let diagnosis = tokio::task::spawn_blocking(move || diagnosis::diagnose(&config_copy, METADATA_TIMEOUT)).await;
+    match diagnosis.expect("the diagnosis does not panic") {
+        Diagnosis::Permanent(error) => Err(*error),
+        Diagnosis::Transient(reason) => Ok(Attempt::Retry(match reason {
             Some(reason) => format!("no broker answers: {reason}"),
             None => format!("no broker answers: {code}"),
         })),
     }
 }
 
-struct Cluster {
+struct ClusterMetadata {
     brokers: usize,
     /// `None` if the topic does not exist.
-    topic: Option<Layout>,
+    topic: Option<TopicLayout>,
 }
 
-struct Layout {
+struct TopicLayout {
     partitions: usize,
     replicas: usize,
 }
 
-fn observe(admin: &AdminClient<Quiet>, topic: &str) -> Result<Cluster, KafkaError> {
+fn observe(admin: &AdminClient<QuietContext>, topic: &str) -> Result<ClusterMetadata, KafkaError> {
     let metadata = admin.inner().fetch_metadata(None, METADATA_TIMEOUT)?;
-    let topic = metadata.topics().iter().find(|one| one.name() == topic).map(|topic| Layout {
+    let topic = metadata.topics().iter().find(|one| one.name() == topic).map(|topic| TopicLayout {
         partitions: topic.partitions().len(),
         replicas: topic.partitions().first().map_or(0, |partition| partition.replicas().len()),
     });
-    Ok(Cluster { brokers: metadata.brokers().len(), topic })
+    Ok(ClusterMetadata { brokers: metadata.brokers().len(), topic })
 }
 
-async fn create(config: &ServerConfig, admin: &AdminClient<Quiet>, brokers: usize) -> Result<Attempt, Error> {
+async fn create(config: &ServerConfig, admin: &AdminClient<QuietContext>, brokers: usize) -> Result<Attempt, Error> {
     let factor = i32::from(config.replication_factor.unwrap_or_else(|| u16::try_from(brokers.min(3)).unwrap_or(3)));
     let min_insync = if factor > 2 { "2" } else { "1" };
     let topic = NewTopic::new(&config.topic, 1, TopicReplication::Fixed(factor))
@@ -135,42 +138,42 @@ async fn create(config: &ServerConfig, admin: &AdminClient<Quiet>, brokers: usiz
         Ok(results) => match results.into_iter().next() {
             None | Some(Ok(_)) => {
                 tracing::info!(topic = %config.topic, replication_factor = factor, "created the schemas topic");
-                Ok(Attempt::Later("the schemas topic has just been created".to_owned()))
+                Ok(Attempt::Retry("the schemas topic has just been created".to_owned()))
             }
             Some(Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => {
-                Ok(Attempt::Later("another registry is creating the schemas topic".to_owned()))
+                Ok(Attempt::Retry("another registry is creating the schemas topic".to_owned()))
             }
-            Some(Err((_, RDKafkaErrorCode::InvalidReplicationFactor))) => Ok(Attempt::Later(format!(
+            Some(Err((_, RDKafkaErrorCode::InvalidReplicationFactor))) => Ok(Attempt::Retry(format!(
                 "topic {} needs {factor} replicas, and {brokers} brokers are up",
                 config.topic
             ))),
-            Some(Err((_, code))) if denied::advice(config, code).is_some() => {
-                let advice = denied::advice(config, code).unwrap_or_default();
+            Some(Err((_, code))) if diagnosis::advice(config, code).is_some() => {
+                let advice = diagnosis::advice(config, code).unwrap_or_default();
                 Err(Error::Denied(format!("topic {} does not exist or is not visible, and {advice}", config.topic)))
             }
-            Some(Err((_, code))) if is_lasting(code) => {
+            Some(Err((_, code))) if is_permanent(code) => {
                 Err(Error::CreateTopic { topic: config.topic.clone(), source: KafkaError::AdminOp(code) })
             }
-            Some(Err((_, code))) => Ok(Attempt::Later(format!("topic {} cannot be created: {code}", config.topic))),
+            Some(Err((_, code))) => Ok(Attempt::Retry(format!("topic {} cannot be created: {code}", config.topic))),
         },
-        Err(error) => later_or_settings(config, &error),
+        Err(error) => retry_or_fail(config, &error),
     }
 }
 
 async fn verify_settings(
     config: &ServerConfig,
-    admin: &AdminClient<Quiet>,
+    admin: &AdminClient<QuietContext>,
     replicas: usize,
     brokers: usize,
 ) -> Result<Attempt, Error> {
     let topic = &config.topic;
     let results = match admin.describe_configs([&ResourceSpecifier::Topic(topic)], &options()).await {
         Ok(results) => results,
-        Err(error) => return later_or_settings(config, &error),
+        Err(error) => return retry_or_fail(config, &error),
     };
-    let told = results.into_iter().next().and_then(Result::ok);
-    let setting = |name| told.as_ref()?.get(name)?.value.clone();
-    let Some(policy) = setting("cleanup.policy") else { return Ok(Attempt::Untold) };
+    let topic_config = results.into_iter().next().and_then(Result::ok);
+    let setting = |name| topic_config.as_ref()?.get(name)?.value.clone();
+    let Some(policy) = setting("cleanup.policy") else { return Ok(Attempt::ConfigUnavailable) };
     if policy != "compact" {
         return Err(Error::WrongCleanupPolicy { topic: topic.clone(), policy });
     }
@@ -206,15 +209,15 @@ fn advice(replicas: usize, brokers: usize, min_insync: &str) -> Option<String> {
 }
 
 /// Whether a retry cannot fix this error of `CreateTopics`.
-fn is_lasting(code: RDKafkaErrorCode) -> bool {
+fn is_permanent(code: RDKafkaErrorCode) -> bool {
     use RDKafkaErrorCode as Code;
     matches!(code, Code::PolicyViolation | Code::InvalidTopic)
 }
 
-fn later_or_settings(config: &ServerConfig, error: &KafkaError) -> Result<Attempt, Error> {
+fn retry_or_fail(config: &ServerConfig, error: &KafkaError) -> Result<Attempt, Error> {
     match error {
         KafkaError::ClientConfig(..) | KafkaError::ClientCreation(_) => Err(Error::settings(config, error.clone())),
-        other => Ok(Attempt::Later(other.to_string())),
+        other => Ok(Attempt::Retry(other.to_string())),
     }
 }
 
@@ -227,14 +230,14 @@ mod tests {
     use super::advice;
 
     #[test]
-    fn advises_where_a_log_can_be_lost_or_blocked_by_one_broker() {
+    fn warns_if_one_broker_failure_can_lose_schemas_or_block_writes() {
         assert!(advice(1, 3, "1").unwrap().contains("one disk failure"));
         assert!(advice(3, 3, "1").unwrap().contains("acknowledged by only one broker"));
         assert!(advice(3, 3, "3").unwrap().contains("set it to 2"));
     }
 
     #[test]
-    fn has_no_advice_for_what_is_well() {
+    fn safe_replication_settings_get_no_warning() {
         assert_eq!(advice(3, 3, "2"), None);
         assert_eq!(advice(1, 1, "1"), None);
         assert_eq!(advice(2, 2, "1"), None);

@@ -32,10 +32,10 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::message::OwnedHeaders;
 
 use super::reader::Replica;
-use super::{PARTITION, Quiet, client_config, denied, transactional_id};
+use super::{PARTITION, QuietContext, client_config, diagnosis, transactional_id};
 use crate::ServerConfig;
+use crate::core::error::ApiError;
 use crate::core::record::Encoded;
-use crate::core::refusal::Refusal;
 
 /// How long the broker keeps the transaction of a crashed writer open. Transactions are small, so this is ample.
 const TRANSACTION_TIMEOUT_MS: &str = "15000";
@@ -45,12 +45,12 @@ const MESSAGE_MAX_BYTES: &str = "16000000";
 
 /// The timeout of a fast attempt to open a session. An attempt that meets no obstacle or backoff takes half of this
 /// time.
-const PATIENCE: Duration = Duration::from_millis(120);
+const FAST_OPEN_TIMEOUT: Duration = Duration::from_millis(120);
 /// The number of fast attempts. One final attempt then gets all the remaining time.
-const IMPATIENT: usize = 4;
+const FAST_OPEN_ATTEMPTS: usize = 4;
 
 /// The poll interval while a reported delivery still counts as in flight, which lasts only a few instructions.
-const COLLECTING: Duration = Duration::from_micros(20);
+const IN_FLIGHT_POLL_INTERVAL: Duration = Duration::from_micros(20);
 
 /// The maximum time that the thread of a session blocks in one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
@@ -89,16 +89,16 @@ impl std::fmt::Debug for Session {
 impl Session {
     /// Opens a session. This fences the previous session on the topic, and ends any transaction that it left open.
     pub(crate) fn open(config: &ServerConfig, deadline: Instant) -> Result<Self, Failure> {
-        let opened = (0..IMPATIENT).find_map(|_| match Self::opened(config, deadline, PATIENCE) {
+        let opened = (0..FAST_OPEN_ATTEMPTS).find_map(|_| match Self::try_open(config, deadline, FAST_OPEN_TIMEOUT) {
             // The attempt timed out, or the broker's last response was a retriable error.
             Err(Failure::Transaction(error)) if error.is_retryable => None,
             opened => Some(opened),
         });
-        let opened = opened.unwrap_or_else(|| Self::opened(config, deadline, Duration::MAX));
+        let opened = opened.unwrap_or_else(|| Self::try_open(config, deadline, Duration::MAX));
         opened.map_err(|failure| failure.with_advice(config))
     }
 
-    fn opened(config: &ServerConfig, deadline: Instant, patience: Duration) -> Result<Self, Failure> {
+    fn try_open(config: &ServerConfig, deadline: Instant, timeout: Duration) -> Result<Self, Failure> {
         let mut client = client_config(config);
         client
             .set("transactional.id", transactional_id(config))
@@ -119,7 +119,7 @@ impl Session {
         let session = Self { producer, poller: Some(poller), config: config.clone() };
         // Fetch metadata first: without a known broker, the coordinator lookup backs off for half a second.
         session.producer.client().fetch_metadata(Some(&config.topic), remaining(deadline)?)?;
-        session.producer.init_transactions(remaining(deadline)?.min(patience))?;
+        session.producer.init_transactions(remaining(deadline)?.min(timeout))?;
         Ok(session)
     }
 
@@ -130,13 +130,18 @@ impl Session {
     /// Commits the messages in one transaction, and returns the offset of the last message.
     ///
     /// Before requesting the commit, makes `replica` watch that offset.
-    pub(crate) fn commit(&self, messages: &[Message], replica: &Replica, deadline: Instant) -> Result<i64, Broken> {
-        self.transact(messages, replica, deadline, |offset| replica.look_out_for(offset))
+    pub(crate) fn commit(
+        &self,
+        messages: &[Message],
+        replica: &Replica,
+        deadline: Instant,
+    ) -> Result<i64, Unconfirmed> {
+        self.transact(messages, replica, deadline, |offset| replica.watch_offset(offset))
     }
 
     /// Commits a leader claim. The watched offset of `replica` stays unchanged, because the claim may serve to
     /// determine the outcome of that earlier transaction.
-    pub(crate) fn claim(&self, claim: Message, replica: &Replica, deadline: Instant) -> Result<i64, Broken> {
+    pub(crate) fn claim(&self, claim: Message, replica: &Replica, deadline: Instant) -> Result<i64, Unconfirmed> {
         self.transact(&[claim], replica, deadline, |_| ())
     }
 
@@ -146,12 +151,12 @@ impl Session {
         replica: &Replica,
         deadline: Instant,
         appended: impl FnOnce(i64),
-    ) -> Result<i64, Broken> {
-        let unsent = |failure| Broken { failure: self.fenced_or(failure), offset: None };
+    ) -> Result<i64, Unconfirmed> {
+        let unsent = |failure| Unconfirmed { failure: self.fenced_or(failure), offset: None };
         let offset = self.append(messages, replica, deadline).map_err(unsent)?;
         appended(offset);
         let committed = remaining(deadline).and_then(|left| Ok(self.producer.commit_transaction(left)?));
-        committed.map_err(|failure| Broken { failure: self.fenced_or(failure), offset: Some(offset) })?;
+        committed.map_err(|failure| Unconfirmed { failure: self.fenced_or(failure), offset: Some(offset) })?;
         Ok(offset)
     }
 
@@ -160,13 +165,13 @@ impl Session {
         let acks = self.acks();
         acks.expect(messages.len());
         for Message { encoded, headers } in messages {
-            let place = (self.config.topic.as_str(), PARTITION);
-            self.producer.send(place, &encoded.key, encoded.value.as_deref(), headers.as_ref())?;
+            let partition = (self.config.topic.as_str(), PARTITION);
+            self.producer.send(partition, &encoded.key, encoded.value.as_deref(), headers.as_ref())?;
         }
         let offset = acks.wait(replica, deadline)?;
         while self.producer.in_flight() > 0 {
             remaining(deadline)?;
-            thread::sleep(COLLECTING);
+            thread::sleep(IN_FLIGHT_POLL_INTERVAL);
         }
         Ok(offset)
     }
@@ -183,7 +188,7 @@ impl Session {
 
 /// A transaction that was not confirmed.
 #[derive(Debug)]
-pub(crate) struct Broken {
+pub(crate) struct Unconfirmed {
     pub(crate) failure: Failure,
     /// The offset of the last message, if the commit was requested and may have succeeded. `None` if it certainly did
     /// not.
@@ -196,7 +201,7 @@ pub(crate) enum Failure {
     /// Another registry opened a session.
     Fenced,
     /// The deadline passed.
-    Late,
+    TimedOut,
     /// An ACL is missing. Holds the advice on how to create it.
     Denied(String),
     Kafka(KafkaError),
@@ -208,16 +213,16 @@ impl Failure {
         match self {
             Self::Kafka(error) => error.rdkafka_error_code(),
             Self::Transaction(error) => Some(error.code),
-            Self::Fenced | Self::Late | Self::Denied(_) => None,
+            Self::Fenced | Self::TimedOut | Self::Denied(_) => None,
         }
     }
 
     fn with_advice(self, config: &ServerConfig) -> Self {
-        self.code().and_then(|code| denied::advice(config, code)).map_or(self, Self::Denied)
+        self.code().and_then(|code| diagnosis::advice(config, code)).map_or(self, Self::Denied)
     }
 
     /// Whether the broker rejected the records themselves, for example because of their size.
-    pub(crate) fn is_of_the_records(&self) -> bool {
+    pub(crate) fn is_record_error(&self) -> bool {
         use RDKafkaErrorCode as Code;
         matches!(
             self.code(),
@@ -226,14 +231,14 @@ impl Failure {
     }
 
     /// The error for the client, when it is certain that nothing was written.
-    pub(crate) fn into_refusal(self) -> Refusal {
-        let unwritten = |why: &str| Refusal::Store(format!("nothing was written: {why}"));
+    pub(crate) fn into_api_error(self) -> ApiError {
+        let unwritten = |reason: &str| ApiError::Store(format!("nothing was written: {reason}"));
         match self {
             Self::Fenced => unwritten("another registry keeps writing to the same topic"),
-            Self::Late => unwritten("the Kafka cluster did not answer in time"),
+            Self::TimedOut => unwritten("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => unwritten(&advice),
             Self::Kafka(_) | Self::Transaction(_) => match self.code() {
-                Some(RDKafkaErrorCode::MessageSizeTooLarge) => Refusal::SchemaTooLarge,
+                Some(RDKafkaErrorCode::MessageSizeTooLarge) => ApiError::SchemaTooLarge,
                 Some(RDKafkaErrorCode::OperationTimedOut) => unwritten("the Kafka cluster does not answer"),
                 _ => unwritten(&self.to_string()),
             },
@@ -245,7 +250,7 @@ impl std::fmt::Display for Failure {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Fenced => f.write_str("another registry has taken over writing to the schemas topic"),
-            Self::Late => f.write_str("the Kafka cluster did not answer in time"),
+            Self::TimedOut => f.write_str("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => f.write_str(advice),
             Self::Kafka(error) => error.fmt(f),
             Self::Transaction(error) => write!(f, "Transaction error: {error}"),
@@ -272,14 +277,14 @@ fn is_fencing(code: RDKafkaErrorCode) -> bool {
 
 fn remaining(deadline: Instant) -> Result<Duration, Failure> {
     let remaining = deadline.saturating_duration_since(Instant::now());
-    if remaining.is_zero() { Err(Failure::Late) } else { Ok(remaining) }
+    if remaining.is_zero() { Err(Failure::TimedOut) } else { Ok(remaining) }
 }
 
 /// Collects the delivery reports of one transaction.
 #[derive(Debug, Default)]
 struct Acks {
     progress: Mutex<Delivery>,
-    moved: Condvar,
+    changed: Condvar,
     is_closed: AtomicBool,
 }
 
@@ -315,7 +320,7 @@ impl Acks {
             Err(error) => delivery.failure = delivery.failure.take().or(Some(error)),
         }
         if delivery.is_done() {
-            self.moved.notify_all();
+            self.changed.notify_all();
         }
     }
 
@@ -325,10 +330,10 @@ impl Acks {
         while !delivery.is_done() {
             // Once the reader stops, no write can be confirmed.
             if replica.is_stopping() {
-                return Err(Failure::Late);
+                return Err(Failure::TimedOut);
             }
             let slice = remaining(deadline)?.min(Duration::from_millis(100));
-            delivery = self.moved.wait_timeout(delivery, slice).unwrap_or_else(PoisonError::into_inner).0;
+            delivery = self.changed.wait_timeout(delivery, slice).unwrap_or_else(PoisonError::into_inner).0;
         }
         delivery.failure.clone().map_or(Ok(delivery.last_offset), |error| Err(error.into()))
     }
@@ -336,10 +341,10 @@ impl Acks {
 
 impl ClientContext for Acks {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
-        Quiet.log(level, facility, message);
+        QuietContext.log(level, facility, message);
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
-        Quiet.error(error, reason);
+        QuietContext.error(error, reason);
     }
 }

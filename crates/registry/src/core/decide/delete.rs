@@ -1,10 +1,10 @@
 //! Deletes versions and subjects. A soft delete must precede a permanent delete.
 
-use super::{Decision, Outcome, changeable, keeping_ids};
+use super::{Decision, Outcome, ensure_writable, with_highest_ids};
+use crate::core::error::ApiError;
 use crate::core::names::{Scope, Subject, Version, VersionSelector};
 use crate::core::read::subjects::find_exactly;
 use crate::core::record::{Record, SchemaValue};
-use crate::core::refusal::Refusal;
 use crate::core::state::{State, Visibility};
 
 /// The kind of delete that a client requests.
@@ -35,19 +35,19 @@ impl Deletion {
 pub(crate) fn delete_subject(state: &State, subject: &Subject, deletion: Deletion) -> Outcome<Vec<Version>> {
     let subject = &state.target(subject);
     let scope = Scope::Subject(subject.clone());
-    changeable(state, &scope)?;
+    ensure_writable(state, &scope)?;
     let has = |visibility| state.versions(subject, visibility).next().is_some();
-    let shown = match deletion {
-        _ if !has(Visibility::All) => return Err(Refusal::SubjectNotFound(subject.clone())),
-        Deletion::Soft if !has(Visibility::Live) => return Err(Refusal::SubjectSoftDeleted(subject.clone())),
-        Deletion::Permanent if has(Visibility::Live) => return Err(Refusal::SubjectNotSoftDeleted(subject.clone())),
+    let visibility = match deletion {
+        _ if !has(Visibility::All) => return Err(ApiError::SubjectNotFound(subject.clone())),
+        Deletion::Soft if !has(Visibility::Live) => return Err(ApiError::SubjectSoftDeleted(subject.clone())),
+        Deletion::Permanent if has(Visibility::Live) => return Err(ApiError::SubjectNotSoftDeleted(subject.clone())),
         Deletion::Soft => Visibility::Live,
         Deletion::Permanent => Visibility::All,
     };
-    let versions: Vec<_> = state.versions(subject, shown).map(|entry| entry.version).collect();
+    let versions: Vec<_> = state.versions(subject, visibility).map(|entry| entry.version).collect();
     for &version in &versions {
         // References from the same subject do not block, because those versions are deleted too.
-        unreferenced(state, subject, version, |by| by != subject, deletion)?;
+        ensure_unreferenced(state, subject, version, |referrer| referrer != subject, deletion)?;
     }
     let records = match deletion {
         Deletion::Soft => {
@@ -58,10 +58,10 @@ pub(crate) fn delete_subject(state: &State, subject: &Subject, deletion: Deletio
             let remove = |&version| Record::Schema { subject: subject.clone(), version, value: None };
             let config = state.config(&scope).map(|_| Record::Config { scope: scope.clone(), value: None });
             let mode = state.mode(&scope).map(|_| Record::Mode { scope: scope.clone(), mode: None });
-            keeping_ids(state, versions.iter().rev().map(remove).chain(config).chain(mode).collect())
+            with_highest_ids(state, versions.iter().rev().map(remove).chain(config).chain(mode).collect())
         }
     };
-    Ok(Decision { answer: versions, records })
+    Ok(Decision { response: versions, records })
 }
 
 /// `DELETE /subjects/{subject}/versions/{version}`: deletes one version and returns its number.
@@ -77,7 +77,7 @@ pub(crate) fn delete_version(
     deletion: Deletion,
 ) -> Outcome<Version> {
     let subject = &state.target(subject);
-    changeable(state, &Scope::Subject(subject.clone()))?;
+    ensure_writable(state, &Scope::Subject(subject.clone()))?;
     let visibility = match (selector, deletion) {
         (VersionSelector::Latest, Deletion::Soft) => Visibility::Live,
         _ => Visibility::All,
@@ -85,32 +85,32 @@ pub(crate) fn delete_version(
     let entry = find_exactly(state, subject, selector, visibility)?;
     let version = entry.version;
     match deletion {
-        Deletion::Soft if entry.deleted => return Err(Refusal::VersionSoftDeleted(subject.clone(), version)),
-        Deletion::Permanent if !entry.deleted => return Err(Refusal::VersionNotSoftDeleted(subject.clone(), version)),
-        _ => unreferenced(state, subject, version, |_| true, deletion)?,
+        Deletion::Soft if entry.deleted => return Err(ApiError::VersionSoftDeleted(subject.clone(), version)),
+        Deletion::Permanent if !entry.deleted => return Err(ApiError::VersionNotSoftDeleted(subject.clone(), version)),
+        _ => ensure_unreferenced(state, subject, version, |_| true, deletion)?,
     }
     let value = match deletion {
         Deletion::Soft => Some(SchemaValue { deleted: true, ..entry.value() }),
         Deletion::Permanent => None,
     };
     let records = vec![Record::Schema { subject: subject.clone(), version, value }];
-    let records = if deletion == Deletion::Permanent { keeping_ids(state, records) } else { records };
-    Ok(Decision { answer: version, records })
+    let records = if deletion == Deletion::Permanent { with_highest_ids(state, records) } else { records };
+    Ok(Decision { response: version, records })
 }
 
-fn unreferenced(
+fn ensure_unreferenced(
     state: &State,
     subject: &Subject,
     version: Version,
-    counts: impl Fn(&Subject) -> bool,
+    is_blocking: impl Fn(&Subject) -> bool,
     deletion: Deletion,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let visibility = deletion.blocked_by();
     let mut referrers = state.referrers(subject, version);
-    match referrers.find(|(by, entry)| counts(by) && visibility.shows(entry.deleted)) {
-        Some((by, entry)) => {
-            let by = format!("version {} of subject '{by}' (id {})", entry.version, entry.id);
-            Err(Refusal::ReferenceExists(subject.clone(), version, by))
+    match referrers.find(|(referrer, entry)| is_blocking(referrer) && visibility.includes(entry.deleted)) {
+        Some((referrer, entry)) => {
+            let referrer = format!("version {} of subject '{referrer}' (id {})", entry.version, entry.id);
+            Err(ApiError::ReferenceExists(subject.clone(), version, referrer))
         }
         None => Ok(()),
     }

@@ -5,16 +5,16 @@
 
 use std::sync::Arc;
 
-use super::{Decision, Outcome, changeable, keeping_ids, not_permitted};
-use crate::core::answer::SchemaAnswer;
+use super::{Decision, Outcome, ensure_writable, not_permitted, with_highest_ids};
 use crate::core::config::Config;
 use crate::core::content::{self, Content};
 use crate::core::engine::{Candidate, Engine};
+use crate::core::error::ApiError;
 use crate::core::mode::Mode;
 use crate::core::names::{Context, SchemaId, Scope, Subject, Version};
 use crate::core::record::{Record, SchemaValue};
-use crate::core::refusal::Refusal;
 use crate::core::request::SchemaRequest;
+use crate::core::response::SchemaResponse;
 use crate::core::state::{Entry, State, Visibility};
 
 /// `POST /subjects/{subject}/versions`
@@ -29,7 +29,7 @@ pub(crate) struct Registration {
 }
 
 /// A registration, with the configuration and mode that apply to its subject.
-struct Case<'a> {
+struct PendingRegistration<'a> {
     state: &'a State,
     engine: &'a Engine,
     registration: &'a Registration,
@@ -44,14 +44,14 @@ struct Case<'a> {
 /// # Errors
 ///
 /// 42201 for an invalid schema; 40901 for an incompatible schema; 42205 if the mode forbids the registration.
-pub(crate) fn register(state: &State, engine: &Engine, registration: &Registration) -> Outcome<SchemaAnswer> {
+pub(crate) fn register(state: &State, engine: &Engine, registration: &Registration) -> Outcome<SchemaResponse> {
     let subject = state.target(&registration.subject);
     if subject.context().is_global() {
-        let why = "the context .__GLOBAL has settings and no schemas";
-        return Err(Refusal::InvalidSubject { subject: subject.to_string(), why });
+        let reason = "the context .__GLOBAL has settings and no schemas";
+        return Err(ApiError::InvalidSubject { subject: subject.to_string(), reason });
     }
     let scope = Scope::Subject(subject.clone());
-    let case = Case {
+    let pending = PendingRegistration {
         state,
         engine,
         registration,
@@ -60,14 +60,14 @@ pub(crate) fn register(state: &State, engine: &Engine, registration: &Registrati
         mode: Mode::effective(state, &scope),
         subject,
     };
-    if let Some(entry) = case.known() {
-        return Ok(Decision::known(SchemaAnswer::registered(entry)));
+    if let Some(entry) = pending.existing_version() {
+        return Ok(Decision::without_records(SchemaResponse::registered(entry)));
     }
-    case.permitted()?;
-    case.decide()
+    pending.check_mode()?;
+    pending.decide()
 }
 
-impl<'a> Case<'a> {
+impl<'a> PendingRegistration<'a> {
     fn request(&self) -> &'a SchemaRequest {
         &self.registration.request
     }
@@ -77,42 +77,42 @@ impl<'a> Case<'a> {
     }
 
     /// Whether the entry has the version and id that the request specifies, if any.
-    fn is_asked_for(&self, entry: &Entry) -> bool {
+    fn matches_request(&self, entry: &Entry) -> bool {
         self.request().version.is_none_or(|version| version == entry.version)
             && self.request().id.is_none_or(|id| id == entry.id)
     }
 
     /// The live version that already has this schema. Returns `None` if the configuration adds metadata or rules,
     /// because the schema must then be compared after merging.
-    fn known(&self) -> Option<&'a Entry> {
+    fn existing_version(&self) -> Option<&'a Entry> {
         let request = self.request();
-        let text = request.text.as_deref().filter(|_| !self.config.adds_to_schemas())?;
+        let text = request.text.as_deref().filter(|_| !self.config.adds_metadata_or_rules())?;
         if !self.normalize() && request.references.iter().all(|reference| reference.version > 0) {
             let identity = content::identity(text, &request.references, &request.contract);
             let known = self.state.ids_of(identity).any(|(context, _)| *context == self.context);
             let versions = || self.state.versions(&self.subject, Visibility::Live).rev();
-            let is_it = |entry: &&Entry| {
+            let is_identical = |entry: &&Entry| {
                 entry.content.identity() == identity && *entry.content.schema_type() == request.schema_type
             };
-            let entry = known.then(versions).and_then(|mut versions| versions.find(is_it));
-            if let Some(entry) = entry.filter(|entry| self.is_asked_for(entry)) {
+            let entry = known.then(versions).and_then(|mut versions| versions.find(is_identical));
+            if let Some(entry) = entry.filter(|entry| self.matches_request(entry)) {
                 return Some(entry);
             }
         }
         if !self.state.has(&self.subject, Visibility::Live) {
             return None;
         }
-        let candidate = Candidate::as_it_is(self.state, self.engine, &self.subject, request, self.normalize());
+        let candidate = Candidate::lenient(self.state, self.engine, &self.subject, request, self.normalize());
         // An invalid schema is reported later, by `decide`.
         let found = self.engine.find(self.state, &self.subject, &candidate.ok()?, Visibility::Live);
-        found.filter(|entry| self.is_asked_for(entry))
+        found.filter(|entry| self.matches_request(entry))
     }
 
     /// Checks that the mode allows the registration. `READWRITE` forbids an id in the request, and the import modes
     /// require an id.
-    fn permitted(&self) -> Result<(), Refusal> {
+    fn check_mode(&self) -> Result<(), ApiError> {
         let scope = Scope::Subject(self.subject.clone());
-        changeable(self.state, &scope)?;
+        ensure_writable(self.state, &scope)?;
         match (self.request().id, self.mode) {
             (Some(_), Mode::Import | Mode::Forward) | (None, Mode::ReadWrite) => Ok(()),
             (Some(id), _) => Err(not_permitted(
@@ -126,64 +126,64 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn decide(&self) -> Outcome<SchemaAnswer> {
-        let exhausted = |what: &str| Refusal::OperationNotPermitted(format!("there are no more {what}"));
+    fn decide(&self) -> Outcome<SchemaResponse> {
+        let exhausted = |what: &str| ApiError::OperationNotPermitted(format!("there are no more {what}"));
         let next = self.state.next_version(&self.subject).ok_or_else(|| exhausted("versions of this subject"))?;
         let candidate = self.candidate()?;
         let known = self.state.id_of(&self.context, &candidate.content);
-        if let (Some(existing), Some(asked)) = (known, self.request().id)
-            && existing != asked
+        if let (Some(existing), Some(requested)) = (known, self.request().id)
+            && existing != requested
         {
-            return Err(Refusal::IdDoesNotMatch { existing, asked });
+            return Err(ApiError::IdDoesNotMatch { existing, requested });
         }
         if let Some(entry) = self.engine.find(self.state, &self.subject, &candidate, Visibility::Live)
-            && self.is_asked_for(entry)
+            && self.matches_request(entry)
         {
-            return Ok(Decision::known(SchemaAnswer::registered(entry)));
+            return Ok(Decision::without_records(SchemaResponse::registered(entry)));
         }
         if !self.mode.is_import() && !self.registration.force {
-            self.fits(&candidate)?;
+            self.check_compatibility(&candidate)?;
         }
         let version = self.version(next)?;
         let id = self.request().id.or(known).or_else(|| self.state.next_id(&self.context));
         let id = id.ok_or_else(|| exhausted("schema ids"))?;
-        self.unclaimed(id, &candidate)?;
+        self.ensure_id_available(id, &candidate)?;
         Ok(self.decision(version, id, candidate.content))
     }
 
     /// The schema in the form in which it would be stored.
-    fn candidate(&self) -> Result<Candidate, Refusal> {
+    fn candidate(&self) -> Result<Candidate, ApiError> {
         let Self { state, engine, subject, config, .. } = self;
         if self.mode.is_import() {
-            return Candidate::as_it_is(state, engine, subject, self.request(), false);
+            return Candidate::lenient(state, engine, subject, self.request(), false);
         }
         Candidate::new(state, engine, subject, config, self.request(), self.normalize())
     }
 
-    fn fits(&self, candidate: &Candidate) -> Result<(), Refusal> {
-        let before: Vec<_> = self.state.versions(&self.subject, Visibility::Live).collect();
-        let found = self.engine.incompatibility(self.state, &self.subject, candidate, &before, &self.config)?;
-        found.map_or(Ok(()), |found| Err(found.refusal(&self.subject)))
+    fn check_compatibility(&self, candidate: &Candidate) -> Result<(), ApiError> {
+        let earlier: Vec<_> = self.state.versions(&self.subject, Visibility::Live).collect();
+        let found = self.engine.incompatibility(self.state, &self.subject, candidate, &earlier, &self.config)?;
+        found.map_or(Ok(()), |found| Err(found.to_error(&self.subject)))
     }
 
     /// Selects the version number, which is normally the next number. An import may use any number and replace an
     /// existing version, because the source registry may have deleted and recreated the subject.
-    fn version(&self, next: Version) -> Result<Version, Refusal> {
-        let Some(asked) = self.request().version else { return Ok(next) };
-        if self.mode.is_import() || asked == next {
-            return Ok(asked);
+    fn version(&self, next: Version) -> Result<Version, ApiError> {
+        let Some(requested) = self.request().version else { return Ok(next) };
+        if self.mode.is_import() || requested == next {
+            return Ok(requested);
         }
-        Err(Refusal::InvalidSchema(format!(
-            "Invalid schema, details: Version is not one more than previous version: version {asked} was asked for, \
+        Err(ApiError::InvalidSchema(format!(
+            "Invalid schema, details: Version is not one more than previous version: version {requested} was asked for, \
              and the next version of subject \"{}\" is {next}",
             self.subject
         )))
     }
 
     /// Fails if the id belongs to another schema.
-    fn unclaimed(&self, id: SchemaId, candidate: &Candidate) -> Result<(), Refusal> {
+    fn ensure_id_available(&self, id: SchemaId, candidate: &Candidate) -> Result<(), ApiError> {
         match self.state.schema(&self.context, id) {
-            Some(content) if **content != *candidate.content => Err(Refusal::OperationNotPermitted(format!(
+            Some(content) if **content != *candidate.content => Err(ApiError::OperationNotPermitted(format!(
                 "Overwrite new schema with id {id} is not permitted: in context {} it belongs to another schema",
                 self.context
             ))),
@@ -191,7 +191,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn decision(&self, version: Version, id: SchemaId, content: Arc<Content>) -> Decision<SchemaAnswer> {
+    fn decision(&self, version: Version, id: SchemaId, content: Arc<Content>) -> Decision<SchemaResponse> {
         let is_new_context = !self.context.is_default() && !self.state.is_declared(&self.context);
         let context = is_new_context.then(|| Record::Context { context: self.context.clone(), exists: true });
         let content = self.state.schema(&self.context, id).cloned().unwrap_or(content);
@@ -201,8 +201,8 @@ impl<'a> Case<'a> {
         let records: Vec<_> = context.into_iter().chain(self.superseded(version, id)).chain([record]).collect();
         // Superseded versions have the same id as the new version, so no id is lost. Only an import can replace a
         // version that has another id.
-        let records = if self.mode.is_import() { keeping_ids(self.state, records) } else { records };
-        Decision { answer: SchemaAnswer::registered(&entry), records }
+        let records = if self.mode.is_import() { with_highest_ids(self.state, records) } else { records };
+        Decision { response: SchemaResponse::registered(&entry), records }
     }
 
     /// Tombstones for earlier soft-deleted versions of the same schema. The new version makes them redundant, unless

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use schema::identity::Identity;
 use schema::{Document, Strictness};
 
-use super::documents::referable;
+use super::documents::reference_visibility;
 use super::draft::Draft;
 use super::{Engine, Unparsed, resolve};
 use crate::core::config::Config;
 use crate::core::content::{Content, Reference};
+use crate::core::error::ApiError;
 use crate::core::names::{Context, Subject};
-use crate::core::refusal::Refusal;
 use crate::core::request::SchemaRequest;
 use crate::core::state::{Entry, State, Visibility};
 
@@ -24,7 +24,7 @@ pub(crate) struct Candidate {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Making {
+struct BuildOptions {
     strictness: Strictness,
     normalize: bool,
 }
@@ -43,9 +43,9 @@ impl Candidate {
         config: &Config,
         request: &SchemaRequest,
         normalize: bool,
-    ) -> Result<Self, Refusal> {
-        let making = Making { strictness: strictness(config), normalize };
-        Self::make(state, engine, &subject.context(), Draft::next(state, subject, config, request)?, making)
+    ) -> Result<Self, ApiError> {
+        let options = BuildOptions { strictness: strictness(config), normalize };
+        Self::build(state, engine, &subject.context(), Draft::next(state, subject, config, request)?, options)
     }
 
     /// Builds a candidate for a lookup or an import. It inherits nothing and is parsed leniently, because the schema
@@ -54,35 +54,35 @@ impl Candidate {
     /// # Errors
     ///
     /// Fails if the schema cannot be parsed.
-    pub(crate) fn as_it_is(
+    pub(crate) fn lenient(
         state: &State,
         engine: &Engine,
         subject: &Subject,
         request: &SchemaRequest,
         normalize: bool,
-    ) -> Result<Self, Refusal> {
-        let making = Making { strictness: Strictness::Lenient, normalize };
-        Self::make(state, engine, &subject.context(), Draft::of(request)?, making)
+    ) -> Result<Self, ApiError> {
+        let options = BuildOptions { strictness: Strictness::Lenient, normalize };
+        Self::build(state, engine, &subject.context(), Draft::from_request(request)?, options)
     }
 
-    fn make(
+    fn build(
         state: &State,
         engine: &Engine,
         context: &Context,
         draft: Draft<'_>,
-        making: Making,
-    ) -> Result<Self, Refusal> {
+        options: BuildOptions,
+    ) -> Result<Self, ApiError> {
         let format = draft.schema_type.format()?;
-        let mut references = numbered(state, context, draft.references, referable(making.strictness))?;
+        let mut references = pin_versions(state, context, draft.references, reference_visibility(options.strictness))?;
         let unparsed = Unparsed { context, format, text: &draft.text, references: &references };
-        let document = engine.submitted(state, unparsed, making.strictness)?;
-        let text = if making.normalize { document.normalized() } else { document.canonical() };
-        if making.normalize {
+        let document = engine.parse_submitted(state, unparsed, options.strictness)?;
+        let text = if options.normalize { document.normalized() } else { document.canonical() };
+        if options.normalize {
             references.sort();
             references.dedup();
         }
         let content = Content::new(draft.schema_type.clone(), &text, references, draft.contract);
-        Ok(Self { content: Arc::new(content), document, is_normalized: making.normalize })
+        Ok(Self { content: Arc::new(content), document, is_normalized: options.normalize })
     }
 }
 
@@ -92,12 +92,12 @@ fn strictness(config: &Config) -> Strictness {
 }
 
 /// Returns the references with each version -1 replaced by the latest version.
-fn numbered(
+fn pin_versions(
     state: &State,
     context: &Context,
     references: &[Reference],
     visibility: Visibility,
-) -> Result<Vec<Reference>, Refusal> {
+) -> Result<Vec<Reference>, ApiError> {
     let number = |reference: &Reference| {
         let (_, entry) = resolve(state, context, reference, visibility)?;
         let version = i32::try_from(entry.version.get()).unwrap_or(i32::MAX);
@@ -125,8 +125,8 @@ impl Engine {
             let context = &subject.context();
             newest_first().next()?;
             let equivalence = self.equivalence(state, context, candidate)?;
-            let same = Same { engine: self, state, context, wanted, equivalence };
-            newest_first().find(|entry| same.as_stored(&entry.content))
+            let check = EquivalenceCheck { engine: self, state, context, wanted, equivalence };
+            newest_first().find(|entry| check.matches(&entry.content))
         })
     }
 
@@ -134,13 +134,13 @@ impl Engine {
         let Candidate { content, document, is_normalized } = candidate;
         content.equivalence(|| {
             // Normalization rewrites default values, so the normalized text must be parsed again.
-            if *is_normalized { self.stored(state, context, content).ok() } else { Some(Arc::clone(document)) }
+            if *is_normalized { self.parse_stored(state, context, content).ok() } else { Some(Arc::clone(document)) }
         })
     }
 }
 
 /// Tests whether a stored schema is equivalent to the candidate, like Confluent's `ParsedSchema.canLookup`.
-struct Same<'a> {
+struct EquivalenceCheck<'a> {
     engine: &'a Engine,
     state: &'a State,
     context: &'a Context,
@@ -148,26 +148,27 @@ struct Same<'a> {
     equivalence: Identity,
 }
 
-impl Same<'_> {
-    fn as_stored(&self, stored: &Content) -> bool {
-        let is_same_beside = stored.schema_type() == self.wanted.schema_type() && same_contract(stored, self.wanted);
-        is_same_beside && self.same_references(stored) && self.same_schema(stored)
+impl EquivalenceCheck<'_> {
+    fn matches(&self, stored: &Content) -> bool {
+        let has_same_type_and_contract =
+            stored.schema_type() == self.wanted.schema_type() && same_contract(stored, self.wanted);
+        has_same_type_and_contract && self.same_references(stored) && self.same_schema(stored)
     }
 
     /// A candidate without references matches any references: a client may send the inlined form of a schema.
     fn same_references(&self, stored: &Content) -> bool {
         let wanted = self.wanted.references();
-        let numbered = || numbered(self.state, self.context, stored.references(), Visibility::All);
+        let numbered = || pin_versions(self.state, self.context, stored.references(), Visibility::All);
         wanted.is_empty() || numbered().is_ok_and(|references| references == wanted)
     }
 
     fn same_schema(&self, stored: &Content) -> bool {
-        let document = || self.engine.stored(self.state, self.context, stored).ok();
+        let document = || self.engine.parse_stored(self.state, self.context, stored).ok();
         stored.equivalence(document) == Some(self.equivalence)
     }
 }
 
-/// Whether both schemas have the same metadata and rules, ignoring the property `confluent:version`.
+/// Whether both schemas have the same metadata and rules, ignoring the property `confluent_messages:version`.
 fn same_contract(one: &Content, other: &Content) -> bool {
     let metadata = |content: &Content| content.metadata().and_then(schema::contract::Metadata::without_version);
     one.rule_set() == other.rule_set() && metadata(one) == metadata(other)

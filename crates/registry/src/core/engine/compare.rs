@@ -7,18 +7,18 @@ use schema::compatibility::{Direction, Failure, Older, Report, verdict};
 use schema::contract::Metadata;
 use schema::{Document, Format};
 
-use super::verdicts::Comparison;
+use super::compatibility_cache::Comparison;
 use super::{Candidate, Engine};
 use crate::core::config::Config;
+use crate::core::error::ApiError;
 use crate::core::names::Subject;
-use crate::core::refusal::Refusal;
 use crate::core::state::{Entry, State};
 
 /// The maximum length of the earlier schema's text in a message.
-const SHOWN: usize = 10 * 1024;
+const MAX_QUOTED_SCHEMA_CHARS: usize = 10 * 1024;
 
 /// The maximum number of differences in an explanation.
-const EXPLAINED: usize = 10;
+const MAX_EXPLAINED_DIFFERENCES: usize = 10;
 
 /// Why a schema is incompatible.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,9 +31,9 @@ pub(crate) struct Incompatibility {
 
 impl Incompatibility {
     /// The error that rejects the registration.
-    pub(crate) fn refusal(&self, subject: &Subject) -> Refusal {
+    pub(crate) fn to_error(&self, subject: &Subject) -> ApiError {
         let Self { messages, explanation } = self;
-        Refusal::Incompatible(format!(
+        ApiError::Incompatible(format!(
             "Schema being registered is incompatible with an earlier schema for subject \"{subject}\", \
              details: [{}]{}{explanation}",
             messages.join(", "),
@@ -54,33 +54,34 @@ impl Engine {
         state: &State,
         subject: &Subject,
         candidate: &Candidate,
-        before: &[&Entry],
+        earlier: &[&Entry],
         config: &Config,
-    ) -> Result<Option<Incompatibility>, Refusal> {
-        let before = of_the_same_group(candidate, before, config);
-        let mut messages = reserved(candidate, before.last().copied(), config);
+    ) -> Result<Option<Incompatibility>, ApiError> {
+        let earlier = in_same_group(candidate, earlier, config);
+        let mut messages = reserved_field_violations(candidate, earlier.last().copied(), config);
         let level = config.level();
-        let considered = if level.is_transitive() { before.len() } else { before.len().min(1) };
+        let considered = if level.is_transitive() { earlier.len() } else { earlier.len().min(1) };
         let considered = if level.directions().is_empty() { 0 } else { considered };
-        let before = &before[before.len() - considered..];
+        let earlier = &earlier[earlier.len() - considered..];
         let documents =
-            before.iter().map(|entry| self.understood(state, subject, entry)).collect::<Result<Vec<_>, _>>()?;
+            earlier.iter().map(|entry| self.parse_version(state, subject, entry)).collect::<Result<Vec<_>, _>>()?;
         let comparison = Comparison::new(&candidate.document, &documents, level, config.policy());
-        if messages.is_empty() && self.verdicts.fits(&comparison) {
+        if messages.is_empty() && self.compatibility_cache.contains(&comparison) {
             return Ok(None);
         }
-        let older = before.iter().zip(&documents);
+        let older = earlier.iter().zip(&documents);
         let older: Vec<_> = older.map(|(entry, document)| Older { version: entry.version.get(), document }).collect();
         let report = verdict(&candidate.document, &older, level, config.policy());
         if report.failures.is_empty() && !older.is_empty() {
-            self.verdicts.note_fit(comparison);
+            self.compatibility_cache.insert(comparison);
         }
         if let Some(newest) = report.failures.first() {
-            messages.extend(confluent(&report, newest.version));
-            let shown = before.iter().find(|entry| entry.version.get() == newest.version);
+            messages.extend(confluent_messages(&report, newest.version));
+            let shown = earlier.iter().find(|entry| entry.version.get() == newest.version);
             messages.push(format!("{{oldSchemaVersion: {}}}", newest.version));
-            let text: String =
-                shown.map(|entry| entry.content.text().chars().take(SHOWN).collect()).unwrap_or_default();
+            let text: String = shown
+                .map(|entry| entry.content.text().chars().take(MAX_QUOTED_SCHEMA_CHARS).collect())
+                .unwrap_or_default();
             messages.push(format!("{{oldSchema: '{text}'}}"));
         }
         if messages.is_empty() {
@@ -91,11 +92,11 @@ impl Engine {
         Ok(Some(Incompatibility { messages, explanation: explanation(&report) }))
     }
 
-    fn understood(&self, state: &State, subject: &Subject, entry: &Entry) -> Result<Arc<Document>, Refusal> {
-        self.stored(state, &subject.context(), &entry.content).map_err(|refusal| {
-            Refusal::InvalidSchema(format!(
+    fn parse_version(&self, state: &State, subject: &Subject, entry: &Entry) -> Result<Arc<Document>, ApiError> {
+        self.parse_stored(state, &subject.context(), &entry.content).map_err(|error| {
+            ApiError::InvalidSchema(format!(
                 "Invalid schema, details: version {} of subject \"{subject}\" in the log cannot be parsed, so \
-                 compatibility cannot be checked: {refusal}",
+                 compatibility cannot be checked: {error}",
                 entry.version
             ))
         })
@@ -104,18 +105,18 @@ impl Engine {
 
 /// The earlier versions that have the same value as the candidate in the metadata property named by
 /// `compatibilityGroup`.
-fn of_the_same_group<'a>(candidate: &Candidate, before: &[&'a Entry], config: &Config) -> Vec<&'a Entry> {
+fn in_same_group<'a>(candidate: &Candidate, earlier: &[&'a Entry], config: &Config) -> Vec<&'a Entry> {
     let Some(group) = config.compatibility_group.as_deref().filter(|group| !group.is_empty()) else {
-        return before.to_vec();
+        return earlier.to_vec();
     };
     let own = candidate.content.metadata().and_then(|metadata| metadata.property(group));
     let value =
         |entry: &Entry| entry.content.metadata().and_then(|metadata| metadata.property(group)).map(str::to_owned);
-    before.iter().copied().filter(|entry| value(entry).as_deref() == own).collect()
+    earlier.iter().copied().filter(|entry| value(entry).as_deref() == own).collect()
 }
 
 /// The messages that Confluent's registry returns for one incompatible version.
-fn confluent(report: &Report, version: u32) -> Vec<String> {
+fn confluent_messages(report: &Report, version: u32) -> Vec<String> {
     let failures = report.failures.iter().filter(|failure| failure.version == version);
     let messages = failures.flat_map(|failure| {
         let other_type =
@@ -128,34 +129,34 @@ fn confluent(report: &Report, version: u32) -> Vec<String> {
 
 /// Describes each difference, the reader that it breaks, and a suggested fix.
 fn explanation(report: &Report) -> String {
-    let sentences = report.failures.iter().flat_map(failure_in_words);
+    let sentences = report.failures.iter().flat_map(describe_failure);
     let sentences: Vec<_> = sentences.collect();
-    let more = sentences.len().saturating_sub(EXPLAINED);
-    let mut text = sentences.into_iter().take(EXPLAINED).collect::<Vec<_>>().join("; ");
+    let more = sentences.len().saturating_sub(MAX_EXPLAINED_DIFFERENCES);
+    let mut text = sentences.into_iter().take(MAX_EXPLAINED_DIFFERENCES).collect::<Vec<_>>().join("; ");
     if more > 0 {
         text += &format!("; and {more} more");
     }
     text
 }
 
-fn failure_in_words(failure: &Failure) -> Vec<String> {
+fn describe_failure(failure: &Failure) -> Vec<String> {
     let version = failure.version;
-    let who = match failure.direction {
+    let problem = match failure.direction {
         Direction::Backward => format!("the new schema cannot read data of version {version}"),
         Direction::Forward => format!("version {version} cannot read data of the new schema"),
     };
     if failure.differences.is_empty() {
-        return vec![format!("{who}: they are not of the same type")];
+        return vec![format!("{problem}: they are not of the same type")];
     }
-    let in_words = |difference: &schema::compatibility::Difference| {
+    let describe = |difference: &schema::compatibility::Difference| {
         let suggestion = difference.suggestion(failure.direction).trim_end_matches('.');
-        format!("{who}: {} ({suggestion})", difference.what)
+        format!("{problem}: {} ({suggestion})", difference.what)
     };
-    failure.differences.iter().map(in_words).collect()
+    failure.differences.iter().map(describe).collect()
 }
 
 /// Applies Confluent's `validateFields` rule, for all formats: reserved field names must stay reserved and unused.
-fn reserved(candidate: &Candidate, before: Option<&Entry>, config: &Config) -> Vec<String> {
+fn reserved_field_violations(candidate: &Candidate, previous: Option<&Entry>, config: &Config) -> Vec<String> {
     if config.validate_fields != Some(true) {
         return Vec::new();
     }
@@ -163,7 +164,7 @@ fn reserved(candidate: &Candidate, before: Option<&Entry>, config: &Config) -> V
         metadata.into_iter().flat_map(Metadata::reserved).map(str::to_owned).collect()
     };
     let own = names(candidate.content.metadata());
-    let earlier = names(before.and_then(|entry| entry.content.metadata()));
+    let earlier = names(previous.and_then(|entry| entry.content.metadata()));
     let removed = earlier.difference(&own).map(|name| {
         format!(
             "{{errorType:'RESERVED_FIELD_REMOVED', description:'The new schema has reserved field {name} removed \

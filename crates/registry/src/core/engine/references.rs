@@ -7,43 +7,43 @@ use schema::identity::Identity;
 use schema::{Format, Referenced};
 
 use crate::core::content::{Content, Reference, SchemaType};
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::{Context, Subject, Version, VersionSelector};
-use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::{Entry, State, Visibility};
 
 /// The maximum depth of nested references. Confluent's registry is limited only by its stack size.
 const MAX_DEPTH: usize = 100;
 
 /// The maximum number of schemas that one schema may reference transitively.
-const MAX_TEXTS: usize = 10_000;
+const MAX_REFERENCES: usize = 10_000;
 
 /// A schema that another schema references, directly or transitively.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct ResolvedReference {
     pub(super) name: Box<str>,
     pub(super) subject: Subject,
     pub(super) version: Version,
     pub(super) content: Arc<Content>,
 }
 
-impl Found {
+impl ResolvedReference {
     pub(super) fn identity(&self) -> Identity {
         self.content.identity()
     }
 
     /// Rejects a reference to a schema of another type. Its text might parse by accident, but no client could use it.
-    pub(super) fn must_be(&self, format: Format) -> Result<(), Refusal> {
+    pub(super) fn ensure_format(&self, format: Format) -> Result<(), ApiError> {
         let other = self.content.schema_type();
         if *other == SchemaType::Known(format) {
             return Ok(());
         }
-        Err(Refusal::InvalidSchema(format!(
+        Err(ApiError::InvalidSchema(format!(
             "Invalid schema of type {format}, details: the reference '{}' is to subject \"{}\", whose version {} is of type \
              {}: refer to a schema of type {format}",
-            quoted(&self.name),
+            truncated(&self.name),
             self.subject,
             self.version,
-            quoted(other.as_str()),
+            truncated(other.as_str()),
             format = format.as_str(),
         )))
     }
@@ -64,15 +64,15 @@ impl Found {
 /// # Errors
 ///
 /// Fails if a referenced version does not exist, or if the references exceed the limit on depth or count.
-pub(super) fn closure(
+pub(super) fn resolve_all(
     state: &State,
     context: &Context,
     references: &[Reference],
     visibility: Visibility,
-) -> Result<Vec<Found>, Refusal> {
-    let mut search = Search { state, visibility, seen: BTreeSet::new(), found: Vec::new() };
-    search.follow(context, references, 0)?;
-    Ok(search.found)
+) -> Result<Vec<ResolvedReference>, ApiError> {
+    let mut resolver = Resolver { state, visibility, seen: BTreeSet::new(), found: Vec::new() };
+    resolver.follow(context, references, 0)?;
+    Ok(resolver.found)
 }
 
 /// Resolves one reference of a schema in `context`.
@@ -85,20 +85,20 @@ pub(crate) fn resolve<'a>(
     context: &Context,
     reference: &Reference,
     visibility: Visibility,
-) -> Result<(Subject, &'a Entry), Refusal> {
+) -> Result<(Subject, &'a Entry), ApiError> {
     let subject = reference.target(context)?;
     let found = match reference.selector()? {
         VersionSelector::Latest => state.versions(&subject, visibility).next_back(),
         VersionSelector::Exactly(version) => {
-            state.version(&subject, version).filter(|entry| visibility.shows(entry.deleted))
+            state.version(&subject, version).filter(|entry| visibility.includes(entry.deleted))
         }
     };
     found.map(|entry| (subject.clone(), entry)).ok_or_else(|| missing(state, &subject, reference))
 }
 
-fn missing(state: &State, subject: &Subject, reference: &Reference) -> Refusal {
+fn missing(state: &State, subject: &Subject, reference: &Reference) -> ApiError {
     let Reference { name, version, .. } = reference;
-    let why = if !state.has(subject, Visibility::All) {
+    let reason = if !state.has(subject, Visibility::All) {
         "the subject does not exist: register it first".to_owned()
     } else if !state.has(subject, Visibility::Live) {
         "the subject was deleted".to_owned()
@@ -111,24 +111,24 @@ fn missing(state: &State, subject: &Subject, reference: &Reference) -> Refusal {
         live.drain(..first);
         format!("{was}its latest versions are {}", live.join(", "))
     };
-    Refusal::InvalidSchema(format!(
+    ApiError::InvalidSchema(format!(
         "Invalid schema, details: No schema reference found for subject \"{subject}\" and version {version} \
-         (reference '{}': {why})",
-        quoted(name)
+         (reference '{}': {reason})",
+        truncated(name)
     ))
 }
 
-struct Search<'a> {
+struct Resolver<'a> {
     state: &'a State,
     visibility: Visibility,
     seen: BTreeSet<(Subject, Version, Box<str>)>,
-    found: Vec<Found>,
+    found: Vec<ResolvedReference>,
 }
 
-impl Search<'_> {
-    fn follow(&mut self, context: &Context, references: &[Reference], depth: usize) -> Result<(), Refusal> {
+impl Resolver<'_> {
+    fn follow(&mut self, context: &Context, references: &[Reference], depth: usize) -> Result<(), ApiError> {
         if depth > MAX_DEPTH {
-            return Err(too("deep", &format!("{MAX_DEPTH} levels")));
+            return Err(limit_exceeded("are nested too deeply", &format!("{MAX_DEPTH} levels")));
         }
         for reference in references {
             let (subject, entry) = resolve(self.state, context, reference, self.visibility)?;
@@ -136,18 +136,18 @@ impl Search<'_> {
             if !self.seen.insert((subject.clone(), entry.version, reference.name.clone())) {
                 continue;
             }
-            if self.seen.len() > MAX_TEXTS {
-                return Err(too("many", &format!("{MAX_TEXTS} texts")));
+            if self.seen.len() > MAX_REFERENCES {
+                return Err(limit_exceeded("include too many schemas", &format!("{MAX_REFERENCES} schemas")));
             }
             let content = Arc::clone(&entry.content);
             self.follow(&subject.context(), content.references(), depth + 1)?;
             let version = entry.version;
-            self.found.push(Found { name: reference.name.clone(), subject, version, content });
+            self.found.push(ResolvedReference { name: reference.name.clone(), subject, version, content });
         }
         Ok(())
     }
 }
 
-fn too(what: &str, limit: &str) -> Refusal {
-    Refusal::InvalidSchema(format!("Invalid schema, details: its references lead too {what}: the limit is {limit}"))
+fn limit_exceeded(problem: &str, limit: &str) -> ApiError {
+    ApiError::InvalidSchema(format!("Invalid schema, details: its references {problem}: the limit is {limit}"))
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
 
-use crate::core::refusal::{Refusal, quoted};
+use crate::core::error::{ApiError, truncated};
 
 /// A schema context. `.` is the default context, and other names start with a dot, such as `.staging`.
 ///
@@ -48,15 +48,15 @@ impl Context {
 }
 
 impl FromStr for Context {
-    type Err = Refusal;
+    type Err = ApiError;
 
     /// Parses `.name`, `:.name:` or `name`.
-    fn from_str(text: &str) -> Result<Self, Refusal> {
+    fn from_str(text: &str) -> Result<Self, ApiError> {
         let name = text.strip_prefix(':').unwrap_or(text);
         let name = name.strip_suffix(':').unwrap_or(name);
         let dotted = if name.starts_with('.') { name.to_owned() } else { format!(".{name}") };
-        let why = "a context is a dot and a name without colons and control characters, such as `.staging`";
-        Self::named(&dotted).ok_or_else(|| Refusal::InvalidSubject { subject: quoted(text), why })
+        let reason = "a context is a dot and a name without colons and control characters, such as `.staging`";
+        Self::named(&dotted).ok_or_else(|| ApiError::InvalidSubject { subject: truncated(text), reason })
     }
 }
 

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::core::refusal::{Refusal, quoted};
+use crate::core::error::{ApiError, truncated};
 
 /// The version of a schema under a subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -47,14 +47,14 @@ pub(crate) enum VersionSelector {
 }
 
 impl FromStr for VersionSelector {
-    type Err = Refusal;
+    type Err = ApiError;
 
-    fn from_str(text: &str) -> Result<Self, Refusal> {
+    fn from_str(text: &str) -> Result<Self, ApiError> {
         if text.eq_ignore_ascii_case("latest") || text == "-1" {
             return Ok(Self::Latest);
         }
         let number = text.parse::<i64>().ok().and_then(|number| Version::try_from(number).ok());
-        number.map(Self::Exactly).ok_or_else(|| Refusal::InvalidVersion(quoted(text)))
+        number.map(Self::Exactly).ok_or_else(|| ApiError::InvalidVersion(truncated(text)))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Scopes: the targets of configurations and modes.
 
 use super::{Context, Subject};
-use crate::core::refusal::Refusal;
+use crate::core::error::ApiError;
 
 /// The subjects to which a setting applies, unless a narrower scope overrides it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -20,8 +20,8 @@ impl Scope {
     /// # Errors
     ///
     /// Fails if the segment is neither.
-    pub(crate) fn parse(text: &str) -> Result<Self, Refusal> {
-        text.parse().map(|subject: Subject| Self::of(&subject, text))
+    pub(crate) fn parse(text: &str) -> Result<Self, ApiError> {
+        text.parse().map(|subject: Subject| Self::from_subject(&subject, text))
     }
 
     /// Like [`Scope::parse`], for a path under `/contexts/{context}`. Without a segment, the scope is the context.
@@ -29,15 +29,15 @@ impl Scope {
     /// # Errors
     ///
     /// Fails if the segment is neither a subject nor a context.
-    pub(crate) fn within(context: &Context, text: Option<&str>) -> Result<Self, Refusal> {
+    pub(crate) fn within(context: &Context, text: Option<&str>) -> Result<Self, ApiError> {
         match text {
             None if context.is_default() => Ok(Self::Global),
             None => Ok(Self::Context(context.clone())),
-            Some(text) => Subject::within(context, text).map(|subject| Self::of(&subject, text)),
+            Some(text) => Subject::within(context, text).map(|subject| Self::from_subject(&subject, text)),
         }
     }
 
-    fn of(subject: &Subject, text: &str) -> Self {
+    fn from_subject(subject: &Subject, text: &str) -> Self {
         match subject.context() {
             context if !context.is_default() && subject.name().is_empty() => Self::Context(context),
             // `:.:` is the default context, whereas the empty string is the subject with an empty name.
@@ -56,7 +56,7 @@ impl Scope {
     }
 
     /// The scope from which this scope inherits its settings.
-    pub(crate) fn wider(&self) -> Option<Self> {
+    pub(crate) fn parent(&self) -> Option<Self> {
         match self {
             Self::Subject(subject) if subject.is_unqualified() => Some(Self::Global),
             Self::Subject(subject) => Some(Self::Context(subject.context())),

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use serde::{Serialize, Serializer};
 
 use super::Context;
-use crate::core::refusal::{Refusal, quoted};
+use crate::core::error::{ApiError, truncated};
 
-/// A subject name with its context: `orders-value`, or `:.staging:orders-value`.
+/// A subject name with its context: `commands-value`, or `:.staging:commands-value`.
 ///
 /// A name may be any string, even the empty string, except one that has control characters or that Confluent reserves.
 /// Cheap to clone.
@@ -46,7 +46,7 @@ impl Subject {
     /// # Errors
     ///
     /// Fails if the name is invalid.
-    pub(crate) fn within(context: &Context, name: &str) -> Result<Self, Refusal> {
+    pub(crate) fn within(context: &Context, name: &str) -> Result<Self, ApiError> {
         if name.starts_with(":.") { name.parse() } else { format!("{}{name}", context.qualifier()).parse() }
     }
 
@@ -66,11 +66,11 @@ pub(super) fn split(text: &str) -> (Option<&str>, &str) {
 }
 
 impl FromStr for Subject {
-    type Err = Refusal;
+    type Err = ApiError;
 
-    fn from_str(text: &str) -> Result<Self, Refusal> {
+    fn from_str(text: &str) -> Result<Self, ApiError> {
         let (context, name) = split(text);
-        let why = if text.len() > Self::MAX_BYTES {
+        let reason = if text.len() > Self::MAX_BYTES {
             "it is longer than 32768 bytes"
         } else if text.chars().any(char::is_control) {
             "it contains a control character"
@@ -83,7 +83,7 @@ impl FromStr for Subject {
         } else {
             return Ok(Self(text.into()));
         };
-        Err(Refusal::InvalidSubject { subject: quoted(text), why })
+        Err(ApiError::InvalidSubject { subject: truncated(text), reason })
     }
 }
 

@@ -7,7 +7,7 @@ fn subject(text: &str) -> Subject {
 }
 
 #[test]
-fn a_subject_knows_its_context() {
+fn subjects_are_split_into_context_and_name() {
     let cases = [
         ("a", ".", "a", "a"),
         (":.:a", ".", "a", "a"),
@@ -27,7 +27,7 @@ fn a_subject_knows_its_context() {
 }
 
 #[test]
-fn refuses_names_that_it_cannot_keep() {
+fn invalid_subject_names_are_rejected() {
     let long = "a".repeat(40_000);
     for text in ["a\nb", "a\u{7f}", "a\0", "\u{85}", "__GLOBAL", ":.x:__EMPTY", ":.x", &long] {
         assert_eq!(text.parse::<Subject>().unwrap_err().code(), 42208, "{text:?}");
@@ -36,7 +36,7 @@ fn refuses_names_that_it_cannot_keep() {
 }
 
 #[test]
-fn qualifies_a_name_only_if_it_is_not() {
+fn only_unqualified_names_get_the_context() {
     let context: Context = "x".parse().unwrap();
     assert_eq!(Subject::within(&context, "a").unwrap(), subject(":.x:a"));
     assert_eq!(Subject::within(&context, ":.y:a").unwrap(), subject(":.y:a"));
@@ -45,7 +45,7 @@ fn qualifies_a_name_only_if_it_is_not() {
 }
 
 #[test]
-fn reads_contexts_in_every_form() {
+fn contexts_are_parsed_in_every_notation() {
     for text in ["x", ".x", ":.x:", ":.x"] {
         assert_eq!(text.parse::<Context>().unwrap().as_str(), ".x", "{text}");
     }
@@ -58,9 +58,9 @@ fn reads_contexts_in_every_form() {
 }
 
 #[test]
-fn a_scope_has_wider_ones() {
+fn scopes_form_an_inheritance_chain() {
     let chain = |text: &str| {
-        let scopes = std::iter::successors(Some(Scope::parse(text).unwrap()), Scope::wider);
+        let scopes = std::iter::successors(Some(Scope::parse(text).unwrap()), Scope::parent);
         scopes.map(|scope| scope.to_string()).collect::<Vec<_>>()
     };
     assert_eq!(chain("a"), ["a", "null", ":.__GLOBAL:"]);
@@ -70,7 +70,7 @@ fn a_scope_has_wider_ones() {
 }
 
 #[test]
-fn prefixes_narrow_to_one_context_or_none() {
+fn a_prefix_selects_one_context_or_all() {
     let read = |text: &str| {
         let SubjectPrefix { context, name } = SubjectPrefix::parse(text);
         (context.map(|context| context.to_string()).unwrap_or_default(), name)
@@ -83,7 +83,7 @@ fn prefixes_narrow_to_one_context_or_none() {
 }
 
 #[test]
-fn numbers_have_the_range_of_java() {
+fn versions_and_ids_are_positive_java_ints() {
     assert_eq!("LATEST".parse::<VersionSelector>().unwrap(), VersionSelector::Latest);
     assert_eq!("-1".parse::<VersionSelector>().unwrap(), VersionSelector::Latest);
     for text in ["0", "-2", "2147483648", "x", "", "1.0"] {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use schema::identity::Identity;
 
-use crate::core::answer::{ContextId, Page, SchemaAnswer, SubjectVersion};
 use crate::core::content::Content;
-use crate::core::engine::{Engine, Presentation};
+use crate::core::engine::{Engine, OutputFormat};
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::{Context, SchemaId, Subject};
 use crate::core::read::candidates;
-use crate::core::refusal::{Refusal, quoted};
+use crate::core::response::{ContextId, Page, SchemaResponse, SubjectVersion};
 use crate::core::state::{Entry, State, Visibility};
 
 /// The parameters of a request for a schema id.
@@ -24,25 +24,25 @@ pub(crate) struct IdQuery {
 }
 
 /// A schema, the context in which it was found, and the matching version of the requested subject, if any.
-struct Found<'a> {
+struct SchemaMatch<'a> {
     context: Context,
     content: &'a Arc<Content>,
-    under: Option<(Subject, &'a Entry)>,
+    subject_version: Option<(Subject, &'a Entry)>,
 }
 
-fn find<'a>(state: &'a State, query: &IdQuery) -> Result<Found<'a>, Refusal> {
+fn find<'a>(state: &'a State, query: &IdQuery) -> Result<SchemaMatch<'a>, ApiError> {
     let IdQuery { id, context, subject } = query;
     for one in subject.iter().flat_map(|subject| candidates(state, subject)) {
         let context = one.context();
         // Like the index of Confluent's registry, use the highest version that has the id.
         let entry = state.versions(&one, Visibility::All).rev().find(|entry| entry.id == *id);
         if let Some(entry) = entry {
-            return Ok(Found { context, content: &entry.content, under: Some((one, entry)) });
+            return Ok(SchemaMatch { context, content: &entry.content, subject_version: Some((one, entry)) });
         }
     }
     let context = subject.as_ref().map_or_else(|| context.clone(), Subject::context);
-    let content = state.schema(&context, *id).ok_or_else(|| Refusal::SchemaNotFound(Some(id.to_string())))?;
-    Ok(Found { context, content, under: None })
+    let content = state.schema(&context, *id).ok_or_else(|| ApiError::SchemaNotFound(Some(id.to_string())))?;
+    Ok(SchemaMatch { context, content, subject_version: None })
 }
 
 /// `GET /schemas/ids/{id}`
@@ -50,17 +50,17 @@ pub(crate) fn by_id(
     state: &State,
     engine: &Engine,
     query: &IdQuery,
-    presentation: &Presentation,
-) -> Result<SchemaAnswer, Refusal> {
-    let Found { context, content, under } = find(state, query)?;
-    let mut answer = SchemaAnswer::of(content);
-    if let Some((subject, entry)) = under {
-        answer = SchemaAnswer { id: None, ..SchemaAnswer::version(&subject, entry) };
+    output_format: &OutputFormat,
+) -> Result<SchemaResponse, ApiError> {
+    let SchemaMatch { context, content, subject_version } = find(state, query)?;
+    let mut response = SchemaResponse::from_content(content);
+    if let Some((subject, entry)) = subject_version {
+        response = SchemaResponse { id: None, ..SchemaResponse::version(&subject, entry) };
     } else if let Some((_, entry)) = state.uses(&context, query.id).next() {
-        answer.ts = entry.timestamp;
-        answer.deleted = state.uses(&context, query.id).all(|(_, entry)| entry.deleted);
+        response.ts = entry.timestamp;
+        response.deleted = state.uses(&context, query.id).all(|(_, entry)| entry.deleted);
     }
-    Ok(engine.present(state, &context, content, presentation, answer))
+    Ok(engine.present(state, &context, content, output_format, response))
 }
 
 /// The highest id in the context where `query` finds its schema, for the parameter `fetchMaxId`.
@@ -74,9 +74,9 @@ pub(crate) fn subjects_of(
     query: &IdQuery,
     visibility: Visibility,
     page: Page,
-) -> Result<Vec<Subject>, Refusal> {
+) -> Result<Vec<Subject>, ApiError> {
     let uses = versions_of(state, query, visibility, Page::default())?;
-    Ok(page.of(uses.into_iter().map(|one| one.subject)))
+    Ok(page.select(uses.into_iter().map(|one| one.subject)))
 }
 
 /// `GET /schemas/ids/{id}/versions`: the highest version of each subject.
@@ -85,12 +85,12 @@ pub(crate) fn versions_of(
     query: &IdQuery,
     visibility: Visibility,
     page: Page,
-) -> Result<Vec<SubjectVersion>, Refusal> {
+) -> Result<Vec<SubjectVersion>, ApiError> {
     let found = find(state, query)?;
-    let uses = state.uses(&found.context, query.id).filter(|(_, entry)| visibility.shows(entry.deleted));
+    let uses = state.uses(&found.context, query.id).filter(|(_, entry)| visibility.includes(entry.deleted));
     let highest: BTreeMap<_, _> = uses.map(|(subject, entry)| (subject, entry.version)).collect();
     let uses = highest.into_iter().map(|(subject, version)| SubjectVersion { subject: subject.clone(), version });
-    Ok(page.of(uses))
+    Ok(page.select(uses))
 }
 
 /// `GET /schemas/guids/{guid}`
@@ -98,17 +98,17 @@ pub(crate) fn by_guid(
     state: &State,
     engine: &Engine,
     guid: &str,
-    presentation: &Presentation,
-) -> Result<SchemaAnswer, Refusal> {
+    output_format: &OutputFormat,
+) -> Result<SchemaResponse, ApiError> {
     let (context, id) = of_guid(state, guid).next().ok_or_else(|| unknown_guid(guid))?;
     let content = state.schema(&context, id).ok_or_else(|| unknown_guid(guid))?;
-    let mut answer = SchemaAnswer::of(content);
-    answer.ts = state.uses(&context, id).next().and_then(|(_, entry)| entry.timestamp);
-    Ok(engine.present(state, &context, content, presentation, answer))
+    let mut response = SchemaResponse::from_content(content);
+    response.ts = state.uses(&context, id).next().and_then(|(_, entry)| entry.timestamp);
+    Ok(engine.present(state, &context, content, output_format, response))
 }
 
 /// `GET /schemas/guids/{guid}/ids`
-pub(crate) fn ids_of_guid(state: &State, guid: &str) -> Result<Vec<ContextId>, Refusal> {
+pub(crate) fn ids_of_guid(state: &State, guid: &str) -> Result<Vec<ContextId>, ApiError> {
     let ids: Vec<_> = of_guid(state, guid).map(|(context, id)| ContextId { context, id }).collect();
     if ids.is_empty() { Err(unknown_guid(guid)) } else { Ok(ids) }
 }
@@ -119,6 +119,6 @@ fn of_guid<'a>(state: &'a State, guid: &str) -> impl Iterator<Item = (Context, S
     ids.map(|(context, id)| (context.clone(), id))
 }
 
-fn unknown_guid(guid: &str) -> Refusal {
-    Refusal::SchemaNotFound(Some(quoted(guid)))
+fn unknown_guid(guid: &str) -> ApiError {
+    ApiError::SchemaNotFound(Some(truncated(guid)))
 }

@@ -1,12 +1,12 @@
 //! Finds the version of a subject that has a given schema.
 
-use crate::core::answer::SchemaAnswer;
 use crate::core::config::Config;
-use crate::core::engine::{Candidate, Engine, Presentation};
+use crate::core::engine::{Candidate, Engine, OutputFormat};
+use crate::core::error::ApiError;
 use crate::core::names::{Scope, Subject};
 use crate::core::read::candidates;
-use crate::core::refusal::Refusal;
 use crate::core::request::SchemaRequest;
+use crate::core::response::SchemaResponse;
 use crate::core::state::{State, Visibility};
 
 /// `POST /subjects/{subject}`
@@ -17,7 +17,7 @@ pub(crate) struct Lookup {
     /// The parameter `normalize`. The subject's configuration can also enable normalization.
     pub(crate) normalize: bool,
     pub(crate) visibility: Visibility,
-    pub(crate) presentation: Presentation,
+    pub(crate) output_format: OutputFormat,
 }
 
 /// Returns the version of the subject that has the request's schema.
@@ -26,24 +26,24 @@ pub(crate) struct Lookup {
 ///
 /// 40401 if the subject does not exist; 40403 if no version matches or the request has no schema; 42201 for an invalid
 /// schema.
-pub(crate) fn look_up(state: &State, engine: &Engine, lookup: &Lookup) -> Result<SchemaAnswer, Refusal> {
-    let Lookup { subject, request, normalize, visibility, presentation } = lookup;
-    let mut refusal = Refusal::SubjectNotFound(subject.clone());
+pub(crate) fn look_up(state: &State, engine: &Engine, lookup: &Lookup) -> Result<SchemaResponse, ApiError> {
+    let Lookup { subject, request, normalize, visibility, output_format } = lookup;
+    let mut error = ApiError::SubjectNotFound(subject.clone());
     for one in candidates(state, subject) {
         if state.versions(&one, *visibility).next().is_none() {
             continue;
         }
         if request.text.is_none() {
-            return Err(Refusal::SchemaNotFound(None));
+            return Err(ApiError::SchemaNotFound(None));
         }
         let config = Config::effective(state, &Scope::Subject(one.clone()));
         let normalize = *normalize || config.normalize == Some(true);
-        let candidate = Candidate::as_it_is(state, engine, &one, request, normalize)?;
+        let candidate = Candidate::lenient(state, engine, &one, request, normalize)?;
         if let Some(entry) = engine.find(state, &one, &candidate, *visibility) {
-            let answer = SchemaAnswer::version(&one, entry);
-            return Ok(engine.present(state, &one.context(), &entry.content, presentation, answer));
+            let response = SchemaResponse::version(&one, entry);
+            return Ok(engine.present(state, &one.context(), &entry.content, output_format, response));
         }
-        refusal = Refusal::SchemaNotFound(None);
+        error = ApiError::SchemaNotFound(None);
     }
-    Err(refusal)
+    Err(error)
 }

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::core::answer::{Page, SchemaAnswer};
 use crate::core::content::Content;
-use crate::core::engine::{Engine, Presentation};
+use crate::core::engine::{Engine, OutputFormat};
+use crate::core::error::ApiError;
 use crate::core::names::{Context, SchemaId, Subject, SubjectPrefix, VersionSelector};
 use crate::core::read::candidates;
-use crate::core::refusal::Refusal;
+use crate::core::response::{Page, SchemaResponse};
 use crate::core::state::{Entry, State, Visibility};
 
 /// `GET /subjects`
 pub(crate) fn subjects(state: &State, prefix: &SubjectPrefix, visibility: Visibility, page: Page) -> Vec<Subject> {
-    page.of(state.subjects(prefix, visibility).into_iter().cloned())
+    page.select(state.subjects(prefix, visibility).into_iter().cloned())
 }
 
 /// `GET /contexts`: the contexts whose names start with `prefix`, ignoring a leading colon in the prefix.
@@ -20,15 +20,15 @@ pub(crate) fn contexts(state: &State, prefix: &str, page: Page) -> Vec<Context> 
     let prefix = prefix.strip_prefix(':').unwrap_or(prefix);
     let mut contexts = state.contexts();
     contexts.retain(|context| context.as_str().starts_with(prefix));
-    page.of(contexts)
+    page.select(contexts)
 }
 
 /// How soft-deleted versions are listed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Marking {
+pub(crate) enum DeletedStyle {
     /// Like live versions.
     #[default]
-    Unmarked,
+    Plain,
     /// As negative numbers (`deletedAsNegative=true`), even without `deleted=true`.
     Negative,
 }
@@ -38,24 +38,24 @@ pub(crate) fn versions(
     state: &State,
     subject: &Subject,
     visibility: Visibility,
-    marking: Marking,
+    style: DeletedStyle,
     page: Page,
-) -> Result<Vec<i64>, Refusal> {
+) -> Result<Vec<i64>, ApiError> {
     let shown = if visibility == Visibility::Live { Visibility::Live } else { Visibility::All };
     let subject = with_versions(state, subject, shown)?;
-    let visibility = if marking == Marking::Negative { Visibility::All } else { visibility };
+    let visibility = if style == DeletedStyle::Negative { Visibility::All } else { visibility };
     let number = |entry: &Entry| {
         let version = i64::from(entry.version.get());
-        if entry.deleted && marking == Marking::Negative { -version } else { version }
+        if entry.deleted && style == DeletedStyle::Negative { -version } else { version }
     };
-    Ok(page.of(state.versions(&subject, visibility).map(number)))
+    Ok(page.select(state.versions(&subject, visibility).map(number)))
 }
 
 /// The first of the [`candidates`] for `subject` that has a visible version.
-fn with_versions(state: &State, subject: &Subject, visibility: Visibility) -> Result<Subject, Refusal> {
+fn with_versions(state: &State, subject: &Subject, visibility: Visibility) -> Result<Subject, ApiError> {
     let shown = |one: &Subject| state.versions(one, visibility).next().is_some();
     let found = candidates(state, subject).into_iter().find(shown);
-    found.ok_or_else(|| Refusal::SubjectNotFound(subject.clone()))
+    found.ok_or_else(|| ApiError::SubjectNotFound(subject.clone()))
 }
 
 /// Finds the selected version among the [`candidates`] for `subject`, and returns it with its subject.
@@ -68,16 +68,16 @@ pub(crate) fn find<'a>(
     subject: &Subject,
     selector: VersionSelector,
     visibility: Visibility,
-) -> Result<(Subject, &'a Entry), Refusal> {
-    let mut refusal = Refusal::SubjectNotFound(subject.clone());
+) -> Result<(Subject, &'a Entry), ApiError> {
+    let mut error = ApiError::SubjectNotFound(subject.clone());
     for one in candidates(state, subject) {
         match find_exactly(state, &one, selector, visibility) {
             Ok(entry) => return Ok((one, entry)),
-            Err(missing @ Refusal::VersionNotFound(_)) => refusal = missing,
+            Err(missing @ ApiError::VersionNotFound(_)) => error = missing,
             Err(_) => {}
         }
     }
-    Err(refusal)
+    Err(error)
 }
 
 /// Finds the selected version of exactly this subject, without following aliases or searching other contexts.
@@ -90,16 +90,16 @@ pub(crate) fn find_exactly<'a>(
     subject: &Subject,
     selector: VersionSelector,
     visibility: Visibility,
-) -> Result<&'a Entry, Refusal> {
+) -> Result<&'a Entry, ApiError> {
     let latest = state.versions(subject, visibility).next_back();
-    let latest = latest.ok_or_else(|| Refusal::SubjectNotFound(subject.clone()))?;
+    let latest = latest.ok_or_else(|| ApiError::SubjectNotFound(subject.clone()))?;
     let VersionSelector::Exactly(version) = selector else { return Ok(latest) };
-    let entry = state.version(subject, version).filter(|entry| visibility.shows(entry.deleted));
-    entry.ok_or_else(|| Refusal::VersionNotFound(version.to_string()))
+    let entry = state.version(subject, version).filter(|entry| visibility.includes(entry.deleted));
+    entry.ok_or_else(|| ApiError::VersionNotFound(version.to_string()))
 }
 
 /// The log timestamp of a version that was just registered.
-pub(crate) fn written_at(state: &State, subject: &Subject, registered: &SchemaAnswer) -> Option<i64> {
+pub(crate) fn registration_timestamp(state: &State, subject: &Subject, registered: &SchemaResponse) -> Option<i64> {
     state.version(&state.target(subject), registered.version?)?.timestamp
 }
 
@@ -109,11 +109,11 @@ pub(crate) fn version(
     engine: &Engine,
     (subject, selector): (&Subject, VersionSelector),
     visibility: Visibility,
-    presentation: &Presentation,
-) -> Result<SchemaAnswer, Refusal> {
+    output_format: &OutputFormat,
+) -> Result<SchemaResponse, ApiError> {
     let (subject, entry) = find(state, subject, selector, visibility)?;
-    let answer = SchemaAnswer::version(&subject, entry);
-    Ok(engine.present(state, &subject.context(), &entry.content, presentation, answer))
+    let response = SchemaResponse::version(&subject, entry);
+    Ok(engine.present(state, &subject.context(), &entry.content, output_format, response))
 }
 
 /// `GET /subjects/{subject}/versions/{version}/referencedby`. The referenced version may be soft-deleted.
@@ -123,11 +123,11 @@ pub(crate) fn referenced_by(
     selector: VersionSelector,
     visibility: Visibility,
     page: Page,
-) -> Result<Vec<SchemaId>, Refusal> {
+) -> Result<Vec<SchemaId>, ApiError> {
     let (subject, entry) = find(state, subject, selector, Visibility::All)?;
-    let referrers = state.referrers(&subject, entry.version).filter(|(_, entry)| visibility.shows(entry.deleted));
+    let referrers = state.referrers(&subject, entry.version).filter(|(_, entry)| visibility.includes(entry.deleted));
     let ids: BTreeSet<_> = referrers.map(|(_, entry)| entry.id).collect();
-    Ok(page.of(ids))
+    Ok(page.select(ids))
 }
 
 /// `GET /subjects/{subject}/metadata`: the latest version that has all these properties.
@@ -136,17 +136,17 @@ pub(crate) fn with_metadata(
     engine: &Engine,
     (subject, properties): (&Subject, &[(String, String)]),
     visibility: Visibility,
-    presentation: &Presentation,
-) -> Result<SchemaAnswer, Refusal> {
+    output_format: &OutputFormat,
+) -> Result<SchemaResponse, ApiError> {
     let subject = with_versions(state, subject, visibility)?;
     let has_all = |content: &Content| {
         let value = |name: &str| content.metadata().and_then(|metadata| metadata.property(name));
         properties.iter().all(|(name, wanted)| value(name) == Some(wanted))
     };
     let found = state.versions(&subject, visibility).rev().find(|entry| has_all(&entry.content));
-    let entry = found.ok_or(Refusal::SchemaNotFound(None))?;
-    let answer = SchemaAnswer::version(&subject, entry);
-    Ok(engine.present(state, &subject.context(), &entry.content, presentation, answer))
+    let entry = found.ok_or(ApiError::SchemaNotFound(None))?;
+    let response = SchemaResponse::version(&subject, entry);
+    Ok(engine.present(state, &subject.context(), &entry.content, output_format, response))
 }
 
 /// The parameters of `GET /schemas`.
@@ -169,7 +169,7 @@ impl Listing {
 }
 
 /// `GET /schemas`
-pub(crate) fn schemas(state: &State, listing: &Listing) -> Vec<SchemaAnswer> {
+pub(crate) fn schemas(state: &State, listing: &Listing) -> Vec<SchemaResponse> {
     let Listing { prefix, visibility, latest_only, aliases, rule_type, page } = listing;
     let with_rule = |entry: &Entry| {
         let rules = entry.content.rule_set().into_iter().flat_map(schema::contract::RuleSet::rules);
@@ -183,14 +183,14 @@ pub(crate) fn schemas(state: &State, listing: &Listing) -> Vec<SchemaAnswer> {
         let oldest_first: Vec<_> = versions.collect();
         oldest_first.into_iter().rev().filter(|entry| with_rule(entry)).map(move |entry| (subject, entry))
     });
-    let shown = page.of(entries).into_iter();
+    let shown = page.select(entries).into_iter();
     shown
         .map(|(subject, entry)| {
-            let mut answer = SchemaAnswer::version(subject, entry);
+            let mut response = SchemaResponse::version(subject, entry);
             if *aliases {
-                answer.aliases = state.aliases_of(subject).cloned().collect();
+                response.aliases = state.aliases_of(subject).cloned().collect();
             }
-            answer
+            response
         })
         .collect()
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use schema::contract::{Metadata, RuleSet};
 use serde::{Deserialize, Serialize};
 
-use super::{Encoded, Poison, Record, SchemaValue};
+use super::{Encoded, Record, RecordError, SchemaValue};
 use crate::core::config::Config;
 use crate::core::content::{Content, Contract, Reference, SchemaType};
 use crate::core::mode::Mode;
@@ -101,8 +101,8 @@ const HIGHEST_IDS: &[u8] = br#"{"keytype":"NOOP", "magic":0}"#;
 /// The tenant that Confluent's registry uses without multi-tenancy.
 const TENANT: &str = "default";
 
-pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, Poison> {
-    let key: Key<'_> = serde_json::from_slice(key).map_err(Poison::Key)?;
+pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, RecordError> {
+    let key: Key<'_> = serde_json::from_slice(key).map_err(RecordError::Key)?;
     let highest_magic = i64::from(key.keytype == "SCHEMA");
     let is_known =
         matches!(&*key.keytype, "SCHEMA" | "CONFIG" | "MODE" | "DELETE_SUBJECT" | "CLEAR_SUBJECT" | "CONTEXT" | "NOOP");
@@ -110,12 +110,12 @@ pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, Poison> 
         return Ok(Record::Unknown);
     }
     if !(0..=highest_magic).contains(&key.magic) {
-        return Err(Poison::Magic(key.magic));
+        return Err(RecordError::Magic(key.magic));
     }
     Ok(match &*key.keytype {
         "SCHEMA" => {
-            let version = key.version.ok_or(Poison::Lacks("a version"))?;
-            let version = Version::try_from(version).map_err(Poison::Number)?;
+            let version = key.version.ok_or(RecordError::MissingKeyField("a version"))?;
+            let version = Version::try_from(version).map_err(RecordError::Number)?;
             Record::Schema { subject: key.subject()?, version, value: schema(value)? }
         }
         "CONFIG" => {
@@ -124,12 +124,12 @@ pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, Poison> 
         }
         "MODE" => {
             let mode = json::<ModeJson<'_>>(value)?.map(|value| value.mode.parse::<Mode>());
-            let mode = mode.transpose().map_err(|refusal| Poison::Mode(refusal.to_string()))?;
+            let mode = mode.transpose().map_err(|error| RecordError::Mode(error.to_string()))?;
             Record::Mode { scope: key.scope()?, mode }
         }
         "DELETE_SUBJECT" => match json::<DeleteSubjectJson<'_>>(value)? {
             Some(value) => {
-                let up_to = Version::try_from(value.version).map_err(Poison::Number)?;
+                let up_to = Version::try_from(value.version).map_err(RecordError::Number)?;
                 Record::DeleteSubject { subject: key.subject()?, up_to }
             }
             None => Record::Unknown,
@@ -139,8 +139,8 @@ pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, Poison> 
             None => Record::Unknown,
         },
         "CONTEXT" => {
-            let context = key.context.as_deref().ok_or(Poison::Lacks("a context"))?;
-            let context = context.parse().map_err(not_a_subject)?;
+            let context = key.context.as_deref().ok_or(RecordError::MissingKeyField("a context"))?;
+            let context = context.parse().map_err(invalid_subject)?;
             Record::Context { context, exists: value.is_some() }
         }
         _ => highest_ids(value).map_or(Record::Noop, Record::HighestIds),
@@ -148,12 +148,12 @@ pub(super) fn parse(key: &[u8], value: Option<&[u8]>) -> Result<Record, Poison> 
 }
 
 impl Key<'_> {
-    fn subject(&self) -> Result<Subject, Poison> {
-        self.subject.as_deref().ok_or(Poison::Lacks("a subject"))?.parse().map_err(not_a_subject)
+    fn subject(&self) -> Result<Subject, RecordError> {
+        self.subject.as_deref().ok_or(RecordError::MissingKeyField("a subject"))?.parse().map_err(invalid_subject)
     }
 
-    fn scope(&self) -> Result<Scope, Poison> {
-        self.subject.as_deref().map_or(Ok(Scope::Global), |name| Scope::parse(name).map_err(not_a_subject))
+    fn scope(&self) -> Result<Scope, RecordError> {
+        self.subject.as_deref().map_or(Ok(Scope::Global), |name| Scope::parse(name).map_err(invalid_subject))
     }
 }
 
@@ -163,12 +163,12 @@ fn highest_ids(value: Option<&[u8]>) -> Option<BTreeMap<Context, SchemaId>> {
     Some(highest_ids.into_iter().filter_map(|(context, id)| Some((context.parse().ok()?, id))).collect())
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it is the form of a function for `map_err`")]
-fn not_a_subject(refusal: crate::core::refusal::Refusal) -> Poison {
-    Poison::Subject(refusal.to_string())
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
+fn invalid_subject(error: crate::core::error::ApiError) -> RecordError {
+    RecordError::Subject(error.to_string())
 }
 
-fn schema(value: Option<&[u8]>) -> Result<Option<SchemaValue>, Poison> {
+fn schema(value: Option<&[u8]>) -> Result<Option<SchemaValue>, RecordError> {
     let Some(json) = json::<SchemaJson<'_>>(value)? else { return Ok(None) };
     let schema_type = SchemaType::named(json.schema_type.as_deref());
     let contract = Contract { metadata: json.metadata, rule_set: json.rule_set };
@@ -176,8 +176,8 @@ fn schema(value: Option<&[u8]>) -> Result<Option<SchemaValue>, Poison> {
     Ok(Some(SchemaValue { id: json.id, content: Arc::new(content), deleted: json.deleted.unwrap_or_default() }))
 }
 
-fn json<'a, T: Deserialize<'a>>(value: Option<&'a [u8]>) -> Result<Option<T>, Poison> {
-    value.map(serde_json::from_slice).transpose().map_err(Poison::Value)
+fn json<'a, T: Deserialize<'a>>(value: Option<&'a [u8]>) -> Result<Option<T>, RecordError> {
+    value.map(serde_json::from_slice).transpose().map_err(RecordError::Value)
 }
 
 pub(super) fn encode(record: &Record) -> Option<Encoded> {
@@ -251,5 +251,5 @@ fn schema_json(subject: &Subject, version: Version, value: &SchemaValue) -> Vec<
 }
 
 fn to_json(value: &impl Serialize) -> Vec<u8> {
-    serde_json::to_vec(value).expect("maps with string keys always print as JSON")
+    serde_json::to_vec(value).expect("maps with string keys always serialize as JSON")
 }

@@ -14,7 +14,7 @@ fn schema(references: Vec<Reference>, contract: Contract) -> Record {
 }
 
 #[test]
-fn writes_byte_for_byte_as_confluent_does() {
+fn serialization_matches_confluent_byte_for_byte() {
     let scoped = Scope::Subject(subject("s"));
     let version = Version::FIRST;
     let id = |number: i64| SchemaId::try_from(number).unwrap();
@@ -72,7 +72,7 @@ fn writes_byte_for_byte_as_confluent_does() {
 }
 
 #[test]
-fn reads_what_it_writes() {
+fn schema_records_round_trip() {
     let reference = Reference { name: "a.B".into(), subject: "b".into(), version: 1 };
     let metadata = serde_json::from_str(r#"{"properties":{"k":"v"},"later":1}"#).unwrap();
     let record = schema(vec![reference], Contract { metadata: Some(metadata), rule_set: None });
@@ -95,7 +95,7 @@ fn hashes_references_as_confluent_does() {
 }
 
 #[test]
-fn reads_keys_by_value_and_empty_values_as_tombstones() {
+fn keys_are_parsed_in_any_order_and_empty_values_are_tombstones() {
     let key = br#"{"subject":"s","version":1,"magic":1,"keytype":"SCHEMA","node":3,"seq":7}"#;
     let expected = Record::Schema { subject: subject("s"), version: Version::FIRST, value: None };
     assert_eq!(Record::parse(Some(key), Some(b"")).unwrap(), expected);
@@ -105,16 +105,16 @@ fn reads_keys_by_value_and_empty_values_as_tombstones() {
 }
 
 #[test]
-fn fills_in_what_older_registries_left_out() {
+fn config_values_may_omit_the_subject_and_have_unknown_fields() {
     let key = br#"{"keytype":"CONFIG","subject":"s","magic":0}"#;
     let record = Record::parse(Some(key), Some(br#"{"compatibilityLevel":"FULL","compatibilityLevels":1}"#)).unwrap();
-    let Record::Config { scope, value: Some(config) } = record else { panic!("a configuration was read") };
+    let Record::Config { scope, value: Some(config) } = record else { panic!("expected a configuration record") };
     assert_eq!((scope, config.level().as_str()), (Scope::Subject(subject("s")), "FULL"));
     assert!(config.other.contains_key("compatibilityLevels"));
 }
 
 #[test]
-fn passes_over_types_that_it_does_not_know() {
+fn unknown_key_types_are_skipped() {
     for keytype in ["ASSOC", "KEK", "later"] {
         let key = format!(r#"{{"keytype":"{keytype}","tenant":"default","subject":"s","magic":5}}"#);
         assert_eq!(Record::parse(Some(key.as_bytes()), Some(b"{}")).unwrap(), Record::Unknown);
@@ -122,18 +122,18 @@ fn passes_over_types_that_it_does_not_know() {
 }
 
 #[test]
-fn says_what_is_wrong_with_a_poison_record() {
-    assert!(matches!(Record::parse(None, None), Err(Poison::NoKey)));
-    let poison = |key: &str, value: &str| Record::parse(Some(key.as_bytes()), Some(value.as_bytes())).unwrap_err();
+fn poison_records_get_specific_errors() {
+    assert!(matches!(Record::parse(None, None), Err(RecordError::NoKey)));
+    let error = |key: &str, value: &str| Record::parse(Some(key.as_bytes()), Some(value.as_bytes())).unwrap_err();
     let schema = r#"{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}"#;
-    assert!(matches!(poison("x", ""), Poison::Key(_)));
-    assert!(matches!(poison("{}", ""), Poison::Key(_)));
-    assert!(matches!(poison(schema, "[1"), Poison::Value(_)));
-    assert!(matches!(poison(schema, r#"{"subject":"s","version":1,"id":0,"schema":""}"#), Poison::Value(_)));
-    assert!(matches!(poison(r#"{"keytype":"SCHEMA","version":1,"magic":1}"#, ""), Poison::Lacks(_)));
-    assert!(matches!(poison(r#"{"keytype":"SCHEMA","subject":"s","magic":1}"#, ""), Poison::Lacks(_)));
-    assert!(matches!(poison(r#"{"keytype":"SCHEMA","subject":"s","version":0,"magic":1}"#, ""), Poison::Number(_)));
-    assert!(matches!(poison(r#"{"keytype":"SCHEMA","subject":"s","version":1,"magic":2}"#, ""), Poison::Magic(2)));
-    assert!(matches!(poison(r#"{"keytype":"CONFIG","subject":"a\nb","magic":0}"#, "{}"), Poison::Subject(_)));
-    assert!(matches!(poison(r#"{"keytype":"MODE","magic":0}"#, r#"{"mode":"X"}"#), Poison::Mode(_)));
+    assert!(matches!(error("x", ""), RecordError::Key(_)));
+    assert!(matches!(error("{}", ""), RecordError::Key(_)));
+    assert!(matches!(error(schema, "[1"), RecordError::Value(_)));
+    assert!(matches!(error(schema, r#"{"subject":"s","version":1,"id":0,"schema":""}"#), RecordError::Value(_)));
+    assert!(matches!(error(r#"{"keytype":"SCHEMA","version":1,"magic":1}"#, ""), RecordError::MissingKeyField(_)));
+    assert!(matches!(error(r#"{"keytype":"SCHEMA","subject":"s","magic":1}"#, ""), RecordError::MissingKeyField(_)));
+    assert!(matches!(error(r#"{"keytype":"SCHEMA","subject":"s","version":0,"magic":1}"#, ""), RecordError::Number(_)));
+    assert!(matches!(error(r#"{"keytype":"SCHEMA","subject":"s","version":1,"magic":2}"#, ""), RecordError::Magic(2)));
+    assert!(matches!(error(r#"{"keytype":"CONFIG","subject":"a\nb","magic":0}"#, "{}"), RecordError::Subject(_)));
+    assert!(matches!(error(r#"{"keytype":"MODE","magic":0}"#, r#"{"mode":"X"}"#), RecordError::Mode(_)));
 }

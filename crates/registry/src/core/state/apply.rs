@@ -11,7 +11,7 @@ use crate::core::record::{Position, Record, SchemaValue};
 
 /// Why a well-formed record was not applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Oddity {
+pub(crate) enum Conflict {
     /// The record assigns an id that belongs to another schema of the context. Only another registry implementation can
     /// write such a record: in this implementation, only the leader assigns ids, and earlier leaders are fenced.
     IdTaken { subject: Subject, version: Version, id: SchemaId },
@@ -19,22 +19,22 @@ pub(crate) enum Oddity {
 
 impl State {
     /// Applies the next record of the log. `key` is the record's key as it was serialized.
-    pub(crate) fn apply(&mut self, key: &[u8], record: Record, at: Position) -> Option<Oddity> {
-        self.note_foreign_key(key, &record);
+    pub(crate) fn apply(&mut self, key: &[u8], record: Record, at: Position) -> Option<Conflict> {
+        self.track_foreign_key(key, &record);
         self.change(record, at)
     }
 
     /// Applies the records of a decision before they are committed, so that the next request in the batch sees them.
     ///
     /// Call this only on a clone. The state that serves requests must contain only committed records.
-    pub(crate) fn foresee(&mut self, records: &[Record]) {
+    pub(crate) fn apply_speculatively(&mut self, records: &[Record]) {
         for record in records {
-            let oddity = self.change(record.clone(), Position::default());
-            debug_assert_eq!(oddity, None, "a decision does not give an id twice");
+            let conflict = self.change(record.clone(), Position::default());
+            debug_assert_eq!(conflict, None, "a decision never assigns an id twice");
         }
     }
 
-    fn change(&mut self, record: Record, at: Position) -> Option<Oddity> {
+    fn change(&mut self, record: Record, at: Position) -> Option<Conflict> {
         match record {
             Record::Schema { subject, version, value: Some(value) } => return self.put(subject, version, value, at),
             Record::Schema { subject, version, value: None } => self.remove(&subject, version),
@@ -43,23 +43,23 @@ impl State {
             Record::DeleteSubject { subject, up_to } => self.soft_delete(&subject, up_to),
             Record::ClearSubject { scope } => self.clear(&scope),
             Record::Context { context, exists } => self.declare(context, exists),
-            Record::HighestIds(ids) => ids.into_iter().for_each(|(context, id)| self.keep_id(context, id)),
+            Record::HighestIds(ids) => ids.into_iter().for_each(|(context, id)| self.record_highest_id(context, id)),
             Record::Noop | Record::Unknown => {}
         }
         None
     }
 
-    fn put(&mut self, subject: Subject, version: Version, value: SchemaValue, at: Position) -> Option<Oddity> {
+    fn put(&mut self, subject: Subject, version: Version, value: SchemaValue, at: Position) -> Option<Conflict> {
         let SchemaValue { id, content, deleted } = value;
         let context = subject.context();
-        let space = self.contexts.get_or_default_cow(context.clone());
-        space.highest_id = space.highest_id.max(Some(id));
+        let context_state = self.contexts.get_or_default_cow(context.clone());
+        context_state.highest_id = context_state.highest_id.max(Some(id));
         if self.is_taken(&context, id, &content, (&subject, version)) {
-            return Some(Oddity::IdTaken { subject, version, id });
+            return Some(Conflict::IdTaken { subject, version, id });
         }
         self.remove(&subject, version);
         let content = self.intern(&context, id, content);
-        self.refer(&subject, version, &content, true);
+        self.index_references(&subject, version, &content, true);
         self.index.add_use(context.clone(), id, subject.clone(), version);
         let entry = Entry { version, id, content, deleted, timestamp: at.timestamp };
         let versions = self.subjects.get_or_default_cow(subject);
@@ -108,7 +108,7 @@ impl State {
             self.subjects.remove_cow(subject);
             self.contexts.get_or_default_cow(context.clone()).subjects -= 1;
         }
-        self.refer(subject, version, &entry.content, false);
+        self.index_references(subject, version, &entry.content, false);
         self.index.remove_use(context.clone(), entry.id, subject.clone(), version);
         if self.index.uses(&context, entry.id).next().is_none() {
             self.index.remove_id(entry.content.identity(), context.clone(), entry.id);
@@ -118,7 +118,7 @@ impl State {
     }
 
     /// Adds the references of a version to the index if `refers` is true, and otherwise removes them.
-    fn refer(&mut self, subject: &Subject, version: Version, content: &Content, refers: bool) {
+    fn index_references(&mut self, subject: &Subject, version: Version, content: &Content, refers: bool) {
         let context = subject.context();
         for reference in content.references() {
             // An invalid or unpinned reference, which no request could have stored, protects no version from deletion.
@@ -167,10 +167,10 @@ impl State {
         self.contexts.get_or_default_cow(context).declared = exists;
     }
 
-    fn keep_id(&mut self, context: Context, id: SchemaId) {
-        let space = self.contexts.get_or_default_cow(context);
-        space.highest_id = space.highest_id.max(Some(id));
-        space.kept_id = space.kept_id.max(Some(id));
+    fn record_highest_id(&mut self, context: Context, id: SchemaId) {
+        let context_state = self.contexts.get_or_default_cow(context);
+        context_state.highest_id = context_state.highest_id.max(Some(id));
+        context_state.recorded_id = context_state.recorded_id.max(Some(id));
     }
 
     fn set_config(&mut self, scope: &Scope, config: Option<Arc<Config>>) {
@@ -197,7 +197,7 @@ impl State {
         };
     }
 
-    fn note_foreign_key(&mut self, key: &[u8], record: &Record) {
+    fn track_foreign_key(&mut self, key: &[u8], record: &Record) {
         // Serialize only the key: serializing the value would cost as much as parsing it.
         let Some(ours) = record.key() else { return };
         if ours == key {

@@ -35,7 +35,7 @@ pub(crate) enum Visibility {
 
 impl Visibility {
     /// Whether a version with this `deleted` flag is selected.
-    pub(crate) fn shows(self, deleted: bool) -> bool {
+    pub(crate) fn includes(self, deleted: bool) -> bool {
         match self {
             Self::Live => !deleted,
             Self::Deleted => deleted,
@@ -80,7 +80,7 @@ impl Versions {
     }
 
     /// Whether `visibility` selects the subject. A subject counts as deleted only if it has no live version.
-    pub(crate) fn are_shown(&self, visibility: Visibility) -> bool {
+    pub(crate) fn is_visible(&self, visibility: Visibility) -> bool {
         match visibility {
             Visibility::Live => self.is_live(),
             Visibility::Deleted => !self.is_live(),

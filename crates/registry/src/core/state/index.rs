@@ -4,7 +4,7 @@ use immutable_chunkmap::map::Map;
 use immutable_chunkmap::set::Set;
 use schema::identity::Identity;
 
-use super::NODE;
+use super::NODE_SIZE;
 use crate::core::names::{Context, SchemaId, Subject, Version};
 
 #[derive(Clone, Default)]
@@ -21,7 +21,7 @@ pub(super) struct Index {
 
 impl Index {
     pub(super) fn ids(&self, identity: Identity) -> impl Iterator<Item = (&Context, SchemaId)> {
-        self.ids.of(&identity).map(|(context, id)| (context, *id))
+        self.ids.get(&identity).map(|(context, id)| (context, *id))
     }
 
     pub(super) fn add_id(&mut self, identity: Identity, context: Context, id: SchemaId) {
@@ -33,7 +33,7 @@ impl Index {
     }
 
     pub(super) fn uses(&self, context: &Context, id: SchemaId) -> impl Iterator<Item = (&Subject, Version)> + use<'_> {
-        self.uses.of(&(context.clone(), id)).map(|(subject, version)| (subject, *version))
+        self.uses.get(&(context.clone(), id)).map(|(subject, version)| (subject, *version))
     }
 
     pub(super) fn add_use(&mut self, context: Context, id: SchemaId, subject: Subject, version: Version) {
@@ -49,7 +49,7 @@ impl Index {
         subject: &Subject,
         version: Version,
     ) -> impl Iterator<Item = (&Subject, Version)> + use<'_> {
-        self.referrers.of(&(subject.clone(), version)).map(|(subject, version)| (subject, *version))
+        self.referrers.get(&(subject.clone(), version)).map(|(subject, version)| (subject, *version))
     }
 
     pub(super) fn add_referrer(&mut self, to: (Subject, Version), from: (Subject, Version)) {
@@ -61,7 +61,7 @@ impl Index {
     }
 
     pub(super) fn aliases<'a>(&'a self, subject: &'a Subject) -> impl Iterator<Item = &'a Subject> {
-        self.aliases.of(subject)
+        self.aliases.get(subject)
     }
 
     pub(super) fn add_alias(&mut self, target: Subject, alias: Subject) {
@@ -78,13 +78,13 @@ impl Index {
 /// A sorted set of pairs would be simpler, but `immutable_chunkmap` finds the start of a range by scanning all earlier
 /// entries.
 #[derive(Clone)]
-struct Multimap<K: Ord + Clone, V: Ord + Clone>(Map<K, Values<V>, NODE>);
+struct Multimap<K: Ord + Clone, V: Ord + Clone>(Map<K, Values<V>, NODE_SIZE>);
 
 /// Avoids allocating a set for the common case of a single value.
 #[derive(Clone)]
 enum Values<V: Ord + Clone> {
     One(V),
-    Many(Set<V, NODE>),
+    Many(Set<V, NODE_SIZE>),
 }
 
 impl<K: Ord + Clone, V: Ord + Clone> Default for Multimap<K, V> {
@@ -94,7 +94,7 @@ impl<K: Ord + Clone, V: Ord + Clone> Default for Multimap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
-    fn of(&self, key: &K) -> impl Iterator<Item = &V> + use<'_, K, V> {
+    fn get(&self, key: &K) -> impl Iterator<Item = &V> + use<'_, K, V> {
         let (one, many) = match self.0.get(key) {
             None => (None, None),
             Some(Values::One(value)) => (Some(value), None),

@@ -16,13 +16,13 @@ fn put(state: &mut State, name: &str, version: i64, id: i64, text: &str) {
 }
 
 #[test]
-fn a_clone_is_a_state_of_its_own() {
+fn clones_are_independent() {
     let mut state = State::default();
     put(&mut state, "a", 1, 1, "\"int\"");
     let mut clone = state.clone();
     put(&mut clone, "a", 2, 2, "\"long\"");
     let removal = Record::Schema { subject: "a".parse().unwrap(), version: Version::FIRST, value: None };
-    clone.foresee(&[removal]);
+    clone.apply_speculatively(&[removal]);
     let count = |state: &State| state.versions(&"a".parse().unwrap(), Visibility::All).count();
     assert_eq!((count(&state), count(&clone)), (1, 1));
     assert_eq!((state.size().schemas, clone.size().schemas), (1, 1));
@@ -31,7 +31,7 @@ fn a_clone_is_a_state_of_its_own() {
 }
 
 #[test]
-fn the_same_text_is_kept_once() {
+fn identical_schemas_share_one_allocation() {
     let mut state = State::default();
     let text = format!("\"{}\"", "x".repeat(500));
     for name in ["a", "b", ":.x:a"] {
@@ -47,7 +47,7 @@ fn the_same_text_is_kept_once() {
 }
 
 #[test]
-fn a_schema_with_two_ids_has_the_lower_one_whatever_came_first() {
+fn a_schema_with_two_ids_resolves_to_the_lower_in_any_order() {
     for order in [[3, 5], [5, 3]] {
         let mut state = State::default();
         for id in order {
@@ -59,7 +59,7 @@ fn a_schema_with_two_ids_has_the_lower_one_whatever_came_first() {
 }
 
 #[test]
-fn a_prefix_finds_what_begins_so_and_nothing_else() {
+fn a_prefix_scan_returns_exactly_the_matching_subjects() {
     let mut state = State::default();
     let numbers: Vec<i64> = (0..2_000).collect();
     for number in &numbers {
@@ -84,18 +84,18 @@ fn a_prefix_finds_what_begins_so_and_nothing_else() {
 
 /// Schemas dominate the registry's memory, so a rarely used field must be boxed.
 #[test]
-fn what_every_schema_takes_is_small() {
+fn per_schema_types_stay_small() {
     assert!(size_of::<Content>() <= 96, "{}", size_of::<Content>());
     assert!(size_of::<Versions>() <= 40, "{}", size_of::<Versions>());
 }
 
 #[test]
-fn versions_are_counted_whatever_happens_to_them() {
+fn counts_stay_correct_through_inserts_and_deletes() {
     let mut state = State::default();
     let subject: Subject = "a".parse().unwrap();
     let delete = |state: &mut State, up_to: i64| {
         let up_to = Version::try_from(up_to).unwrap();
-        state.foresee(&[Record::DeleteSubject { subject: subject.clone(), up_to }]);
+        state.apply_speculatively(&[Record::DeleteSubject { subject: subject.clone(), up_to }]);
     };
     let counted = |state: &State| {
         let count = |visibility| state.versions(&subject, visibility).count();
@@ -122,7 +122,7 @@ fn versions_are_counted_whatever_happens_to_them() {
     assert_eq!(counted(&state), (1, 3));
     for (version, left) in [(4, (0, 3)), (9, (0, 3)), (1, (0, 2)), (2, (0, 1)), (3, (0, 0))] {
         let version = Version::try_from(version).unwrap();
-        state.foresee(&[Record::Schema { subject: subject.clone(), version, value: None }]);
+        state.apply_speculatively(&[Record::Schema { subject: subject.clone(), version, value: None }]);
         assert_eq!(counted(&state), left);
     }
     assert!(state.subject(&subject).is_none());

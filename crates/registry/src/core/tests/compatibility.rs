@@ -9,12 +9,12 @@ const WITHOUT_DEFAULT: &str =
     r#"{"type":"record","name":"A","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}"#;
 
 #[test]
-fn refuses_what_breaks_readers_in_confluents_words_and_ours() {
+fn an_incompatible_schema_gets_confluents_message_and_an_explanation() {
     let mut registry = Registry::default();
     registry.register("a", record("A")).unwrap();
-    let refusal = registry.register("a", WITHOUT_DEFAULT).unwrap_err();
-    assert_eq!(refusal.code(), 40901);
-    let text = refusal.to_string();
+    let error = registry.register("a", WITHOUT_DEFAULT).unwrap_err();
+    assert_eq!(error.code(), 40901);
+    let text = error.to_string();
     let beginning = "Schema being registered is incompatible with an earlier schema for subject \"a\", details: \
                      [{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', ";
     assert!(text.starts_with(beginning), "{text}");
@@ -24,13 +24,13 @@ fn refuses_what_breaks_readers_in_confluents_words_and_ours() {
     );
     assert!(text.contains(&end), "{text}");
     assert!(text.contains("the new schema cannot read data of version 1: "), "{text}");
-    let verdict = registry.check("a", None, WITHOUT_DEFAULT).unwrap();
-    assert!(!verdict.is_compatible && verdict.messages.as_ref().unwrap().len() == 4, "{verdict:?}");
+    let result = registry.check("a", None, WITHOUT_DEFAULT).unwrap();
+    assert!(!result.is_compatible && result.messages.as_ref().unwrap().len() == 4, "{result:?}");
     assert_eq!(registry.log.len(), 1);
 }
 
 #[test]
-fn the_level_decides() {
+fn the_result_depends_on_the_compatibility_level() {
     let mut registry = Registry::default();
     registry.register("a", record("A")).unwrap();
     for (level, fits) in [("NONE", true), ("BACKWARD", false), ("FORWARD", true), ("FULL", false)] {
@@ -41,7 +41,7 @@ fn the_level_decides() {
 }
 
 #[test]
-fn force_registers_all_the_same() {
+fn force_skips_the_compatibility_check() {
     let mut registry = Registry::default();
     registry.register("a", record("A")).unwrap();
     let mut registration = super::harness::registration("a", WITHOUT_DEFAULT).unwrap();
@@ -51,17 +51,17 @@ fn force_registers_all_the_same() {
 }
 
 #[test]
-fn another_type_never_fits() {
+fn a_different_schema_type_is_incompatible() {
     let mut registry = Registry::default();
     registry.register("a", "\"int\"").unwrap();
     let body = json!({ "schema": r#"{"type":"integer"}"#, "schemaType": "JSON" });
-    let verdict = registry.check("a", None, body.clone()).unwrap();
-    assert_eq!(verdict.messages.unwrap()[0], "Incompatible because of different schema type");
+    let result = registry.check("a", None, body.clone()).unwrap();
+    assert_eq!(result.messages.unwrap()[0], "Incompatible because of different schema type");
     assert_eq!(code(registry.register("a", body)), 40901);
 }
 
 #[test]
-fn transitive_levels_look_at_every_version() {
+fn transitive_levels_check_every_version() {
     let mut registry = Registry::default();
     registry.configure(&scope("a"), &json!({ "compatibility": "NONE" })).unwrap();
     registry.register("a", "\"string\"").unwrap();
@@ -69,24 +69,24 @@ fn transitive_levels_look_at_every_version() {
     registry.configure(&scope("a"), &json!({ "compatibility": "BACKWARD" })).unwrap();
     assert!(registry.check("a", None, "\"long\"").unwrap().is_compatible);
     registry.configure(&scope("a"), &json!({ "compatibility": "BACKWARD_TRANSITIVE" })).unwrap();
-    let verdict = registry.check("a", None, "\"long\"").unwrap();
-    assert!(verdict.messages.as_ref().unwrap().contains(&"{oldSchemaVersion: 1}".to_owned()), "{verdict:?}");
+    let result = registry.check("a", None, "\"long\"").unwrap();
+    assert!(result.messages.as_ref().unwrap().contains(&"{oldSchemaVersion: 1}".to_owned()), "{result:?}");
 }
 
 #[test]
-fn a_group_is_compared_with_itself() {
+fn only_versions_in_the_same_compatibility_group_are_checked() {
     let mut registry = Registry::default();
     let with =
         |schema: &str, major: &str| json!({ "schema": schema, "metadata": { "properties": { "major": major } } });
     registry.configure(&scope("a"), &json!({ "compatibilityGroup": "major" })).unwrap();
     registry.register("a", with("\"int\"", "1")).unwrap();
-    assert_eq!(registry.numbers("a", with("\"string\"", "2")).0, 2, "another major version may break");
+    assert_eq!(registry.version_and_id("a", with("\"string\"", "2")).0, 2, "another major version may be incompatible");
     assert_eq!(code(registry.register("a", with("\"boolean\"", "2"))), 40901);
-    assert_eq!(registry.numbers("a", with("\"long\"", "1")).0, 3);
+    assert_eq!(registry.version_and_id("a", with("\"long\"", "1")).0, 3);
 }
 
 #[test]
-fn unknown_versions_are_refused_except_the_latest_of_nothing() {
+fn unknown_versions_are_errors_except_latest_of_an_unknown_subject() {
     let mut registry = Registry::default();
     assert!(registry.check("a", Some("latest"), "\"int\"").unwrap().is_compatible);
     assert!(registry.check("a", None, "\"int\"").unwrap().is_compatible);
@@ -96,12 +96,12 @@ fn unknown_versions_are_refused_except_the_latest_of_nothing() {
 }
 
 #[test]
-fn what_is_no_schema_is_a_reason_for_who_asks_for_reasons() {
+fn a_verbose_check_reports_an_invalid_schema_as_incompatible() {
     let registry = Registry::default();
-    let verdict = registry.check("a", None, "nonsense").unwrap();
-    let messages = verdict.messages.unwrap_or_default();
-    assert!(!verdict.is_compatible && messages[0].starts_with("Invalid schema of type AVRO"), "{messages:?}");
-    assert_eq!(code(registry.verdict("a", None, "nonsense", false)), 42201);
+    let result = registry.check("a", None, "nonsense").unwrap();
+    let messages = result.messages.unwrap_or_default();
+    assert!(!result.is_compatible && messages[0].starts_with("Invalid schema of type AVRO"), "{messages:?}");
+    assert_eq!(code(registry.check_with("a", None, "nonsense", false)), 42201);
 }
 
 #[test]
@@ -113,17 +113,17 @@ fn reserved_names_stay_reserved_and_unused() {
     let removed = registry.register("a", with(&record("A"), "x")).unwrap_err().to_string();
     assert!(removed.contains("RESERVED_FIELD_REMOVED") && removed.contains("validateFields: 'true'"), "{removed}");
     let used = registry.register("b", with(&record("A"), "a"));
-    assert!(used.is_ok(), "the rule is on for subject a only");
+    assert!(used.is_ok(), "`validateFields` is set only for subject `a`");
     let used = registry.register("a", with(&record("A"), "x,y,a")).unwrap_err().to_string();
     assert!(used.contains("FIELD_CONFLICTS_WITH_RESERVED_FIELD"), "{used}");
 }
 
 #[test]
-fn a_check_is_about_what_would_be_registered() {
+fn a_check_inherits_from_the_previous_version_like_a_registration() {
     let mut registry = Registry::default();
     registry.configure(&scope("a"), &json!({ "compatibilityGroup": "major" })).unwrap();
     registry.register("a", json!({ "schema": "\"int\"", "metadata": { "properties": { "major": "1" } } })).unwrap();
-    assert_eq!(code(registry.register("a", "\"string\"")), 40901, "it is of the same group as the version before");
+    assert_eq!(code(registry.register("a", "\"string\"")), 40901, "the group is inherited from the previous version");
     assert!(!registry.check("a", None, "\"string\"").unwrap().is_compatible);
     let next = json!({ "schema": "\"string\"", "metadata": { "properties": { "major": "2" } } });
     assert!(registry.check("a", None, next).unwrap().is_compatible);
@@ -131,6 +131,6 @@ fn a_check_is_about_what_would_be_registered() {
     registry.configure(&scope("b"), &json!({ "validateFields": true })).unwrap();
     let reserving = json!({ "schema": record("B"), "metadata": { "properties": { "confluent:reserved": "x" } } });
     registry.register("b", reserving).unwrap();
-    assert!(registry.check("b", None, record("B")).unwrap().is_compatible, "the reserved names are taken over");
-    assert!(registry.check("b", None, json!({})).unwrap().is_compatible, "and so is the text");
+    assert!(registry.check("b", None, record("B")).unwrap().is_compatible, "the reserved names are inherited");
+    assert!(registry.check("b", None, json!({})).unwrap().is_compatible, "the text is inherited");
 }

@@ -3,21 +3,21 @@
 use serde_json::json;
 
 use super::harness::{Registry, code, context, fields, id, reference, scope, subject};
-use crate::core::answer::{ContextId, Page};
 use crate::core::decide::Deletion;
 use crate::core::decide::context::delete_context;
-use crate::core::engine::Presentation;
+use crate::core::engine::OutputFormat;
 use crate::core::names::SubjectPrefix;
 use crate::core::read::ids::{IdQuery, by_id, ids_of_guid};
 use crate::core::read::subjects::{contexts, subjects};
+use crate::core::response::{ContextId, Page};
 use crate::core::state::Visibility;
 
 #[test]
-fn each_counts_its_own_ids() {
+fn each_context_has_its_own_ids() {
     let mut registry = Registry::default();
-    assert_eq!(registry.numbers("a", "\"int\""), (1, 1));
-    assert_eq!(registry.numbers(":.x:a", "\"string\""), (1, 1));
-    assert_eq!(registry.numbers(":.x:b", "\"int\""), (1, 2));
+    assert_eq!(registry.version_and_id("a", "\"int\""), (1, 1));
+    assert_eq!(registry.version_and_id(":.x:a", "\"string\""), (1, 1));
+    assert_eq!(registry.version_and_id(":.x:b", "\"int\""), (1, 2));
     let guid = registry.look_up("a", "\"int\"").unwrap().guid.unwrap();
     let ids = ids_of_guid(&registry.state, &guid).unwrap();
     let expected = [(".", 1), (".x", 2)].map(|(name, number)| ContextId { context: context(name), id: id(number) });
@@ -36,23 +36,27 @@ fn a_new_context_is_written_once() {
 }
 
 #[test]
-fn names_without_a_context_are_looked_for_in_all() {
+fn unqualified_subjects_are_looked_up_in_all_contexts() {
     let mut registry = Registry::default();
     registry.register(":.x:a", "\"int\"").unwrap();
     registry.register("b", "\"string\"").unwrap();
     let found = registry.look_up("a", "\"int\"").unwrap();
     assert_eq!(found.subject.unwrap().as_str(), ":.x:a");
-    assert_eq!(code(registry.look_up(":.y:a", "\"int\"")), 40401, "a context that is named is meant");
+    assert_eq!(
+        code(registry.look_up(":.y:a", "\"int\"")),
+        40401,
+        "a qualified subject is looked up only in its context"
+    );
     let query = |subject: Option<&str>| IdQuery {
         id: id(1),
         context: context("."),
         subject: subject.map(super::harness::subject),
     };
     let text = |subject| {
-        by_id(&registry.state, &registry.engine, &query(subject), &Presentation::default()).unwrap().schema.unwrap()
+        by_id(&registry.state, &registry.engine, &query(subject), &OutputFormat::default()).unwrap().schema.unwrap()
     };
     assert_eq!(&*text(None), "\"string\"");
-    assert_eq!(&*text(Some("a")), "\"int\"", "the subject says which context is meant");
+    assert_eq!(&*text(Some("a")), "\"int\"", "the subject selects the context");
 }
 
 #[test]
@@ -61,7 +65,7 @@ fn references_stay_in_their_context() {
     registry.register(":.x:status", r#"{"type":"enum","name":"Status","symbols":["NEW"]}"#).unwrap();
     let order = r#"{"type":"record","name":"Order","fields":[{"name":"s","type":"Status"}]}"#;
     let body = json!({ "schema": order, "references": [reference("Status", "status", 1)] });
-    assert_eq!(registry.numbers(":.x:order", body.clone()), (1, 2));
+    assert_eq!(registry.version_and_id(":.x:order", body.clone()), (1, 2));
     assert_eq!(code(registry.register("order", body)), 42201);
     assert_eq!(code(registry.delete(":.x:status", Deletion::Soft)), 42206);
 }
@@ -83,7 +87,7 @@ fn listings_are_for_one_context_or_all() {
 }
 
 #[test]
-fn only_an_empty_one_is_deleted() {
+fn only_an_empty_context_can_be_deleted() {
     let mut registry = Registry::default();
     registry.register(":.x:a", "\"int\"").unwrap();
     registry.configure(&scope(":.x:"), &json!({ "compatibility": "NONE" })).unwrap();
@@ -100,7 +104,7 @@ fn only_an_empty_one_is_deleted() {
 }
 
 #[test]
-fn the_one_above_all_others_has_no_schemas() {
+fn the_global_context_rejects_schemas() {
     let mut registry = Registry::default();
     assert_eq!(code(registry.register(":.__GLOBAL:a", "\"int\"")), 42208);
     assert!(registry.log.is_empty());

@@ -15,13 +15,13 @@ fn a_soft_deleted_version_is_hidden_but_keeps_its_number_and_id() {
     assert_eq!(registry.versions("a", Visibility::Live), [1]);
     assert_eq!(registry.versions("a", Visibility::Deleted), [2]);
     assert!(registry.state.schema(&super::harness::context("."), id(2)).is_some());
-    assert_eq!(registry.numbers("a", fields(&["z"])), (3, 3));
+    assert_eq!(registry.version_and_id("a", fields(&["z"])), (3, 3));
     let size = registry.state.size();
     assert_eq!((size.subjects, size.versions, size.schemas), (1, 2, 3));
 }
 
 #[test]
-fn every_wrong_order_has_its_code() {
+fn each_invalid_delete_has_its_own_error_code() {
     let mut registry = Registry::default();
     assert_eq!(code(registry.delete("a", Deletion::Soft)), 40401);
     assert_eq!(code(registry.delete("a", Deletion::Permanent)), 40401);
@@ -36,12 +36,12 @@ fn every_wrong_order_has_its_code() {
     assert_eq!(code(registry.delete("a", Deletion::Soft)), 40404);
     registry.delete("a", Deletion::Permanent).unwrap();
     assert_eq!(code(registry.delete("a", Deletion::Permanent)), 40401);
-    let again = registry.numbers("a", record("A"));
-    assert_eq!(again, (1, 2), "the id of a deleted schema is not given again");
+    let again = registry.version_and_id("a", record("A"));
+    assert_eq!(again, (1, 2), "the id of a deleted schema is not reused");
 }
 
 #[test]
-fn the_settings_of_a_subject_go_with_its_last_version() {
+fn a_permanent_delete_removes_the_settings_of_the_subject() {
     let mut registry = Registry::default();
     registry.register("a", record("A")).unwrap();
     registry.configure(&scope("a"), &json!({ "compatibility": "NONE" })).unwrap();
@@ -65,7 +65,7 @@ fn a_subject_that_was_deleted_can_be_compacted_away() {
 }
 
 #[test]
-fn the_id_of_a_deleted_schema_is_not_given_again_after_a_compaction() {
+fn deleted_ids_are_not_reused_after_compaction() {
     let mut registry = Registry::default();
     for name in ["a", "b", ":.c:a"] {
         registry.register(name, record(&format!("R{}", name.len()))).unwrap();
@@ -77,8 +77,8 @@ fn the_id_of_a_deleted_schema_is_not_given_again_after_a_compaction() {
         registry.delete(name, Deletion::Permanent).unwrap();
         registry = registry.compacted();
     }
-    assert_eq!(registry.numbers("d", fields(&["y"])), (1, 3));
-    assert_eq!(registry.numbers(":.c:d", fields(&["y"])), (1, 2));
+    assert_eq!(registry.version_and_id("d", fields(&["y"])), (1, 3));
+    assert_eq!(registry.version_and_id(":.c:d", fields(&["y"])), (1, 2));
     // Delete a single version, and then a subject without the highest id, which needs no new `HighestIds` record.
     registry.delete_version("d", "1", Deletion::Soft).unwrap();
     registry.delete_version("d", "1", Deletion::Permanent).unwrap();
@@ -86,11 +86,11 @@ fn the_id_of_a_deleted_schema_is_not_given_again_after_a_compaction() {
     registry.delete("a", Deletion::Soft).unwrap();
     registry.delete("a", Deletion::Permanent).unwrap();
     assert_eq!(registry.log.len(), written + 2);
-    assert_eq!(registry.compacted().numbers("d", fields(&["z"])), (1, 4));
+    assert_eq!(registry.compacted().version_and_id("d", fields(&["z"])), (1, 4));
 }
 
 #[test]
-fn an_import_over_deleted_versions_keeps_their_ids() {
+fn ids_of_versions_replaced_by_an_import_are_not_reused() {
     let mut registry = Registry::default();
     registry.register("a", fields(&["x"])).unwrap();
     registry.register("a", fields(&["y"])).unwrap();
@@ -98,9 +98,9 @@ fn an_import_over_deleted_versions_keeps_their_ids() {
     registry.set_mode(&scope("a"), "IMPORT").unwrap();
     registry = registry.compacted();
     registry.register("a", json!({ "schema": record("A"), "id": 1, "version": 1 })).unwrap();
-    assert_eq!(registry.compacted().numbers("b", fields(&["z"])), (1, 3));
+    assert_eq!(registry.compacted().version_and_id("b", fields(&["z"])), (1, 3));
     registry.register("a", json!({ "schema": record("B"), "id": 9, "version": 2 })).unwrap();
     registry.delete_version("a", "2", Deletion::Soft).unwrap();
     registry.register("a", json!({ "schema": record("C"), "id": 5, "version": 2 })).unwrap();
-    assert_eq!(registry.compacted().numbers("b", fields(&["z"])), (1, 10));
+    assert_eq!(registry.compacted().version_and_id("b", fields(&["z"])), (1, 10));
 }

@@ -3,18 +3,18 @@
 
 use serde_json::{Value, json};
 
-use crate::core::answer::{SchemaAnswer, Verdict};
 use crate::core::decide::delete::{delete_subject, delete_version};
 use crate::core::decide::register::{Registration, register};
-use crate::core::decide::settings::{Insistence, set_config, set_mode};
+use crate::core::decide::settings::{Force, set_config, set_mode};
 use crate::core::decide::{Deletion, Outcome};
-use crate::core::engine::{Engine, Presentation};
+use crate::core::engine::{Engine, OutputFormat};
+use crate::core::error::ApiError;
 use crate::core::names::{Context, SchemaId, Scope, Subject, Version, VersionSelector};
 use crate::core::read::{compatibility, lookup};
 use crate::core::record::{Encoded, Position, Record};
-use crate::core::refusal::Refusal;
 use crate::core::request::{self, SchemaRequest};
-use crate::core::state::{Oddity, State, Visibility};
+use crate::core::response::{CompatibilityResponse, SchemaResponse};
+use crate::core::state::{Conflict, State, Visibility};
 
 #[derive(Default)]
 pub(super) struct Registry {
@@ -24,23 +24,23 @@ pub(super) struct Registry {
 }
 
 impl Registry {
-    pub(super) fn append(&mut self, record: &Record) -> Option<Oddity> {
+    pub(super) fn append(&mut self, record: &Record) -> Option<Conflict> {
         let encoded = record.encode().unwrap();
         let read = Record::parse(Some(&encoded.key), encoded.value.as_deref()).unwrap();
         let at = Position { offset: i64::try_from(self.log.len()).unwrap(), timestamp: Some(1000) };
-        let oddity = self.state.apply(&encoded.key, read, at);
+        let conflict = self.state.apply(&encoded.key, read, at);
         self.log.push(encoded);
-        oddity
+        conflict
     }
 
     /// Commits a decision, and checks that applying it speculatively gives the same state.
-    pub(super) fn commit<T>(&mut self, outcome: Outcome<T>) -> Result<T, Refusal> {
+    pub(super) fn commit<T>(&mut self, outcome: Outcome<T>) -> Result<T, ApiError> {
         let decision = outcome?;
-        let mut foreseen = self.state.clone();
-        foreseen.foresee(&decision.records);
+        let mut speculative = self.state.clone();
+        speculative.apply_speculatively(&decision.records);
         assert!(decision.records.iter().all(|record| self.append(record).is_none()));
-        assert_eq!(described(&foreseen), described(&self.state));
-        Ok(decision.answer)
+        assert_eq!(describe(&speculative), describe(&self.state));
+        Ok(decision.response)
     }
 
     /// A new registry that has read the same log.
@@ -56,77 +56,87 @@ impl Registry {
     /// A new registry that has read the log after compaction and the removal of tombstones.
     pub(super) fn compacted(&self) -> Self {
         let is_last = |position: usize, key: &[u8]| self.log[position + 1..].iter().all(|later| later.key != key);
-        let kept = self.log.iter().enumerate();
-        let kept = kept.filter(|(position, one)| one.value.is_some() && is_last(*position, &one.key));
-        let log = kept.map(|(_, one)| one.clone()).collect();
+        let retained = self.log.iter().enumerate();
+        let retained = retained.filter(|(position, one)| one.value.is_some() && is_last(*position, &one.key));
+        let log = retained.map(|(_, one)| one.clone()).collect();
         Self { log, ..Self::default() }.replayed()
     }
 
-    pub(super) fn register(&mut self, name: &str, body: impl Into<Body>) -> Result<SchemaAnswer, Refusal> {
+    pub(super) fn register(&mut self, name: &str, body: impl Into<Body>) -> Result<SchemaResponse, ApiError> {
         let registration = registration(name, body)?;
         let outcome = register(&self.state, &self.engine, &registration);
         self.commit(outcome)
     }
 
     /// Registers a schema, and returns its version and id.
-    pub(super) fn numbers(&mut self, name: &str, body: impl Into<Body>) -> (u32, u32) {
-        let answer = self.register(name, body).unwrap();
-        let id: u32 = answer.id.unwrap().to_string().parse().unwrap();
-        (answer.version.unwrap().get(), id)
+    pub(super) fn version_and_id(&mut self, name: &str, body: impl Into<Body>) -> (u32, u32) {
+        let response = self.register(name, body).unwrap();
+        let id: u32 = response.id.unwrap().to_string().parse().unwrap();
+        (response.version.unwrap().get(), id)
     }
 
-    pub(super) fn look_up(&self, name: &str, body: impl Into<Body>) -> Result<SchemaAnswer, Refusal> {
+    pub(super) fn look_up(&self, name: &str, body: impl Into<Body>) -> Result<SchemaResponse, ApiError> {
         let lookup = lookup::Lookup {
             subject: subject(name),
             request: parsed(body)?,
             normalize: false,
             visibility: Visibility::Live,
-            presentation: Presentation::default(),
+            output_format: OutputFormat::default(),
         };
         lookup::look_up(&self.state, &self.engine, &lookup)
     }
 
-    pub(super) fn check(&self, name: &str, version: Option<&str>, body: impl Into<Body>) -> Result<Verdict, Refusal> {
-        self.verdict(name, version, body, true)
+    pub(super) fn check(
+        &self,
+        name: &str,
+        version: Option<&str>,
+        body: impl Into<Body>,
+    ) -> Result<CompatibilityResponse, ApiError> {
+        self.check_with(name, version, body, true)
     }
 
     /// Runs a compatibility check.
-    pub(super) fn verdict(
+    pub(super) fn check_with(
         &self,
         name: &str,
         version: Option<&str>,
         body: impl Into<Body>,
         verbose: bool,
-    ) -> Result<Verdict, Refusal> {
-        let question = compatibility::Question {
+    ) -> Result<CompatibilityResponse, ApiError> {
+        let check = compatibility::CompatibilityCheck {
             subject: subject(name),
             version: version.map(|version| version.parse().unwrap()),
             request: parsed(body)?,
             normalize: false,
             verbose,
         };
-        compatibility::check(&self.state, &self.engine, &question)
+        compatibility::check(&self.state, &self.engine, &check)
     }
 
-    pub(super) fn delete(&mut self, name: &str, deletion: Deletion) -> Result<Vec<Version>, Refusal> {
+    pub(super) fn delete(&mut self, name: &str, deletion: Deletion) -> Result<Vec<Version>, ApiError> {
         let outcome = delete_subject(&self.state, &subject(name), deletion);
         self.commit(outcome)
     }
 
-    pub(super) fn delete_version(&mut self, name: &str, version: &str, deletion: Deletion) -> Result<Version, Refusal> {
+    pub(super) fn delete_version(
+        &mut self,
+        name: &str,
+        version: &str,
+        deletion: Deletion,
+    ) -> Result<Version, ApiError> {
         let selector: VersionSelector = version.parse()?;
         let outcome = delete_version(&self.state, &subject(name), selector, deletion);
         self.commit(outcome)
     }
 
-    pub(super) fn configure(&mut self, scope: &Scope, body: &Value) -> Result<(), Refusal> {
+    pub(super) fn configure(&mut self, scope: &Scope, body: &Value) -> Result<(), ApiError> {
         let update = request::config_update(body.to_string().as_bytes())?;
         let outcome = set_config(&self.state, scope, &update);
         self.commit(outcome).map(|_| ())
     }
 
-    pub(super) fn set_mode(&mut self, scope: &Scope, mode: &str) -> Result<(), Refusal> {
-        let outcome = set_mode(&self.state, scope, mode.parse()?, Insistence::Ask);
+    pub(super) fn set_mode(&mut self, scope: &Scope, mode: &str) -> Result<(), ApiError> {
+        let outcome = set_mode(&self.state, scope, mode.parse()?, Force::No);
         self.commit(outcome).map(|_| ())
     }
 
@@ -136,7 +146,7 @@ impl Registry {
 }
 
 /// Prints the observable contents of a state, so that two states can be compared.
-pub(super) fn described(state: &State) -> String {
+pub(super) fn describe(state: &State) -> String {
     use crate::core::names::SubjectPrefix;
     let mut text = format!("{:?} {:?}\n", state.size(), state.contexts());
     for context in state.contexts() {
@@ -147,8 +157,9 @@ pub(super) fn described(state: &State) -> String {
         text += &format!("{subject} {:?} {:?}\n", state.config(&scope), state.mode(&scope));
         for entry in state.versions(subject, Visibility::All) {
             let referrers: Vec<_> =
-                state.referrers(subject, entry.version).map(|(by, one)| (by, one.version)).collect();
-            let uses: Vec<_> = state.uses(&subject.context(), entry.id).map(|(by, one)| (by, one.version)).collect();
+                state.referrers(subject, entry.version).map(|(referrer, one)| (referrer, one.version)).collect();
+            let uses: Vec<_> =
+                state.uses(&subject.context(), entry.id).map(|(referrer, one)| (referrer, one.version)).collect();
             let identity = entry.content.identity();
             let ids: Vec<_> = state.ids_of(identity).collect();
             text += &format!("  {} {} {} {referrers:?} {uses:?} {ids:?}\n", entry.version, entry.id, entry.deleted);
@@ -179,11 +190,11 @@ impl From<String> for Body {
     }
 }
 
-fn parsed(body: impl Into<Body>) -> Result<SchemaRequest, Refusal> {
+fn parsed(body: impl Into<Body>) -> Result<SchemaRequest, ApiError> {
     SchemaRequest::parse(body.into().0.to_string().as_bytes())
 }
 
-pub(super) fn registration(name: &str, body: impl Into<Body>) -> Result<Registration, Refusal> {
+pub(super) fn registration(name: &str, body: impl Into<Body>) -> Result<Registration, ApiError> {
     Ok(Registration { subject: name.parse()?, request: parsed(body)?, normalize: false, force: false })
 }
 
@@ -203,7 +214,7 @@ pub(super) fn context(name: &str) -> Context {
     name.parse().unwrap()
 }
 
-pub(super) fn code<T: std::fmt::Debug>(outcome: Result<T, Refusal>) -> u32 {
+pub(super) fn code<T: std::fmt::Debug>(outcome: Result<T, ApiError>) -> u32 {
     outcome.unwrap_err().code()
 }
 

@@ -3,13 +3,13 @@
 use serde_json::json;
 
 use super::harness::{Registry, code, context, fields, id, subject};
-use crate::core::answer::{Page, SchemaAnswer};
 use crate::core::decide::Deletion;
-use crate::core::engine::Presentation;
+use crate::core::engine::OutputFormat;
+use crate::core::error::ApiError;
 use crate::core::names::{SubjectPrefix, VersionSelector};
 use crate::core::read::ids::{IdQuery, by_guid, by_id, subjects_of, versions_of};
-use crate::core::read::subjects::{Listing, Marking, find, schemas, subjects, version, versions, with_metadata};
-use crate::core::refusal::Refusal;
+use crate::core::read::subjects::{DeletedStyle, Listing, find, schemas, subjects, version, versions, with_metadata};
+use crate::core::response::{Page, SchemaResponse};
 use crate::core::state::Visibility;
 
 fn sample() -> Registry {
@@ -24,7 +24,7 @@ fn sample() -> Registry {
 }
 
 #[test]
-fn versions_are_found_by_number_and_the_latest() {
+fn versions_are_selected_by_number_or_latest() {
     let registry = sample();
     let found = |name: &str, selector: &str, visibility| {
         let selector: VersionSelector = selector.parse()?;
@@ -44,7 +44,7 @@ fn versions_are_found_by_number_and_the_latest() {
 }
 
 #[test]
-fn lists_show_what_is_asked_for() {
+fn listings_filter_by_visibility() {
     let registry = sample();
     let list = |visibility| {
         let found = subjects(&registry.state, &SubjectPrefix::all(), visibility, Page::default());
@@ -54,20 +54,20 @@ fn lists_show_what_is_asked_for() {
     assert_eq!(list(Visibility::Deleted), ["c"]);
     assert_eq!(list(Visibility::All), ["a", "b", "c"]);
     let numbers =
-        |visibility, marking| versions(&registry.state, &subject("a"), visibility, marking, Page::default()).unwrap();
-    assert_eq!(numbers(Visibility::Live, Marking::Unmarked), [1]);
-    assert_eq!(numbers(Visibility::Deleted, Marking::Unmarked), [2]);
-    assert_eq!(numbers(Visibility::All, Marking::Negative), [1, -2]);
-    assert_eq!(numbers(Visibility::Live, Marking::Negative), [1, -2]);
+        |visibility, style| versions(&registry.state, &subject("a"), visibility, style, Page::default()).unwrap();
+    assert_eq!(numbers(Visibility::Live, DeletedStyle::Plain), [1]);
+    assert_eq!(numbers(Visibility::Deleted, DeletedStyle::Plain), [2]);
+    assert_eq!(numbers(Visibility::All, DeletedStyle::Negative), [1, -2]);
+    assert_eq!(numbers(Visibility::Live, DeletedStyle::Negative), [1, -2]);
     let none_deleted =
-        versions(&registry.state, &subject("b"), Visibility::Deleted, Marking::Unmarked, Page::default());
+        versions(&registry.state, &subject("b"), Visibility::Deleted, DeletedStyle::Plain, Page::default());
     assert_eq!(none_deleted.unwrap(), [0; 0]);
-    let missing = versions(&registry.state, &subject("c"), Visibility::Live, Marking::Unmarked, Page::default());
+    let missing = versions(&registry.state, &subject("c"), Visibility::Live, DeletedStyle::Plain, Page::default());
     assert_eq!(code(missing), 40401);
 }
 
 #[test]
-fn nothing_at_all_is_found_nowhere() {
+fn a_lookup_without_a_schema_finds_nothing() {
     let registry = sample();
     for (name, expected) in [("a", 40403), ("none", 40401)] {
         for nothing in [json!({}), json!({ "schema": "" }), json!({ "schema": " " })] {
@@ -77,23 +77,23 @@ fn nothing_at_all_is_found_nowhere() {
 }
 
 #[test]
-fn pages_are_cut_as_confluent_does() {
+fn pagination_matches_confluent() {
     let items = 0..10;
-    let page = |offset, limit, highest| Page::new(offset, limit, highest).of(items.clone());
+    let page = |offset, limit, max_limit| Page::new(offset, limit, max_limit).select(items.clone());
     assert_eq!(page(None, None, None).len(), 10);
     assert_eq!(page(Some(2), Some(3), None), [2, 3, 4]);
     assert_eq!(page(Some(-1), Some(-1), Some(4)), [0, 1, 2, 3]);
-    assert_eq!(page(None, Some(5), Some(4)).len(), 4, "a limit above the highest is ignored");
+    assert_eq!(page(None, Some(5), Some(4)).len(), 4, "a limit above the maximum is replaced by the maximum");
     assert_eq!((page(None, Some(0), None).len(), page(None, Some(0), Some(4)).len()), (10, 4), "0 is no limit");
     assert_eq!(page(Some(20), None, None).len(), 0);
 }
 
 #[test]
-fn a_schema_is_found_by_id_and_guid_wherever_it_is() {
+fn schemas_are_read_by_id_and_guid_even_if_soft_deleted() {
     let registry = sample();
     let query =
         |number, name: Option<&str>| IdQuery { id: id(number), context: context("."), subject: name.map(subject) };
-    let get = |query: &IdQuery| by_id(&registry.state, &registry.engine, query, &Presentation::default());
+    let get = |query: &IdQuery| by_id(&registry.state, &registry.engine, query, &OutputFormat::default());
     let plain = serde_json::to_value(get(&query(1, None)).unwrap()).unwrap();
     assert!(plain.get("subject").is_none() && plain.get("version").is_none() && plain.get("id").is_none());
     assert_eq!(plain["ts"], 1000);
@@ -102,7 +102,7 @@ fn a_schema_is_found_by_id_and_guid_wherever_it_is() {
     assert!(get(&query(2, None)).unwrap().deleted, "a deleted schema is still read by id");
     assert_eq!(code(get(&query(9, None))), 40403);
     let guid = get(&query(1, None)).unwrap().guid.unwrap();
-    let by_guid = |guid: &str| by_guid(&registry.state, &registry.engine, guid, &Presentation::default());
+    let by_guid = |guid: &str| by_guid(&registry.state, &registry.engine, guid, &OutputFormat::default());
     assert_eq!(by_guid(&guid).unwrap().schema, get(&query(1, None)).unwrap().schema);
     assert_eq!(code(by_guid("x")), 40403);
     let uses = versions_of(&registry.state, &query(1, None), Visibility::Live, Page::default()).unwrap();
@@ -114,7 +114,7 @@ fn a_schema_is_found_by_id_and_guid_wherever_it_is() {
 }
 
 #[test]
-fn the_listing_of_schemas_has_its_filters() {
+fn the_schema_listing_applies_its_filters() {
     let mut registry = sample();
     let rules = json!({ "domainRules": [{ "name": "r", "type": "CEL" }] });
     registry.register("d", json!({ "schema": "\"int\"", "ruleSet": rules })).unwrap();
@@ -128,7 +128,8 @@ fn the_listing_of_schemas_has_its_filters() {
     };
     let list = |listing: &Listing| {
         let found = schemas(&registry.state, listing);
-        let name = |one: crate::core::answer::SchemaAnswer| format!("{}{}", one.subject.unwrap(), one.version.unwrap());
+        let name =
+            |one: crate::core::response::SchemaResponse| format!("{}{}", one.subject.unwrap(), one.version.unwrap());
         found.into_iter().map(name).collect::<Vec<_>>()
     };
     assert_eq!(list(&listing), ["a1", "b1", "d1"]);
@@ -141,10 +142,10 @@ fn the_listing_of_schemas_has_its_filters() {
     assert_eq!(list(&Listing { page: Page { offset: 1, limit: Some(1) }, ..listing }), ["b1"]);
 }
 
-fn latest(registry: &Registry, name: &str, properties: &[(String, String)]) -> Result<SchemaAnswer, Refusal> {
-    let presentation = Presentation::new(Some("resolved"), false);
+fn latest(registry: &Registry, name: &str, properties: &[(String, String)]) -> Result<SchemaResponse, ApiError> {
+    let output_format = OutputFormat::new(Some("resolved"), false);
     let Registry { state, engine, .. } = registry;
-    with_metadata(state, engine, (&subject(name), properties), Visibility::Live, &presentation)
+    with_metadata(state, engine, (&subject(name), properties), Visibility::Live, &output_format)
 }
 
 #[test]
@@ -164,7 +165,7 @@ fn the_latest_version_with_properties_is_found() {
 }
 
 #[test]
-fn references_are_shown_with_their_contexts_on_request() {
+fn references_are_qualified_on_request() {
     let mut registry = Registry::default();
     registry.register(":.x:s", r#"{"type":"enum","name":"S","symbols":["N"]}"#).unwrap();
     let body = json!({
@@ -172,10 +173,10 @@ fn references_are_shown_with_their_contexts_on_request() {
     });
     registry.register(":.x:a", body).unwrap();
     let show = |qualified_references| {
-        let presentation = Presentation::new(Some("unknown"), qualified_references);
+        let output_format = OutputFormat::new(Some("unknown"), qualified_references);
         let at = (&subject(":.x:a"), VersionSelector::Latest);
-        let answer = version(&registry.state, &registry.engine, at, Visibility::Live, &presentation).unwrap();
-        answer.references[0].subject.clone()
+        let response = version(&registry.state, &registry.engine, at, Visibility::Live, &output_format).unwrap();
+        response.references[0].subject.clone()
     };
     assert_eq!((&*show(false), &*show(true)), ("s", ":.x:s"));
 }

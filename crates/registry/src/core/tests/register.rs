@@ -8,38 +8,38 @@ use crate::core::decide::register::register;
 use crate::core::state::Visibility;
 
 #[test]
-fn gives_ids_in_order_and_one_to_the_same_schema_everywhere() {
+fn ids_are_sequential_and_shared_between_subjects() {
     let mut registry = Registry::default();
-    assert_eq!(registry.numbers("a", fields(&["x"])), (1, 1));
-    assert_eq!(registry.numbers("a", fields(&["x", "y"])), (2, 2));
-    assert_eq!(registry.numbers("b", fields(&["x"])), (1, 1));
-    assert_eq!(registry.numbers("a", fields(&["x"])), (1, 1));
+    assert_eq!(registry.version_and_id("a", fields(&["x"])), (1, 1));
+    assert_eq!(registry.version_and_id("a", fields(&["x", "y"])), (2, 2));
+    assert_eq!(registry.version_and_id("b", fields(&["x"])), (1, 1));
+    assert_eq!(registry.version_and_id("a", fields(&["x"])), (1, 1));
     assert_eq!(registry.log.len(), 3);
 }
 
 #[test]
-fn what_was_decided_ahead_is_not_compared_again_in_its_turn() {
+fn the_compatibility_check_of_a_dry_run_is_cached() {
     let mut registry = Registry::default();
     registry.register("a", fields(&["x"])).unwrap();
-    let before = registry.engine.verdict_count();
+    let before = registry.engine.cached_comparisons();
     let wider = registration("a", fields(&["x", "y"])).unwrap();
     for _ in 0..2 {
         let decision = register(&registry.state, &registry.engine, &wider).unwrap();
-        assert_eq!((decision.records.len(), registry.engine.verdict_count()), (1, before + 1));
+        assert_eq!((decision.records.len(), registry.engine.cached_comparisons()), (1, before + 1));
     }
 }
 
 #[test]
-fn registers_the_same_schema_once_however_it_is_written() {
+fn equivalent_spellings_are_registered_once() {
     let mut registry = Registry::default();
     registry.register("a", record("A")).unwrap();
     let respelled = r#"{ "name": "A", "fields": [ {"type": {"type": "int"}, "name": "a"} ], "type": "record" }"#;
-    assert_eq!(registry.numbers("a", respelled), (1, 1));
+    assert_eq!(registry.version_and_id("a", respelled), (1, 1));
     assert_eq!(registry.log.len(), 1);
 }
 
 #[test]
-fn attributes_aliases_and_defaults_may_stand_in_any_order() {
+fn the_order_of_attributes_and_aliases_does_not_matter() {
     let record = |rest: &str| format!(r#"{{"type":"record","name":"a.R",{rest}}}"#);
     let cases = [
         (
@@ -52,16 +52,16 @@ fn attributes_aliases_and_defaults_may_stand_in_any_order() {
             r#""fields":[{"name":"p","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2,"connect.name":"D"}}]"#,
         ),
     ];
-    for (stored, asked) in cases {
+    for (stored, requested) in cases {
         let mut registry = Registry::default();
         registry.register("a", record(stored)).unwrap();
-        assert_eq!(registry.numbers("a", record(asked)), (1, 1), "{asked}");
-        assert_eq!(registry.log.len(), 1, "{asked}");
-        assert_eq!(registry.look_up("a", record(asked)).unwrap().id, Some(id(1)), "{asked}");
+        assert_eq!(registry.version_and_id("a", record(requested)), (1, 1), "{requested}");
+        assert_eq!(registry.log.len(), 1, "{requested}");
+        assert_eq!(registry.look_up("a", record(requested)).unwrap().id, Some(id(1)), "{requested}");
         let mut normalizing = registry.replayed();
         normalizing.configure(&scope("a"), &json!({ "normalize": true })).unwrap();
-        assert_eq!(normalizing.numbers("a", record(asked)), (1, 1), "{asked}, normalised");
-        assert_eq!(normalizing.look_up("a", record(asked)).unwrap().id, Some(id(1)), "{asked}, normalised");
+        assert_eq!(normalizing.version_and_id("a", record(requested)), (1, 1), "{requested}, normalised");
+        assert_eq!(normalizing.look_up("a", record(requested)).unwrap().id, Some(id(1)), "{requested}, normalised");
     }
 }
 
@@ -70,38 +70,38 @@ fn a_text_that_is_a_schema_of_two_types_has_an_id_for_each() {
     let mut registry = Registry::default();
     let text = r#"{"type":"string","avro.java.string":"String"}"#;
     let json = || json!({ "schema": text, "schemaType": "JSON" });
-    assert_eq!(registry.numbers("a", text), (1, 1));
-    assert_eq!(registry.numbers("j", json()), (1, 2));
-    assert_eq!(registry.numbers("a2", text), (1, 1));
-    assert_eq!(registry.numbers("j2", json()), (1, 2));
+    assert_eq!(registry.version_and_id("a", text), (1, 1));
+    assert_eq!(registry.version_and_id("j", json()), (1, 2));
+    assert_eq!(registry.version_and_id("a2", text), (1, 1));
+    assert_eq!(registry.version_and_id("j2", json()), (1, 2));
 }
 
 #[test]
-fn answers_what_is_stored() {
+fn the_response_has_the_canonical_schema() {
     let mut registry = Registry::default();
-    let answer = registry.register("a", json!({ "schema": "{\"type\": \"string\"}" })).unwrap();
-    let answer = serde_json::to_value(answer).unwrap();
+    let response = registry.register("a", json!({ "schema": "{\"type\": \"string\"}" })).unwrap();
+    let response = serde_json::to_value(response).unwrap();
     let expected = json!({
         "version": 1, "id": 1, "guid": "095d71cf-1255-6b9d-5e33-0ad575b3df5d", "schemaType": "AVRO",
         "schema": "\"string\""
     });
-    assert_eq!(answer, expected);
+    assert_eq!(response, expected);
 }
 
 #[test]
-fn a_restarted_registry_answers_alike() {
+fn versions_and_ids_survive_a_restart() {
     let mut registry = Registry::default();
     registry.register("a", fields(&["x"])).unwrap();
     registry.register("a", fields(&["x", "y"])).unwrap();
     registry.delete_version("a", "2", Deletion::Soft).unwrap();
     for mut restarted in [registry.replayed(), registry.compacted()] {
-        assert_eq!(restarted.numbers("a", fields(&["x"])), (1, 1));
-        assert_eq!(restarted.numbers("a", fields(&["z"])), (3, 3));
+        assert_eq!(restarted.version_and_id("a", fields(&["x"])), (1, 1));
+        assert_eq!(restarted.version_and_id("a", fields(&["z"])), (3, 3));
     }
 }
 
 #[test]
-fn a_batch_is_what_its_requests_are_one_after_another() {
+fn a_batch_has_the_same_effect_as_serial_requests() {
     let mut registry = Registry::default();
     let bodies = [fields(&["x"]), fields(&["x", "y"]), fields(&["x"]), fields(&["z"])];
     let mut draft = registry.state.clone();
@@ -109,43 +109,47 @@ fn a_batch_is_what_its_requests_are_one_after_another() {
     for (position, body) in bodies.iter().enumerate() {
         let registration = registration(if position == 3 { "b" } else { "a" }, body.as_str()).unwrap();
         let decision = register(&draft, &registry.engine, &registration).unwrap();
-        draft.foresee(&decision.records);
+        draft.apply_speculatively(&decision.records);
         records.extend(decision.records);
     }
-    assert_eq!(registry.state.size().versions, 0, "what is foreseen is not known");
+    assert_eq!(registry.state.size().versions, 0, "speculative records must not change the original state");
     assert!(records.iter().all(|record| registry.append(record).is_none()));
     assert_eq!(registry.versions("a", Visibility::Live), [1, 2]);
-    assert_eq!(registry.numbers("b", fields(&["z"])), (1, 3));
+    assert_eq!(registry.version_and_id("b", fields(&["z"])), (1, 3));
 }
 
 #[test]
-fn refuses_a_version_that_is_not_the_next() {
+fn a_requested_version_must_be_the_next_version() {
     let mut registry = Registry::default();
     assert_eq!(code(registry.register("a", json!({ "schema": "\"int\"", "version": 3 }))), 42201);
-    assert_eq!(registry.numbers("a", json!({ "schema": "\"int\"", "version": 1 })), (1, 1));
-    assert_eq!(registry.numbers("b", json!({ "schema": "\"int\"", "version": -1 })), (1, 2), "a noted version counts");
+    assert_eq!(registry.version_and_id("a", json!({ "schema": "\"int\"", "version": 1 })), (1, 1));
+    assert_eq!(
+        registry.version_and_id("b", json!({ "schema": "\"int\"", "version": -1 })),
+        (1, 2),
+        "`confluent:version` is part of the identity"
+    );
 }
 
 #[test]
-fn a_version_that_is_asked_for_is_noted() {
+fn a_requested_version_is_stored_in_the_metadata() {
     let mut registry = Registry::default();
-    let answer = registry.register("a", json!({ "schema": "\"int\"", "version": 1 })).unwrap();
-    assert_eq!(answer.metadata.unwrap().property("confluent:version"), Some("1"));
-    assert_eq!(registry.numbers("a", "\"int\""), (1, 1), "the note is not part of the schema");
+    let response = registry.register("a", json!({ "schema": "\"int\"", "version": 1 })).unwrap();
+    assert_eq!(response.metadata.unwrap().property("confluent:version"), Some("1"));
+    assert_eq!(registry.version_and_id("a", "\"int\""), (1, 1), "a lookup ignores `confluent:version`");
     assert_eq!(registry.look_up("a", "\"int\"").unwrap().id, Some(id(1)));
 }
 
 #[test]
-fn takes_no_id_from_a_client() {
+fn an_id_is_rejected_outside_import_mode() {
     let mut registry = Registry::default();
-    let refusal = registry.register("a", json!({ "schema": "\"int\"", "id": 7 })).unwrap_err();
-    assert_eq!(refusal.code(), 42205);
-    assert!(refusal.to_string().starts_with("Subject a is not in import mode"), "{refusal}");
+    let error = registry.register("a", json!({ "schema": "\"int\"", "id": 7 })).unwrap_err();
+    assert_eq!(error.code(), 42205);
+    assert!(error.to_string().starts_with("Subject a is not in import mode"), "{error}");
     assert!(registry.log.is_empty());
 }
 
 #[test]
-fn refuses_what_is_not_a_schema_and_stores_nothing() {
+fn invalid_schemas_are_rejected_and_not_stored() {
     let mut registry = Registry::default();
     let brackets = "[".repeat(1_000_000);
     for schema in ["", "{", "nonsense", r#"{"type":"record","name":"A"}"#, r#"[["int"],"string"]"#, &brackets] {
@@ -161,7 +165,7 @@ fn refuses_what_is_not_a_schema_and_stores_nothing() {
 }
 
 #[test]
-fn an_unknown_field_is_not_dropped() {
+fn unknown_and_invalid_fields_are_rejected() {
     let mut registry = Registry::default();
     let cases = [
         (json!({ "schema": "\"int\"", "schemaTagsToAdd": [{ "tags": ["PII"] }] }), 422),
@@ -182,26 +186,26 @@ fn an_unknown_field_is_not_dropped() {
         "schema": "\"int\"", "references": [], "metadata": null, "ruleSet": { "domainRules": [] }, "version": -1,
         "schemaTagsToAdd": [], "subject": "a"
     });
-    assert_eq!(registry.numbers("a", empty), (1, 1));
+    assert_eq!(registry.version_and_id("a", empty), (1, 1));
 }
 
 #[test]
-fn gives_out_no_id_beyond_the_last() {
+fn new_schemas_are_rejected_when_the_ids_are_exhausted() {
     let mut registry = Registry::default();
     registry.set_mode(&scope("a"), "IMPORT").unwrap();
     registry.register("a", json!({ "schema": "\"int\"", "id": 2_147_483_647 })).unwrap();
     assert_eq!(registry.state.next_id(&context(".")), None);
-    let refusal = registry.register("b", "\"string\"").unwrap_err();
-    assert_eq!((refusal.code(), refusal.to_string().as_str()), (42205, "there are no more schema ids"));
-    assert_eq!(registry.numbers("b", "\"int\"").0, 1, "a schema that has an id needs none");
+    let error = registry.register("b", "\"string\"").unwrap_err();
+    assert_eq!((error.code(), error.to_string().as_str()), (42205, "there are no more schema ids"));
+    assert_eq!(registry.version_and_id("b", "\"int\"").0, 1, "an existing schema needs no new id");
 }
 
 #[test]
 fn metadata_is_inherited_merged_and_part_of_the_identity() {
     let mut registry = Registry::default();
     let with = |owner: &str| json!({ "schema": "\"int\"", "metadata": { "properties": { "owner": owner } } });
-    assert_eq!(registry.numbers("a", with("me")), (1, 1));
-    assert_eq!(registry.numbers("a", with("you")), (2, 2));
+    assert_eq!(registry.version_and_id("a", with("me")), (1, 1));
+    assert_eq!(registry.version_and_id("a", with("you")), (2, 2));
     let inherited = registry.register("a", "\"long\"").unwrap();
     assert_eq!(inherited.metadata.unwrap().property("owner"), Some("you"));
     let config = json!({
@@ -212,27 +216,27 @@ fn metadata_is_inherited_merged_and_part_of_the_identity() {
     let merged = registry.register("b", with("me")).unwrap().metadata.unwrap();
     let values = ["team", "owner", "cost"].map(|name| merged.property(name));
     assert_eq!(values, [Some("all"), Some("me"), Some("9")]);
-    let again = registry.numbers("b", with("me"));
-    assert_eq!(again.0, 1, "what the configuration adds is added again before the comparison");
+    let again = registry.version_and_id("b", with("me"));
+    assert_eq!(again.0, 1, "the configured metadata is merged before the comparison");
 }
 
 #[test]
-fn a_request_without_a_schema_repeats_the_one_before() {
+fn a_request_without_a_schema_reuses_the_previous_text() {
     let mut registry = Registry::default();
     registry.register("a", "\"int\"").unwrap();
     let body = json!({ "metadata": { "properties": { "owner": "me" } } });
-    let answer = registry.register("a", body.clone()).unwrap();
-    assert_eq!(answer.schema.as_deref(), Some("\"int\""));
-    assert_eq!(answer.version.unwrap().get(), 2);
+    let response = registry.register("a", body.clone()).unwrap();
+    assert_eq!(response.schema.as_deref(), Some("\"int\""));
+    assert_eq!(response.version.unwrap().get(), 2);
     assert_eq!(code(registry.register("b", body)), 42201);
 }
 
 #[test]
-fn a_registered_again_version_supersedes_its_deleted_one() {
+fn registering_a_soft_deleted_schema_again_removes_its_old_version() {
     let mut registry = Registry::default();
     registry.register("a", "\"int\"").unwrap();
     registry.delete("a", Deletion::Soft).unwrap();
-    assert_eq!(registry.numbers("a", "\"int\""), (2, 1));
+    assert_eq!(registry.version_and_id("a", "\"int\""), (2, 1));
     assert_eq!(registry.versions("a", Visibility::All), [2]);
     assert_eq!(registry.compacted().versions("a", Visibility::All), [2]);
 }

@@ -5,29 +5,31 @@
 
 use hyper::Method;
 
-use super::asked::Asked;
-use super::fault::Fault;
+use super::error::HttpError;
+use super::request::ApiRequest;
 use super::route::Endpoint;
+use crate::core::error::ApiError;
 use crate::core::names::Scope;
-use crate::core::refusal::Refusal;
 
 /// Appends retry advice to `error` if the outcome of the write is unknown.
-pub(super) fn advised(fault: Fault, asked: &Asked) -> Fault {
-    let unconfirmed = |refusal| match refusal {
-        Refusal::Timeout(why) => Refusal::Timeout(format!("{why}. {}", advice(asked))),
-        Refusal::ForwardedInVain(why) => Refusal::ForwardedInVain(format!("{why}. {}", advice(asked))),
+pub(super) fn with_advice(error: HttpError, request: &ApiRequest) -> HttpError {
+    let unconfirmed = |error| match error {
+        ApiError::Timeout(reason) => ApiError::Timeout(format!("{reason}. {}", advice(request))),
+        ApiError::ForwardingUnconfirmed(reason) => {
+            ApiError::ForwardingUnconfirmed(format!("{reason}. {}", advice(request)))
+        }
         other => other,
     };
-    match fault {
-        Fault::Refused(refusal) => Fault::Refused(unconfirmed(refusal)),
+    match error {
+        HttpError::Api(error) => HttpError::Api(unconfirmed(error)),
         other => other,
     }
 }
 
-fn advice(asked: &Asked) -> String {
-    let (is_permanent, is_recursive) = (asked.query.flag("permanent"), asked.query.flag("recursive"));
-    let done = match (&asked.method, asked.endpoint) {
-        (&Method::DELETE, Endpoint::Version) if names_latest(asked) => {
+fn advice(request: &ApiRequest) -> String {
+    let (is_permanent, is_recursive) = (request.query.flag("permanent"), request.query.flag("recursive"));
+    let error_code = match (&request.method, request.endpoint) {
+        (&Method::DELETE, Endpoint::Version) if names_latest(request) => {
             return "Do not send it again: `latest` may now refer to an earlier version. GET the versions of the \
                 subject, and delete one by its number"
                 .to_owned();
@@ -36,8 +38,10 @@ fn advice(asked: &Asked) -> String {
         (&Method::DELETE, Endpoint::Version) => "40406",
         (&Method::DELETE, Endpoint::Subject) if is_permanent => "40401",
         (&Method::DELETE, Endpoint::Subject) => "40404",
-        (&Method::DELETE, Endpoint::GlobalConfig | Endpoint::Config) if !is_of_all(asked) => "40401",
-        (&Method::DELETE, Endpoint::GlobalMode | Endpoint::Mode) if !is_of_all(asked) && !is_recursive => "40401",
+        (&Method::DELETE, Endpoint::GlobalConfig | Endpoint::Config) if !is_global_scope(request) => "40401",
+        (&Method::DELETE, Endpoint::GlobalMode | Endpoint::Mode) if !is_global_scope(request) && !is_recursive => {
+            "40401"
+        }
         (_, Endpoint::Versions) => {
             return "Sending the same request again is safe: if the schema was registered, the response has its \
                 existing id and version"
@@ -45,16 +49,18 @@ fn advice(asked: &Asked) -> String {
         }
         _ => return "Sending the same request again is safe: it is idempotent".to_owned(),
     };
-    format!("Sending the same request again is safe; the response {done} then means that the first attempt succeeded")
+    format!(
+        "Sending the same request again is safe; the response {error_code} then means that the first attempt succeeded"
+    )
 }
 
 /// The global scope falls back to a default setting, so deleting its setting succeeds repeatedly.
-fn is_of_all(asked: &Asked) -> bool {
-    asked.scope().is_ok_and(|scope| scope == Scope::Global)
+fn is_global_scope(request: &ApiRequest) -> bool {
+    request.scope().is_ok_and(|scope| scope == Scope::Global)
 }
 
-fn names_latest(asked: &Asked) -> bool {
-    let version = asked.parameter(1);
+fn names_latest(request: &ApiRequest) -> bool {
+    let version = request.parameter(1);
     version.eq_ignore_ascii_case("latest") || version == "-1"
 }
 
@@ -67,7 +73,7 @@ mod tests {
 
     fn message(method: Method, path: &str, query: &str) -> String {
         let found = route::find(path).unwrap();
-        let asked = Asked {
+        let request = ApiRequest {
             endpoint: found.route.endpoint,
             method,
             context: found.context.as_ref().map_or(Context::DEFAULT, |context| context.parse().unwrap()),
@@ -76,20 +82,20 @@ mod tests {
             query: Query::parse(Some(query)).unwrap(),
             body: hyper::body::Bytes::new(),
         };
-        let fault = advised(Refusal::Timeout("the cluster is slow".to_owned()).into(), &asked);
-        assert_eq!(fault.code(), 50002);
-        fault.to_string()
+        let error = with_advice(ApiError::Timeout("the cluster is slow".to_owned()).into(), &request);
+        assert_eq!(error.code(), 50002);
+        error.to_string()
     }
 
     #[test]
-    fn a_registration_is_sent_again() {
+    fn registrations_and_updates_are_safe_to_retry() {
         let text = message(Method::POST, "/subjects/a/versions", "");
         assert!(text.contains("It may or may not have been written") && text.contains("again is safe"), "{text}");
         assert!(message(Method::PUT, "/config/a", "").contains("again is safe"));
     }
 
     #[test]
-    fn a_deletion_that_happened_is_told_by_its_second_refusal() {
+    fn delete_advice_names_the_error_that_means_success() {
         let cases = [
             ("/subjects/a", "", "40404"),
             ("/subjects/a", "permanent=true", "40401"),
@@ -110,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_version_is_not_deleted_twice() {
+    fn deleting_latest_is_not_safe_to_retry() {
         for latest in ["latest", "Latest", "-1"] {
             let text = message(Method::DELETE, &format!("/subjects/a/versions/{latest}"), "");
             assert!(text.contains("Do not send it again") && !text.contains("is safe"), "{text}");

@@ -8,30 +8,30 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::core::refusal::Refusal;
-use crate::turns::Undone;
+use crate::core::error::ApiError;
+use crate::limiter::LimiterError;
 
 /// Any error response.
 #[derive(Debug, Error)]
-pub(crate) enum Fault {
+pub(crate) enum HttpError {
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Api(#[from] ApiError),
     #[error("HTTP 404 Not Found: there is nothing at this path; GET /openapi.json lists the paths")]
     UnknownPath,
     #[error("HTTP 404 Not Found: `{text}` is not a {what}")]
-    NotAValue { what: &'static str, text: String },
+    InvalidPathParameter { what: &'static str, text: String },
     #[error("HTTP 404 Not Found: the parameter `{name}` must be a whole number, not `{text}`")]
     NotANumber { name: &'static str, text: String },
     #[error("HTTP 400 Bad Request: the query holds percent-encoded bytes that are not UTF-8")]
-    UnreadableQuery,
+    InvalidQueryEncoding,
     #[error("HTTP 405 Method Not Allowed: this path takes {allowed}")]
     MethodNotAllowed { allowed: String },
     #[error("HTTP 406 Not Acceptable: responses are application/vnd.schemaregistry.v1+json or application/json")]
     NotAcceptable,
     #[error("HTTP 408 Request Timeout: the body did not arrive within {} s", .0.as_secs())]
-    BodyTooSlow(Duration),
+    BodyTimeout(Duration),
     #[error("HTTP 400 Bad Request: the body could not be read completely")]
-    BodyCutOff,
+    IncompleteBody,
     #[error("HTTP 413 Request Entity Too Large: the body is larger than {limit} bytes; --max-body raises the limit")]
     BodyTooLarge { limit: usize },
     #[error("HTTP 414 Request-URI Too Long: the path and the query are longer than {limit} bytes")]
@@ -45,14 +45,14 @@ pub(crate) enum Fault {
     UnsupportedEncoding(String),
     #[error("Unauthorized: this registry requires a user name and a password (HTTP basic authentication)")]
     Unauthorized,
-    #[error("Service Unavailable: {waiting} password checks are already queued; try again in a moment")]
-    TooManyLogins { waiting: usize },
+    #[error("Service Unavailable: {queued} password checks are already queued; try again in a moment")]
+    TooManyLogins { queued: usize },
     #[error("User is denied operation {operation}: `{user}` has the role {has} and this needs {needs}")]
     Forbidden { user: String, operation: String, has: &'static str, needs: &'static str },
     #[error("Too Many Requests: this address has exceeded its rate limit; try again in {} s", .retry_after.as_secs())]
     TooManyRequests { retry_after: Duration },
-    #[error("Service Unavailable: {running} schema checks are running and {waiting} are queued; try again in a moment")]
-    Busy { running: usize, waiting: usize },
+    #[error("Service Unavailable: {running} schema checks are running and {queued} are queued; try again in a moment")]
+    Busy { running: usize, queued: usize },
     #[error("Subject {subject} is in read-only mode: this registry was started with --read-only")]
     ReadOnly { subject: String },
     #[error(
@@ -62,25 +62,25 @@ pub(crate) enum Fault {
     Panicked,
 }
 
-impl From<Undone> for Fault {
-    fn from(undone: Undone) -> Self {
-        match undone {
-            Undone::Crowded { running, waiting } => Self::Busy { running, waiting },
-            Undone::Panicked => Self::Panicked,
+impl From<LimiterError> for HttpError {
+    fn from(error: LimiterError) -> Self {
+        match error {
+            LimiterError::QueueFull { running, queued } => Self::Busy { running, queued },
+            LimiterError::Panicked => Self::Panicked,
         }
     }
 }
 
-impl Fault {
+impl HttpError {
     /// Confluent's error code.
     pub(crate) fn code(&self) -> u32 {
         match self {
-            Self::Refused(refusal) => refusal.code(),
-            Self::UnknownPath | Self::NotAValue { .. } | Self::NotANumber { .. } => 404,
-            Self::UnreadableQuery | Self::BodyCutOff => 400,
+            Self::Api(error) => error.code(),
+            Self::UnknownPath | Self::InvalidPathParameter { .. } | Self::NotANumber { .. } => 404,
+            Self::InvalidQueryEncoding | Self::IncompleteBody => 400,
             Self::MethodNotAllowed { .. } => 405,
             Self::NotAcceptable => 406,
-            Self::BodyTooSlow(_) => 408,
+            Self::BodyTimeout(_) => 408,
             Self::BodyTooLarge { .. } => 413,
             Self::UriTooLong { .. } => 414,
             Self::UnsupportedMediaType(_) | Self::UnsupportedEncoding(_) => 415,

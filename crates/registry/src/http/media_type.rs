@@ -3,10 +3,10 @@
 use hyper::HeaderMap;
 use hyper::header::{ACCEPT, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
 
-use super::fault::Fault;
+use super::error::HttpError;
 
 /// The supported media types of responses, in order of preference.
-const ANSWERS: [&str; 3] =
+const RESPONSE_TYPES: [&str; 3] =
     ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json"];
 
 /// The media type of a response, as an index into [`RESPONSE_TYPES`].
@@ -15,16 +15,16 @@ pub(crate) struct MediaType(usize);
 
 impl MediaType {
     /// Selects the supported type with the highest quality in the `Accept` header. Ties go to the earlier type.
-    pub(crate) fn accepted(headers: &HeaderMap) -> Result<Self, Fault> {
+    pub(crate) fn accepted(headers: &HeaderMap) -> Result<Self, HttpError> {
         let mut values = headers.get_all(ACCEPT).iter().peekable();
         if values.peek().is_none() {
             return Ok(Self::default());
         }
         let text: Vec<&str> = values.filter_map(|value| value.to_str().ok()).collect();
-        let best = (0..ANSWERS.len()).map(|index| (quality(&text, ANSWERS[index]), index));
+        let best = (0..RESPONSE_TYPES.len()).map(|index| (quality(&text, RESPONSE_TYPES[index]), index));
         // `max_by_key` returns the last of equal elements, hence the reversal.
         let (quality, index) = best.rev().max_by_key(|(quality, _)| *quality).unwrap_or_default();
-        if quality == 0 { Err(Fault::NotAcceptable) } else { Ok(Self(index)) }
+        if quality == 0 { Err(HttpError::NotAcceptable) } else { Ok(Self(index)) }
     }
 
     /// A number that identifies the media type, for the `ETag`.
@@ -34,7 +34,7 @@ impl MediaType {
 
     /// The value of the `Content-Type` header.
     pub(crate) fn header(self) -> HeaderValue {
-        HeaderValue::from_static(ANSWERS[self.0])
+        HeaderValue::from_static(RESPONSE_TYPES[self.0])
     }
 }
 
@@ -42,18 +42,18 @@ impl MediaType {
 ///
 /// As in Jersey, a body without a type is accepted as bytes, unless the request has an `Origin` header. This prevents
 /// cross-site request forgery: without a CORS preflight, a browser can send only an unsupported type or no type.
-pub(crate) fn check_body(headers: &HeaderMap) -> Result<(), Fault> {
+pub(crate) fn check_body(headers: &HeaderMap) -> Result<(), HttpError> {
     if let Some(encoding) = headers.get(CONTENT_ENCODING).filter(|encoding| *encoding != "identity") {
-        return Err(Fault::UnsupportedEncoding(lossy(encoding)));
+        return Err(HttpError::UnsupportedEncoding(lossy(encoding)));
     }
     let Some(value) = headers.get(CONTENT_TYPE) else {
-        let from_a_page = headers.contains_key(ORIGIN);
-        return if from_a_page { Err(Fault::UnsupportedMediaType("(none)".to_owned())) } else { Ok(()) };
+        let from_browser = headers.contains_key(ORIGIN);
+        return if from_browser { Err(HttpError::UnsupportedMediaType("(none)".to_owned())) } else { Ok(()) };
     };
     let text = lossy(value);
     let name = text.split(';').next().unwrap_or_default().trim();
-    let read = ANSWERS.iter().chain(&["application/octet-stream"]).any(|known| known.eq_ignore_ascii_case(name));
-    if read { Ok(()) } else { Err(Fault::UnsupportedMediaType(text)) }
+    let read = RESPONSE_TYPES.iter().chain(&["application/octet-stream"]).any(|known| known.eq_ignore_ascii_case(name));
+    if read { Ok(()) } else { Err(HttpError::UnsupportedMediaType(text)) }
 }
 
 fn lossy(value: &HeaderValue) -> String {
@@ -100,12 +100,12 @@ mod tests {
 
     fn accepted(text: &str) -> Option<&'static str> {
         let headers = HeaderMap::from_iter([(ACCEPT, text.parse().unwrap())]);
-        MediaType::accepted(&headers).ok().map(|media_type| ANSWERS[media_type.0])
+        MediaType::accepted(&headers).ok().map(|media_type| RESPONSE_TYPES[media_type.0])
     }
 
     #[test]
-    fn answers_in_the_type_that_the_client_likes_best() {
-        let [v1, unversioned, plain] = ANSWERS;
+    fn negotiation_selects_the_type_with_the_highest_quality() {
+        let [v1, unversioned, plain] = RESPONSE_TYPES;
         assert_eq!(accepted("*/*"), Some(v1));
         assert_eq!(accepted("application/json"), Some(plain));
         assert_eq!(accepted("application/vnd.schemaregistry+json, application/json; q=0.5"), Some(unversioned));
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_json_and_bytes() {
+    fn only_json_and_octet_stream_bodies_are_accepted() {
         let check = |text: &str| check_body(&HeaderMap::from_iter([(CONTENT_TYPE, text.parse().unwrap())])).is_ok();
         assert!(check("application/vnd.schemaregistry.v1+json") && check("Application/JSON; charset=utf-8"));
         assert!(check("application/octet-stream"));
@@ -126,9 +126,9 @@ mod tests {
     }
 
     #[test]
-    fn takes_an_untyped_body_from_everything_but_a_web_page() {
+    fn an_untyped_body_is_accepted_except_from_a_browser() {
         assert!(check_body(&HeaderMap::new()).is_ok());
-        let from_a_page = HeaderMap::from_iter([(ORIGIN, HeaderValue::from_static("http://example.org"))]);
-        assert!(check_body(&from_a_page).is_err());
+        let from_browser = HeaderMap::from_iter([(ORIGIN, HeaderValue::from_static("http://example.org"))]);
+        assert!(check_body(&from_browser).is_err());
     }
 }

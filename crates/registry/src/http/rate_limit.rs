@@ -6,7 +6,7 @@ use std::num::NonZeroU32;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::fault::Fault;
+use super::error::HttpError;
 
 /// A token bucket for each address. A bucket refills continuously, and holds at most one second of requests.
 #[derive(Debug)]
@@ -17,12 +17,12 @@ pub(crate) struct RateLimit {
 
 #[derive(Clone, Copy, Debug)]
 struct Bucket {
-    left: f64,
-    seen: Instant,
+    tokens: f64,
+    updated: Instant,
 }
 
 /// The maximum number of tracked addresses. Full buckets are evicted first, because they are the same as new buckets.
-const MOST_ADDRESSES: usize = 10_000;
+const MAX_ADDRESSES: usize = 10_000;
 
 impl RateLimit {
     pub(crate) fn new(per_second: NonZeroU32) -> Self {
@@ -30,29 +30,29 @@ impl RateLimit {
     }
 
     /// Takes one token from the bucket of an address, or fails if the bucket is empty.
-    pub(crate) fn take(&self, address: IpAddr, now: Instant) -> Result<(), Fault> {
+    pub(crate) fn take(&self, address: IpAddr, now: Instant) -> Result<(), HttpError> {
         let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
-        if buckets.len() >= MOST_ADDRESSES {
-            buckets.retain(|_, bucket| self.filled(*bucket, now) < self.per_second);
+        if buckets.len() >= MAX_ADDRESSES {
+            buckets.retain(|_, bucket| self.refilled(*bucket, now) < self.per_second);
         }
-        if buckets.len() >= MOST_ADDRESSES {
+        if buckets.len() >= MAX_ADDRESSES {
             // This many active addresses indicate an attack. Clearing the buckets is the only way to bound memory.
             buckets.clear();
         }
-        let bucket = buckets.entry(network(address)).or_insert(Bucket { left: self.per_second, seen: now });
-        let left = self.filled(*bucket, now);
-        *bucket = Bucket { left, seen: now };
-        if left < 1.0 {
-            let seconds = ((1.0 - left) / self.per_second).ceil().max(1.0);
-            return Err(Fault::TooManyRequests { retry_after: Duration::from_secs_f64(seconds) });
+        let bucket = buckets.entry(network(address)).or_insert(Bucket { tokens: self.per_second, updated: now });
+        let tokens = self.refilled(*bucket, now);
+        *bucket = Bucket { tokens, updated: now };
+        if tokens < 1.0 {
+            let seconds = ((1.0 - tokens) / self.per_second).ceil().max(1.0);
+            return Err(HttpError::TooManyRequests { retry_after: Duration::from_secs_f64(seconds) });
         }
-        bucket.left = left - 1.0;
+        bucket.tokens = tokens - 1.0;
         Ok(())
     }
 
-    fn filled(&self, bucket: Bucket, now: Instant) -> f64 {
-        let passed = now.saturating_duration_since(bucket.seen).as_secs_f64();
-        (bucket.left + passed * self.per_second).min(self.per_second)
+    fn refilled(&self, bucket: Bucket, now: Instant) -> f64 {
+        let elapsed = now.saturating_duration_since(bucket.updated).as_secs_f64();
+        (bucket.tokens + elapsed * self.per_second).min(self.per_second)
     }
 }
 
@@ -75,21 +75,23 @@ mod tests {
     }
 
     #[test]
-    fn an_address_gets_what_it_is_given_per_second() {
+    fn each_address_is_limited_to_the_configured_rate() {
         let (limit, start) = (limit(2), Instant::now());
         let at = |millis| start + Duration::from_millis(millis);
         assert!(limit.take(ONE, at(0)).is_ok() && limit.take(ONE, at(0)).is_ok());
-        let Err(Fault::TooManyRequests { retry_after }) = limit.take(ONE, at(0)) else { panic!("a third request") };
+        let Err(HttpError::TooManyRequests { retry_after }) = limit.take(ONE, at(0)) else {
+            panic!("the third request must be rejected")
+        };
         assert_eq!(retry_after, Duration::from_secs(1));
         assert!(limit.take(ONE, at(400)).is_err());
         assert!(limit.take(ONE, at(600)).is_ok() && limit.take(ONE, at(600)).is_err());
         assert!(limit.take("10.0.0.2".parse().unwrap(), at(600)).is_ok());
         assert!(limit.take(ONE, at(60_000)).is_ok() && limit.take(ONE, at(60_000)).is_ok());
-        assert!(limit.take(ONE, at(60_000)).is_err(), "what was not used is not kept for ever");
+        assert!(limit.take(ONE, at(60_000)).is_err(), "a bucket holds at most one second of tokens");
     }
 
     #[test]
-    fn a_network_of_ipv6_is_one_address() {
+    fn an_ipv6_network_shares_one_bucket() {
         let (limit, now) = (limit(1), Instant::now());
         assert!(limit.take("2001:db8::1".parse().unwrap(), now).is_ok());
         assert!(limit.take("2001:db8::2".parse().unwrap(), now).is_err());
@@ -99,11 +101,11 @@ mod tests {
     }
 
     #[test]
-    fn many_addresses_do_not_fill_the_memory() {
+    fn the_number_of_buckets_is_bounded() {
         let (limit, now) = (limit(1), Instant::now());
         for number in 0..30_000_u32 {
             drop(limit.take(IpAddr::V4(number.into()), now));
         }
-        assert!(limit.buckets.lock().unwrap().len() <= MOST_ADDRESSES);
+        assert!(limit.buckets.lock().unwrap().len() <= MAX_ADDRESSES);
     }
 }

@@ -12,7 +12,7 @@ use crate::core::state::Entry;
 /// A schema, with its subject and version if it was requested by subject.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct SchemaAnswer {
+pub(crate) struct SchemaResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) subject: Option<Subject>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -47,9 +47,9 @@ fn as_text<S: Serializer>(text: &Option<Arc<str>>, serializer: S) -> Result<S::O
     text.as_deref().serialize(serializer)
 }
 
-impl SchemaAnswer {
+impl SchemaResponse {
     /// A schema without a subject, version or id.
-    pub(crate) fn of(content: &Content) -> Self {
+    pub(crate) fn from_content(content: &Content) -> Self {
         Self {
             guid: Some(content.identity().to_string()),
             schema_type: Some(content.schema_type().as_str().to_owned()),
@@ -73,14 +73,14 @@ impl SchemaAnswer {
             version: Some(entry.version),
             deleted: entry.deleted,
             ts: entry.timestamp,
-            ..Self::of(&entry.content)
+            ..Self::from_content(&entry.content)
         }
     }
 
     /// Converts to the format of Confluent 7 and earlier, which omits `schemaType` for Avro and has no `guid`, `ts` or
     /// `deleted`.
     #[must_use]
-    pub(crate) fn before_8(self) -> Self {
+    pub(crate) fn into_v7(self) -> Self {
         let schema_type = self.schema_type.filter(|name| name != schema::Format::Avro.as_str());
         Self { guid: None, ts: None, deleted: false, schema_type, ..self }
     }
@@ -102,7 +102,7 @@ pub(crate) struct ContextId {
 
 /// The result of a compatibility check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Verdict {
+pub(crate) struct CompatibilityResponse {
     pub(crate) is_compatible: bool,
     /// The incompatibilities, which are empty for a compatible schema. Present only with `verbose=true`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -111,7 +111,7 @@ pub(crate) struct Verdict {
 
 /// The response of the `/mode` endpoints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct ModeAnswer {
+pub(crate) struct ModeResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mode: Option<crate::core::mode::Mode>,
 }
@@ -127,15 +127,15 @@ pub(crate) struct Page {
 impl Page {
     /// Interprets the query parameters. A limit that is absent, below 1 or above `max_limit` is replaced by
     /// `max_limit`.
-    pub(crate) fn new(offset: Option<i64>, limit: Option<i64>, highest: Option<usize>) -> Self {
+    pub(crate) fn new(offset: Option<i64>, limit: Option<i64>, max_limit: Option<usize>) -> Self {
         let number = |number: Option<i64>| number.and_then(|number| usize::try_from(number).ok());
-        let is_limit = |limit: &usize| *limit > 0 && highest.is_none_or(|highest| *limit <= highest);
+        let is_limit = |limit: &usize| *limit > 0 && max_limit.is_none_or(|max_limit| *limit <= max_limit);
         let limit = number(limit).filter(is_limit);
-        Self { offset: number(offset).unwrap_or(0), limit: limit.or(highest) }
+        Self { offset: number(offset).unwrap_or(0), limit: limit.or(max_limit) }
     }
 
     /// Returns the items on this page.
-    pub(crate) fn of<T>(self, items: impl IntoIterator<Item = T>) -> Vec<T> {
+    pub(crate) fn select<T>(self, items: impl IntoIterator<Item = T>) -> Vec<T> {
         items.into_iter().skip(self.offset).take(self.limit.unwrap_or(usize::MAX)).collect()
     }
 }

@@ -10,19 +10,19 @@ use schema::Document;
 use schema::compatibility::{Level, Policy};
 
 /// The maximum number of documents in all cached comparisons.
-const MOST_DOCUMENTS: usize = 16 * 1024;
+const MAX_DOCUMENTS: usize = 16 * 1024;
 
 /// The maximum number of cached comparisons. Larger than the number of requests in one transaction.
-const MOST: usize = 1024;
+const MAX_COMPARISONS: usize = 1024;
 
 /// The comparisons that succeeded, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Verdicts(Mutex<Remembered>);
+pub(super) struct CompatibilityCache(Mutex<CacheEntries>);
 
 #[derive(Debug, Default)]
-struct Remembered {
+struct CacheEntries {
     comparisons: VecDeque<Comparison>,
-    named: usize,
+    document_count: usize,
 }
 
 /// The inputs of a compatibility check. Weak pointers let a document be dropped, but prevent the reuse of its address.
@@ -40,32 +40,32 @@ impl Comparison {
         Self { documents, level, policy }
     }
 
-    fn is(&self, other: &Self) -> bool {
+    fn is_same(&self, other: &Self) -> bool {
         let pairs = || self.documents.iter().zip(&other.documents);
         (self.level, self.policy, self.documents.len()) == (other.level, other.policy, other.documents.len())
             && pairs().all(|(one, other)| Weak::ptr_eq(one, other))
     }
 }
 
-impl Verdicts {
-    fn lock(&self) -> MutexGuard<'_, Remembered> {
+impl CompatibilityCache {
+    fn lock(&self) -> MutexGuard<'_, CacheEntries> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether this comparison succeeded recently.
-    pub(super) fn fits(&self, comparison: &Comparison) -> bool {
-        self.lock().comparisons.iter().rev().any(|one| one.is(comparison))
+    pub(super) fn contains(&self, comparison: &Comparison) -> bool {
+        self.lock().comparisons.iter().rev().any(|one| one.is_same(comparison))
     }
 
     /// Records a successful comparison, and evicts the oldest comparisons if the cache is full.
-    pub(super) fn note_fit(&self, comparison: Comparison) {
-        let mut remembered = self.lock();
-        remembered.named += comparison.documents.len();
-        remembered.comparisons.push_back(comparison);
-        while (remembered.named > MOST_DOCUMENTS || remembered.comparisons.len() > MOST)
-            && let Some(oldest) = remembered.comparisons.pop_front()
+    pub(super) fn insert(&self, comparison: Comparison) {
+        let mut entries = self.lock();
+        entries.document_count += comparison.documents.len();
+        entries.comparisons.push_back(comparison);
+        while (entries.document_count > MAX_DOCUMENTS || entries.comparisons.len() > MAX_COMPARISONS)
+            && let Some(oldest) = entries.comparisons.pop_front()
         {
-            remembered.named -= oldest.documents.len();
+            entries.document_count -= oldest.documents.len();
         }
     }
 
@@ -88,35 +88,35 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_is_of_the_same_documents_in_the_same_way() {
-        let (verdicts, [new, old, other]) = (Verdicts::default(), [document(), document(), document()]);
+    fn a_hit_requires_the_same_documents_level_and_policy() {
+        let (cache, [new, old, other]) = (CompatibilityCache::default(), [document(), document(), document()]);
         let of = |older: &[&Arc<Document>], level, policy| {
             let older: Vec<_> = older.iter().copied().cloned().collect();
             Comparison::new(&new, &older, level, policy)
         };
-        verdicts.note_fit(of(&[&old], Level::Backward, Policy::Strict));
-        assert!(verdicts.fits(&of(&[&old], Level::Backward, Policy::Strict)));
-        assert!(!verdicts.fits(&of(&[&old], Level::Full, Policy::Strict)));
-        assert!(!verdicts.fits(&of(&[&old], Level::Backward, Policy::Lenient)));
+        cache.insert(of(&[&old], Level::Backward, Policy::Strict));
+        assert!(cache.contains(&of(&[&old], Level::Backward, Policy::Strict)));
+        assert!(!cache.contains(&of(&[&old], Level::Full, Policy::Strict)));
+        assert!(!cache.contains(&of(&[&old], Level::Backward, Policy::Lenient)));
         assert!(
-            !verdicts.fits(&of(&[&other], Level::Backward, Policy::Strict)),
-            "the text is the same, the document not"
+            !cache.contains(&of(&[&other], Level::Backward, Policy::Strict)),
+            "an equal text in another document must not hit"
         );
-        assert!(!verdicts.fits(&of(&[&old, &other], Level::Backward, Policy::Strict)));
+        assert!(!cache.contains(&of(&[&old, &other], Level::Backward, Policy::Strict)));
     }
 
     #[test]
-    fn the_oldest_are_forgotten() {
-        let (verdicts, document) = (Verdicts::default(), document());
-        let older = vec![Arc::clone(&document); MOST_DOCUMENTS / 2 - 1];
+    fn the_oldest_comparisons_are_evicted() {
+        let (cache, document) = (CompatibilityCache::default(), document());
+        let older = vec![Arc::clone(&document); MAX_DOCUMENTS / 2 - 1];
         let levels = [Level::Backward, Level::Forward, Level::Full];
         let of = |level| Comparison::new(&document, &older, level, Policy::Strict);
         for level in levels {
-            verdicts.note_fit(of(level));
+            cache.insert(of(level));
         }
-        assert_eq!(levels.map(|level| verdicts.fits(&of(level))), [false, true, true]);
+        assert_eq!(levels.map(|level| cache.contains(&of(level))), [false, true, true]);
         let small = || Comparison::new(&document, &[], Level::None, Policy::Strict);
-        (0..2 * MOST).for_each(|_| verdicts.note_fit(small()));
-        assert_eq!(verdicts.count(), MOST);
+        (0..2 * MAX_COMPARISONS).for_each(|_| cache.insert(small()));
+        assert_eq!(cache.count(), MAX_COMPARISONS);
     }
 }

@@ -3,19 +3,19 @@
 use hyper::Method;
 use hyper::body::Bytes;
 
-use super::fault::Fault;
+use super::error::HttpError;
 use super::query::Query;
 use super::route::Endpoint;
-use crate::core::answer::Page;
-use crate::core::engine::Presentation;
+use crate::core::engine::OutputFormat;
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::{Context, SchemaId, Scope, Subject, SubjectPrefix, VersionSelector};
 use crate::core::read::ids::IdQuery;
-use crate::core::refusal::{Refusal, quoted};
+use crate::core::response::Page;
 use crate::core::state::Visibility;
 
 /// A routed and authorized request.
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct ApiRequest {
     pub(crate) endpoint: Endpoint,
     pub(crate) method: Method,
     /// The context in the path prefix `/contexts/{context}`, or else the default context.
@@ -28,32 +28,34 @@ pub(crate) struct Asked {
     pub(crate) body: Bytes,
 }
 
-impl Asked {
+impl ApiRequest {
     /// The subject in the path.
-    pub(super) fn subject(&self) -> Result<Subject, Refusal> {
+    pub(super) fn subject(&self) -> Result<Subject, ApiError> {
         Subject::within(&self.context, self.parameter(0))
     }
 
     /// The subject and version in the path.
-    pub(super) fn version(&self) -> Result<(Subject, VersionSelector), Refusal> {
+    pub(super) fn version(&self) -> Result<(Subject, VersionSelector), ApiError> {
         Ok((self.subject()?, self.parameter(1).parse()?))
     }
 
     /// The scope of a `/config` or `/mode` request: the subject in the path, or else the context.
-    pub(super) fn scope(&self) -> Result<Scope, Refusal> {
+    pub(super) fn scope(&self) -> Result<Scope, ApiError> {
         Scope::within(&self.context, self.parameters.first().map(String::as_str))
     }
 
     /// The context in the path of `DELETE /contexts/{context}`.
-    pub(super) fn named_context(&self) -> Result<Context, Refusal> {
+    pub(super) fn named_context(&self) -> Result<Context, ApiError> {
         self.parameter(0).parse()
     }
 
     /// The schema id in the path, with the context and subject in which to look it up.
-    pub(super) fn id(&self) -> Result<IdQuery, Fault> {
+    pub(super) fn id(&self) -> Result<IdQuery, HttpError> {
         let text = self.parameter(0);
-        let number = text.parse::<i32>().map_err(|_| Fault::NotAValue { what: "schema id", text: quoted(text) })?;
-        let not_found = |_| Refusal::SchemaNotFound(Some(number.to_string()));
+        let number = text
+            .parse::<i32>()
+            .map_err(|_| HttpError::InvalidPathParameter { what: "schema id", text: truncated(text) })?;
+        let not_found = |_| ApiError::SchemaNotFound(Some(number.to_string()));
         let id = SchemaId::try_from(i64::from(number)).map_err(not_found)?;
         let subject = self.query.text("subject").filter(|subject| !subject.is_empty());
         let subject = subject.map(|subject| Subject::within(&self.context, subject)).transpose()?;
@@ -88,20 +90,20 @@ impl Asked {
     }
 
     /// The parameters `format` and `referenceFormat`.
-    pub(super) fn presentation(&self) -> Presentation {
+    pub(super) fn output_format(&self) -> OutputFormat {
         let qualified = self.query.text("referenceFormat");
         let qualified = qualified.is_some_and(|format| format.eq_ignore_ascii_case("qualified"));
-        Presentation::new(self.query.text("format"), qualified)
+        OutputFormat::new(self.query.text("format"), qualified)
     }
 
     /// Whether a format is requested, so that the schema must be parsed.
-    pub(super) fn reshapes(&self) -> bool {
-        self.presentation().reshapes()
+    pub(super) fn needs_parsing(&self) -> bool {
+        self.output_format().needs_parsing()
     }
 
     /// The parameters `offset` and `limit`.
-    pub(super) fn page(&self, highest: Option<usize>) -> Result<Page, Fault> {
-        Ok(Page::new(self.query.number("offset")?, self.query.number("limit")?, highest))
+    pub(super) fn page(&self, max_limit: Option<usize>) -> Result<Page, HttpError> {
+        Ok(Page::new(self.query.number("offset")?, self.query.number("limit")?, max_limit))
     }
 
     /// The path parameter at `index`.

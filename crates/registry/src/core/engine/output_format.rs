@@ -1,14 +1,14 @@
 //! Applies the parameters `format` and `referenceFormat` to a response.
 
 use super::Engine;
-use crate::core::answer::SchemaAnswer;
 use crate::core::content::Content;
 use crate::core::names::Context;
+use crate::core::response::SchemaResponse;
 use crate::core::state::State;
 
 /// The parameters `format` and `referenceFormat`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Presentation {
+pub(crate) struct OutputFormat {
     /// `resolved` for Avro, `ignore_extensions` and `serialized` for Protobuf. Others are ignored, so that newer
     /// clients keep working.
     format: Option<Box<str>>,
@@ -16,14 +16,14 @@ pub(crate) struct Presentation {
     qualified_references: bool,
 }
 
-impl Presentation {
+impl OutputFormat {
     pub(crate) fn new(format: Option<&str>, qualified_references: bool) -> Self {
         let format = format.filter(|format| !matches!(*format, "" | "default"));
         Self { format: format.map(Into::into), qualified_references }
     }
 
     /// Whether a format is requested, so that the schema must be parsed.
-    pub(crate) fn reshapes(&self) -> bool {
+    pub(crate) fn needs_parsing(&self) -> bool {
         self.format.is_some()
     }
 }
@@ -35,22 +35,22 @@ impl Engine {
         state: &State,
         context: &Context,
         content: &Content,
-        presentation: &Presentation,
-        mut answer: SchemaAnswer,
-    ) -> SchemaAnswer {
-        if let Some(format) = presentation.format.as_deref()
-            && let Ok(document) = self.stored(state, context, content)
+        output_format: &OutputFormat,
+        mut response: SchemaResponse,
+    ) -> SchemaResponse {
+        if let Some(format) = output_format.format.as_deref()
+            && let Ok(document) = self.parse_stored(state, context, content)
             && let Some(text) = document.formatted(format)
         {
-            answer.schema = Some(text.into());
+            response.schema = Some(text.into());
         }
-        if presentation.qualified_references {
-            for reference in &mut answer.references {
+        if output_format.qualified_references {
+            for reference in &mut response.references {
                 if let Ok(target) = reference.target(context) {
                     reference.subject = target.as_str().into();
                 }
             }
         }
-        answer
+        response
     }
 }

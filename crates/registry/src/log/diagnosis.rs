@@ -11,62 +11,63 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 
-use super::{Quiet, client_config, transactional_id};
+use super::{QuietContext, client_config, transactional_id};
 use crate::{Error, ServerConfig};
 
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Collects the errors that librdkafka reports while it tries to connect.
 #[derive(Debug, Default)]
-struct Listener(Mutex<Vec<(KafkaError, String)>>);
+struct ErrorCollector(Mutex<Vec<(KafkaError, String)>>);
 
-impl ClientContext for Listener {
+impl ClientContext for ErrorCollector {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
-        Quiet.log(level, facility, message);
+        QuietContext.log(level, facility, message);
         // librdkafka only logs a connection that the broker closed, although that may be the cause.
         if facility == "FAIL" {
-            self.note(KafkaError::Global(RDKafkaErrorCode::BrokerTransportFailure), message);
+            self.record(KafkaError::Global(RDKafkaErrorCode::BrokerTransportFailure), message);
         }
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
-        self.note(error, reason);
+        self.record(error, reason);
     }
 }
 
-impl ConsumerContext for Listener {}
+impl ConsumerContext for ErrorCollector {}
 
-impl Listener {
-    fn note(&self, error: KafkaError, reason: &str) {
+impl ErrorCollector {
+    fn record(&self, error: KafkaError, reason: &str) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push((error, reason.to_owned()));
     }
 }
 
 /// Why the cluster does not respond.
 #[derive(Debug)]
-pub(crate) enum Silence {
+pub(crate) enum Diagnosis {
     /// The failure persists until the configuration changes.
-    Lasting(Box<Error>),
+    Permanent(Box<Error>),
     /// A retry may succeed. Holds librdkafka's last error message, if any.
-    Passing(Option<String>),
+    Transient(Option<String>),
 }
 
 /// Requests metadata for at most `timeout`, and classifies the errors that librdkafka reports meanwhile.
-pub(crate) fn listen(config: &ServerConfig, patience: Duration) -> Silence {
-    let deadline = Instant::now() + patience;
-    let Ok(consumer) = client_config(config).create_with_context::<_, BaseConsumer<Listener>>(Listener::default())
+pub(crate) fn diagnose(config: &ServerConfig, timeout: Duration) -> Diagnosis {
+    let deadline = Instant::now() + timeout;
+    let Ok(consumer) =
+        client_config(config).create_with_context::<_, BaseConsumer<ErrorCollector>>(ErrorCollector::default())
     else {
-        return Silence::Passing(None);
+        return Diagnosis::Transient(None);
     };
     let mut last = None;
     while Instant::now() < deadline {
-        if consumer.fetch_metadata(None, POLL).is_ok() {
-            return Silence::Passing(None);
+        if consumer.fetch_metadata(None, POLL_INTERVAL).is_ok() {
+            return Diagnosis::Transient(None);
         }
         while consumer.poll(Duration::ZERO).is_some() {}
         for (error, reason) in consumer.context().0.lock().unwrap_or_else(PoisonError::into_inner).drain(..) {
-            if let Some(error) = lasting(config, &error, &reason) {
-                return Silence::Lasting(Box::new(error));
+            if let Some(error) = permanent_error(config, &error, &reason) {
+                return Diagnosis::Permanent(Box::new(error));
             }
             // `AllBrokersDown` only summarizes the more specific errors of each broker.
             if error.rdkafka_error_code() != Some(RDKafkaErrorCode::AllBrokersDown) {
@@ -74,10 +75,10 @@ pub(crate) fn listen(config: &ServerConfig, patience: Duration) -> Silence {
             }
         }
     }
-    Silence::Passing(last)
+    Diagnosis::Transient(last)
 }
 
-fn lasting(config: &ServerConfig, error: &KafkaError, reason: &str) -> Option<Error> {
+fn permanent_error(config: &ServerConfig, error: &KafkaError, reason: &str) -> Option<Error> {
     let reason = reason.to_owned();
     match error.rdkafka_error_code()? {
         RDKafkaErrorCode::Authentication => Some(Error::Login { user: user(config).to_owned(), reason }),
@@ -129,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn names_the_command_that_allows_what_was_denied() {
+    fn advice_has_the_command_that_creates_the_missing_acl() {
         let id = advice(&config(), RDKafkaErrorCode::TransactionalIdAuthorizationFailed).unwrap();
         assert!(id.contains("--allow-principal User:alice --transactional-id _schemas-writer"), "{id}");
         assert!(advice(&config(), RDKafkaErrorCode::TopicAuthorizationFailed).unwrap().contains("--topic _schemas"));
@@ -137,11 +138,11 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_password_and_an_unknown_authority_last() {
-        let is_lasting = |code, reason| lasting(&config(), &KafkaError::Global(code), reason).is_some();
-        assert!(is_lasting(RDKafkaErrorCode::Authentication, "Authentication failed"));
-        assert!(is_lasting(RDKafkaErrorCode::SSL, "certificate verify failed"));
-        assert!(!is_lasting(RDKafkaErrorCode::SSL, "Disconnected"), "a broker that starts");
-        assert!(!is_lasting(RDKafkaErrorCode::BrokerTransportFailure, "Connection refused"));
+    fn a_wrong_password_and_an_unknown_ca_are_permanent_errors() {
+        let is_permanent = |code, reason| permanent_error(&config(), &KafkaError::Global(code), reason).is_some();
+        assert!(is_permanent(RDKafkaErrorCode::Authentication, "Authentication failed"));
+        assert!(is_permanent(RDKafkaErrorCode::SSL, "certificate verify failed"));
+        assert!(!is_permanent(RDKafkaErrorCode::SSL, "Disconnected"), "a broker may disconnect while it starts");
+        assert!(!is_permanent(RDKafkaErrorCode::BrokerTransportFailure, "Connection refused"));
     }
 }

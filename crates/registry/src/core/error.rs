@@ -10,12 +10,12 @@ use crate::core::names::{SchemaId, Subject, Version};
 
 /// An error response of the registry.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub(crate) enum Refusal {
+pub(crate) enum ApiError {
     #[error("Subject '{0}' not found.")]
     SubjectNotFound(Subject),
     /// Confluent's error for deleting a configuration or mode that is not set.
     #[error("Subject '{0}' not found. It has no {1} of its own to delete")]
-    NothingSet(String, &'static str),
+    SettingNotFound(String, &'static str),
     #[error("Version {0} not found.")]
     VersionNotFound(String),
     #[error("Schema {}not found", .0.as_ref().map(|id| format!("{id} ")).unwrap_or_default())]
@@ -53,7 +53,7 @@ pub(crate) enum Refusal {
     #[error("Invalid mode `{0}`. Valid values are READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, and FORWARD")]
     InvalidMode(String),
     #[error("Invalid mode `{mode}` for {scope}: it applies only to the whole registry. Set it with PUT /mode")]
-    ModeOutOfPlace { mode: &'static str, scope: String },
+    GlobalOnlyMode { mode: &'static str, scope: String },
     #[error("{0}")]
     OperationNotPermitted(String),
     #[error(
@@ -61,10 +61,10 @@ pub(crate) enum Refusal {
          It is referred to by {2}: delete that first"
     )]
     ReferenceExists(Subject, Version, String),
-    #[error("The schema has ID {existing} in this context already and cannot get ID {asked}: ids do not change")]
-    IdDoesNotMatch { existing: SchemaId, asked: SchemaId },
-    #[error("The specified subject '{subject}' is not a valid subject: {why}")]
-    InvalidSubject { subject: String, why: &'static str },
+    #[error("The schema has ID {existing} in this context already and cannot get ID {requested}: ids do not change")]
+    IdDoesNotMatch { existing: SchemaId, requested: SchemaId },
+    #[error("The specified subject '{subject}' is not a valid subject: {reason}")]
+    InvalidSubject { subject: String, reason: &'static str },
     #[error(
         "The schema exceeds the maximum record size of the schemas topic: raise the topic's max.message.bytes to \
         store it"
@@ -88,7 +88,7 @@ pub(crate) enum Refusal {
     Forwarding(String),
     /// Like [`ApiError::Timeout`], for a forwarded request to which the leader did not respond.
     #[error("Error while forwarding the request to the leader, which may or may not have applied it: {0}")]
-    ForwardedInVain(String),
+    ForwardingUnconfirmed(String),
     #[error("{0}")]
     UnknownLeader(String),
     #[error("The registry is still reading its log: {0}")]
@@ -96,18 +96,18 @@ pub(crate) enum Refusal {
 }
 
 /// Truncates client input for an error message, so that the size of a response stays bounded.
-pub(crate) fn quoted(text: &str) -> String {
+pub(crate) fn truncated(text: &str) -> String {
     text.chars().take(200).collect()
 }
 
-impl Refusal {
+impl ApiError {
     /// Confluent's error code.
     pub(crate) fn code(&self) -> u32 {
         match self {
             Self::MalformedBody(_) => 400,
             Self::UnsupportedField(_) => 422,
             Self::NotReady(_) => 503,
-            Self::SubjectNotFound(_) | Self::NothingSet(..) => 40401,
+            Self::SubjectNotFound(_) | Self::SettingNotFound(..) => 40401,
             Self::VersionNotFound(_) => 40402,
             Self::SchemaNotFound(_) => 40403,
             Self::SubjectSoftDeleted(_) => 40404,
@@ -120,7 +120,7 @@ impl Refusal {
             Self::InvalidSchema(_) => 42201,
             Self::InvalidVersion(_) => 42202,
             Self::InvalidCompatibilityLevel(_) | Self::InvalidCompatibilityPolicy(_) => 42203,
-            Self::InvalidMode(_) | Self::ModeOutOfPlace { .. } => 42204,
+            Self::InvalidMode(_) | Self::GlobalOnlyMode { .. } => 42204,
             Self::OperationNotPermitted(_) => 42205,
             Self::ReferenceExists(..) => 42206,
             Self::IdDoesNotMatch { .. } => 42207,
@@ -130,7 +130,7 @@ impl Refusal {
             Self::ContextNotEmpty(_) => 42211,
             Self::Store(_) => 50001,
             Self::Timeout(_) => 50002,
-            Self::Forwarding(_) | Self::ForwardedInVain(_) => 50003,
+            Self::Forwarding(_) | Self::ForwardingUnconfirmed(_) => 50003,
             Self::UnknownLeader(_) => 50004,
         }
     }

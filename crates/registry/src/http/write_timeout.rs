@@ -15,21 +15,21 @@ use tokio::time::{Sleep, sleep};
 
 /// A stream whose writes fail after making no progress for `timeout`.
 #[derive(Debug)]
-pub(super) struct Unstalled<S> {
+pub(super) struct WriteTimeout<S> {
     stream: S,
-    patience: Duration,
+    timeout: Duration,
     /// The timer, which runs while a write is blocked.
     stalled: Option<Pin<Box<Sleep>>>,
     /// Set while a write is blocked, so that the connection is not evicted as idle.
     is_writing: Arc<AtomicBool>,
 }
 
-impl<S> Unstalled<S> {
-    pub(super) fn new(stream: S, patience: Duration, is_writing: Arc<AtomicBool>) -> Self {
-        Self { stream, patience, stalled: None, is_writing }
+impl<S> WriteTimeout<S> {
+    pub(super) fn new(stream: S, timeout: Duration, is_writing: Arc<AtomicBool>) -> Self {
+        Self { stream, timeout, stalled: None, is_writing }
     }
 
-    fn noted<T>(&mut self, context: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+    fn check_timeout<T>(&mut self, context: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if polled.is_ready() {
             if self.stalled.take().is_some() {
                 self.is_writing.store(false, Ordering::Relaxed);
@@ -37,23 +37,23 @@ impl<S> Unstalled<S> {
             return polled;
         }
         self.is_writing.store(true, Ordering::Relaxed);
-        let patience = self.patience;
-        let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(patience)));
-        let late = || io::Error::new(io::ErrorKind::TimedOut, "the client is not reading its responses");
-        stalled.as_mut().poll(context).map(|()| Err(late()))
+        let timeout = self.timeout;
+        let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(timeout)));
+        let timed_out = || io::Error::new(io::ErrorKind::TimedOut, "the client is not reading its responses");
+        stalled.as_mut().poll(context).map(|()| Err(timed_out()))
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Unstalled<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeout<S> {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(context, into)
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Unstalled<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.stream).poll_write(context, bytes);
-        self.noted(context, polled)
+        self.check_timeout(context, polled)
     }
 
     fn poll_write_vectored(
@@ -62,7 +62,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Unstalled<S> {
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
-        self.noted(context, polled)
+        self.check_timeout(context, polled)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -71,12 +71,12 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Unstalled<S> {
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let polled = Pin::new(&mut self.stream).poll_flush(context);
-        self.noted(context, polled)
+        self.check_timeout(context, polled)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let polled = Pin::new(&mut self.stream).poll_shutdown(context);
-        self.noted(context, polled)
+        self.check_timeout(context, polled)
     }
 }
 
@@ -87,13 +87,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_client_that_takes_nothing_is_given_up() {
-        let (near, mut far) = tokio::io::duplex(1);
-        let mut stream = Unstalled::new(near, Duration::from_millis(50), Arc::default());
+    async fn a_write_times_out_if_the_client_does_not_read() {
+        let (server, mut client) = tokio::io::duplex(1);
+        let mut stream = WriteTimeout::new(server, Duration::from_millis(50), Arc::default());
         stream.write_all(b"a").await.unwrap();
         assert_eq!(stream.write_all(b"b").await.unwrap_err().kind(), io::ErrorKind::TimedOut);
-        assert_eq!(far.read_u8().await.unwrap(), b'a');
+        assert_eq!(client.read_u8().await.unwrap(), b'a');
         stream.write_all(b"c").await.unwrap();
-        assert_eq!(far.read_u8().await.unwrap(), b'c');
+        assert_eq!(client.read_u8().await.unwrap(), b'c');
     }
 }
