@@ -1,7 +1,7 @@
-//! Converts Avro to and from JSON with the lenient dialect of [`codec::dynamic`], and words its errors.
+//! Converts Avro to and from JSON with the lenient dialect of [`codec::dynamic`], and formats its errors.
 //!
-//! * `arena`: a parsed schema in the codec's form.
-//! * `sample`: random values.
+//! * `arena`: converts a parsed schema for the codec.
+//! * `sample`: generates random values.
 
 mod arena;
 mod sample;
@@ -13,8 +13,8 @@ use schema::avro::Document;
 use schema::near::nearest;
 use serde_json::Value;
 
-use crate::moment;
-use crate::validation::{ValidationError, described};
+use crate::timestamp;
+use crate::validation::{ValidationError, describe_value};
 
 pub(crate) use sample::sample;
 
@@ -39,13 +39,13 @@ pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, Validat
     })
 }
 
-/// Parses RFC 3339 that is no more precise than the type.
+/// Parses an RFC 3339 date or time. Returns `None` if it has more precision than the logical type.
 fn parse_time(time: Time, text: &str) -> Option<i64> {
-    units(time, text).filter(|(_, is_exact)| *is_exact).map(|(units, _)| units)
+    to_units(time, text).filter(|(_, is_exact)| *is_exact).map(|(units, _)| units)
 }
 
-/// A time in the units of its type, and whether they hold all of its digits.
-fn units(time: Time, text: &str) -> Option<(i64, bool)> {
+/// Converts a date or time to the unit of its logical type, and reports whether the conversion is exact.
+fn to_units(time: Time, text: &str) -> Option<(i64, bool)> {
     let (timestamp, nanos_per_unit) = match time {
         Time::Date => (format!("{text}T00:00:00Z"), 86_400_000_000_000),
         Time::TimeMillis => (format!("1970-01-01T{text}Z"), 1_000_000),
@@ -57,41 +57,43 @@ fn units(time: Time, text: &str) -> Option<(i64, bool)> {
         Time::LocalTimestampMicros => (format!("{text}Z"), 1_000),
         Time::LocalTimestampNanos => (format!("{text}Z"), 1),
     };
-    let nanos = moment::nanos(&timestamp)?;
+    let nanos = timestamp::nanos(&timestamp)?;
     Some((i64::try_from(nanos.div_euclid(nanos_per_unit)).ok()?, nanos % nanos_per_unit == 0))
 }
 
 fn describe(problem: &Problem<'_>) -> ValidationError {
-    let wrong = |expected: &str, found: &Value| {
-        ValidationError::new(format!("expected {expected}, found {}", described(found)))
+    let mismatch = |expected: &str, found: &Value| {
+        ValidationError::new(format!("expected {expected}, found {}", describe_value(found)))
     };
     match problem {
         Problem::Value { expected, found, cause } => match (cause, expected) {
             (Cause::Int(number), Node::Primitive { logical: Some(_), .. }) => {
-                wrong("a 32-bit integer", &(*number).into())
+                mismatch("a 32-bit integer", &(*number).into())
             }
             (Cause::Type, Node::Primitive { logical: Some(logical @ Logical::Time(time)), .. })
-                if found.as_str().and_then(|text| units(*time, text)).is_some_and(|(_, is_exact)| !is_exact) =>
+                if found.as_str().and_then(|text| to_units(*time, text)).is_some_and(|(_, is_exact)| !is_exact) =>
             {
-                wrong(&format!("a time that a `{logical}` holds without losing digits"), found)
+                mismatch(&format!("a time that a `{logical}` holds without losing digits"), found)
             }
-            (Cause::Type | Cause::Int(_), _) => wrong(&expectation(expected), found),
-            (Cause::Bytes, _) => wrong("bytes in base64", found),
-            (Cause::Float, _) => wrong("a number within the range of a 32-bit float", found),
-            (Cause::Decimal, _) => wrong("a decimal within the precision of the type, and within 128 bits", found),
-            (Cause::Rounded, _) => wrong("a decimal in quotes, because a number with over 15 digits is rounded", found),
+            (Cause::Type | Cause::Int(_), _) => mismatch(&expectation(expected), found),
+            (Cause::Bytes, _) => mismatch("bytes in base64", found),
+            (Cause::Float, _) => mismatch("a number within the range of a 32-bit float", found),
+            (Cause::Decimal, _) => mismatch("a decimal within the precision of the type, and within 128 bits", found),
+            (Cause::Rounded, _) => {
+                mismatch("a decimal in quotes, because a number with over 15 digits is rounded", found)
+            }
             (Cause::Length { size, length }, _) => {
                 ValidationError::new(format!("expected {size} bytes, found {length}"))
             }
         },
-        Problem::Branch { names, found } => wrong(&format!("a value of one of {}", names.join(", ")), found),
+        Problem::Branch { names, found } => mismatch(&format!("a value of one of {}", names.join(", ")), found),
         Problem::UnknownField { name, fields } => {
-            let near = nearest(name, fields.iter().map(|field| &field.name));
-            let help = near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default();
+            let suggestion = nearest(name, fields.iter().map(|field| &field.name));
+            let help = suggestion.map(|suggestion| format!("; did you mean `{suggestion}`?")).unwrap_or_default();
             ValidationError::at(*name, format!("the schema has no such field{help}"))
         }
         Problem::MissingField(name) => {
-            ValidationError::absence("the field is missing, and the schema has no default for it").in_field(name)
+            ValidationError::missing_field("the field is missing, and the schema has no default for it").in_field(name)
         }
     }
 }

@@ -12,7 +12,7 @@ use rdkafka::error::KafkaError;
 use rdkafka::types::RDKafkaErrorCode;
 use thiserror::Error;
 
-/// How long one question to the cluster may take.
+/// The timeout of one request to the cluster.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The librdkafka properties for connecting to a cluster, including `bootstrap.servers`.
@@ -23,7 +23,7 @@ pub struct Cluster {
 }
 
 impl std::fmt::Debug for Cluster {
-    /// The names alone: values may be secrets.
+    /// Prints only the property names, because values may be secrets.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_set().entries(self.properties.keys()).finish()
     }
@@ -40,21 +40,21 @@ pub struct Error {
     source: Box<Cause>,
 }
 
-/// What the client said, with what it had said of its connections before.
+/// A Kafka error, with the last connection error that preceded it.
 #[derive(Debug, Error)]
-#[error("{error}{}", .said.as_ref().map(|said| format!(" ({said})")).unwrap_or_default())]
+#[error("{error}{}", .connection_error.as_ref().map(|connection_error| format!(" ({connection_error})")).unwrap_or_default())]
 struct Cause {
     error: KafkaError,
-    said: Option<String>,
+    connection_error: Option<String>,
 }
 
-/// Keeps the last thing that librdkafka says about its connections: its errors alone do not tell why.
+/// Records librdkafka's last connection error, because the error of a failed request does not include the cause.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Listener {
+pub(crate) struct ErrorCollector {
     last: Arc<Mutex<Option<String>>>,
 }
 
-impl ClientContext for Listener {
+impl ClientContext for ErrorCollector {
     fn log(&self, _: RDKafkaLogLevel, _: &str, _: &str) {}
 
     fn error(&self, _: KafkaError, reason: &str) {
@@ -62,18 +62,18 @@ impl ClientContext for Listener {
     }
 }
 
-impl ConsumerContext for Listener {}
+impl ConsumerContext for ErrorCollector {}
 
-impl Listener {
+impl ErrorCollector {
     pub(crate) fn error(&self, action: impl Into<String>, error: KafkaError) -> Error {
-        let said = self.last.lock().unwrap_or_else(PoisonError::into_inner).take();
-        Error { action: action.into(), source: Box::new(Cause { error, said }) }
+        let connection_error = self.last.lock().unwrap_or_else(PoisonError::into_inner).take();
+        Error { action: action.into(), source: Box::new(Cause { error, connection_error }) }
     }
 }
 
 impl Error {
-    /// Whether the metadata of a position is longer than brokers take.
-    pub(crate) fn is_too_much_metadata(&self) -> bool {
+    /// Whether the offset metadata exceeds the broker's `offset.metadata.max.bytes`.
+    pub(crate) fn is_metadata_too_large(&self) -> bool {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::OffsetMetadataTooLarge)
     }
 
@@ -115,8 +115,8 @@ impl Cluster {
         config
     }
 
-    /// The settings of a client that reads, for a group that it never joins.
-    pub(crate) fn reading(&self, group: &str) -> ClientConfig {
+    /// The configuration of a consumer. It uses `group` for committed offsets, but never joins the group.
+    pub(crate) fn consumer_config(&self, group: &str) -> ClientConfig {
         let mut config = self.config();
         config
             .set("group.id", group)
@@ -130,13 +130,13 @@ impl Cluster {
         config
     }
 
-    /// The settings of a client that writes as services do: each record once, and keys where Java puts them.
-    pub(crate) fn writing(&self) -> ClientConfig {
+    /// The configuration of an idempotent producer with the Java client's partitioner, as services use.
+    pub(crate) fn producer_config(&self) -> ClientConfig {
         let mut config = self.config();
         config
             .set("enable.idempotence", "true")
             .set("partitioner", "murmur2_random")
-            // Brokers say what is too large; a batch of many records shall not be it.
+            // Leave the size limit to the broker, and keep batches small enough not to exceed it.
             .set("message.max.bytes", "1000000000")
             .set("batch.size", "65536")
             .set("message.timeout.ms", "30000")

@@ -8,16 +8,16 @@ use crate::partitions::PartitionId;
 use crate::read::{Reader, Record};
 use crate::write::NewRecord;
 
-/// How many records are read before they are written, and how many bytes of values at most, but for the last one.
-const BATCH: usize = 500;
-const BATCH_BYTES: usize = 8 << 20;
+/// The limits of a batch. The last record may exceed the limit on the bytes of values.
+const MAX_BATCH_RECORDS: usize = 500;
+const MAX_BATCH_BYTES: usize = 8 << 20;
 
 /// Copies all records of a reader.
 #[derive(Debug)]
 pub struct Copier {
     reader: Reader,
     /// For each partition, the offset after the last record that was read.
-    behind: BTreeMap<PartitionId, i64>,
+    next_offsets: BTreeMap<PartitionId, i64>,
 }
 
 /// Copies that are produced together.
@@ -41,20 +41,20 @@ pub struct Original {
 impl Copier {
     /// Creates a copier for the records of `reader`.
     pub fn new(reader: Reader) -> Self {
-        Self { reader, behind: BTreeMap::new() }
+        Self { reader, next_offsets: BTreeMap::new() }
     }
 
-    /// Returns the next batch, or `None` at the end. Records for which `copied` returns `None` are skipped.
-    pub async fn next(&mut self, copied: impl Fn(Record) -> Option<NewRecord>) -> Result<Option<Batch>, Error> {
+    /// Returns the next batch, or `None` at the end. Records for which `to_copy` returns `None` are skipped.
+    pub async fn next(&mut self, to_copy: impl Fn(Record) -> Option<NewRecord>) -> Result<Option<Batch>, Error> {
         let (mut batch, mut bytes) = (Batch::default(), 0);
-        while batch.copies.len() < BATCH
-            && bytes <= BATCH_BYTES
+        while batch.copies.len() < MAX_BATCH_RECORDS
+            && bytes <= MAX_BATCH_BYTES
             && let Some(record) = self.reader.next().await?
         {
             let partition = (record.place.topic.clone(), record.place.partition);
             let end = record.place.offset + 1;
-            let first = self.behind.insert(partition.clone(), end).unwrap_or_default();
-            if let Some(copy) = copied(record) {
+            let first = self.next_offsets.insert(partition.clone(), end).unwrap_or_default();
+            if let Some(copy) = to_copy(record) {
                 bytes += copy.size();
                 batch.copies.push(copy);
                 batch.originals.push(Original { partition, offsets: first..end });

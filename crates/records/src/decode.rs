@@ -13,14 +13,14 @@ use crate::{avro, protobuf};
 
 /// Looks up schemas by id.
 pub trait Schemas {
-    /// Why nothing can be looked up at all.
+    /// The error for a failed lookup, such as an unreachable registry.
     type Error;
 
-    /// The schema of an id; or, as a phrase, why records of it cannot be read.
+    /// Returns the schema with this id. The inner error is a phrase that says why the id's records cannot be decoded.
     ///
     /// # Errors
     ///
-    /// When it is not known whether there is such a schema.
+    /// If the lookup fails, so that it is unknown whether the schema exists.
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Self::Error>;
 }
 
@@ -59,14 +59,14 @@ impl Part {
 #[derive(Debug)]
 pub struct Decoder<S> {
     schemas: S,
-    known: BTreeMap<u32, Result<Document, String>>,
+    documents: BTreeMap<u32, Result<Document, String>>,
     avro: BTreeMap<u32, JsonCodec>,
 }
 
 impl<S: Schemas> Decoder<S> {
     /// Creates a decoder with an empty schema cache.
     pub fn new(schemas: S) -> Self {
-        Self { schemas, known: BTreeMap::new(), avro: BTreeMap::new() }
+        Self { schemas, documents: BTreeMap::new(), avro: BTreeMap::new() }
     }
 
     /// Deserializes a key or a value.
@@ -78,35 +78,35 @@ impl<S: Schemas> Decoder<S> {
         let Some(bytes) = bytes else { return Ok(Part::Null) };
         let frame = Frame::of(bytes).filter(|_| matches!(payload, Payload::Schema | Payload::Unknown));
         let read = match frame {
-            Some(frame) => self.framed(frame)?,
+            Some(frame) => self.read_framed(frame)?,
             None => plain::read(payload, bytes),
         };
         Ok(match read {
             Ok(value) => Part::Value { value, schema: frame.map(|frame| frame.schema) },
             Err(_) if payload == Payload::Unknown => {
-                // What only looked like a frame.
+                // The bytes only resembled the wire format.
                 plain::read(payload, bytes).map_or(Part::Null, |value| Part::Value { value, schema: None })
             }
             Err(reason) => Part::Unreadable { reason, bytes: bytes.to_vec() },
         })
     }
 
-    /// The name of the type, without its namespace, of a key or a value that was [read](Self::read).
+    /// The unqualified type name of a key or value that was already [read](Self::read).
     pub fn type_name(&self, bytes: &[u8]) -> Option<String> {
         let frame = Frame::of(bytes)?;
-        let name = match self.known.get(&frame.schema)?.as_ref().ok()? {
+        let name = match self.documents.get(&frame.schema)?.as_ref().ok()? {
             Document::Protobuf(document) => protobuf::message_name(document, frame.payload),
             document => document.record_name(),
         }?;
         name.rsplit('.').next().map(str::to_owned)
     }
 
-    fn framed(&mut self, frame: Frame<'_>) -> Result<Result<Value, ValidationError>, S::Error> {
-        if !self.known.contains_key(&frame.schema) {
+    fn read_framed(&mut self, frame: Frame<'_>) -> Result<Result<Value, ValidationError>, S::Error> {
+        if !self.documents.contains_key(&frame.schema) {
             let found = self.schemas.schema(frame.schema)?;
-            self.known.insert(frame.schema, found);
+            self.documents.insert(frame.schema, found);
         }
-        Ok(match &self.known[&frame.schema] {
+        Ok(match &self.documents[&frame.schema] {
             Ok(Document::Avro(document)) => {
                 avro::read(self.avro.entry(frame.schema).or_insert_with(|| avro::codec(document)), frame.payload)
             }

@@ -15,9 +15,9 @@ use serde_json::{Map, Value, json};
 
 use crate::decode::Part;
 use crate::headers::Header;
-use crate::moment;
 use crate::read::Record;
-use crate::validation::{ValidationError, described};
+use crate::timestamp;
+use crate::validation::{ValidationError, describe_value};
 
 /// Builds the JSON object for a record and its deserialized key and value.
 pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
@@ -25,7 +25,7 @@ pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
         "topic": record.place.topic,
         "partition": record.place.partition,
         "offset": record.place.offset,
-        "timestamp": record.timestamp.map(moment::text),
+        "timestamp": record.timestamp.map(timestamp::text),
         "key": key.value(),
         "value": value.value(),
         "headers": headers(&record.headers),
@@ -35,8 +35,8 @@ pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
         match part {
             Part::Value { schema: Some(id), .. } => document[format!("{name}_schema")] = (*id).into(),
             Part::Unreadable { reason, bytes } => {
-                let why = json!({ "reason": reason.to_string(), "bytes": BASE64.encode(bytes) });
-                unreadable.insert(name.to_owned(), why);
+                let details = json!({ "reason": reason.to_string(), "bytes": BASE64.encode(bytes) });
+                unreadable.insert(name.to_owned(), details);
             }
             Part::Null | Part::Value { .. } => {}
         }
@@ -78,7 +78,7 @@ pub fn read_headers(headers: &Value) -> Result<Vec<Header>, ValidationError> {
     let members = match headers {
         Value::Null => return Ok(Vec::new()),
         Value::Object(members) => members,
-        other => return Err(ValidationError::new(format!("expected an object, found {}", described(other)))),
+        other => return Err(ValidationError::new(format!("expected an object, found {}", describe_value(other)))),
     };
     let mut found = Vec::new();
     for (name, value) in members {
@@ -98,7 +98,7 @@ fn read_header_value(value: &Value) -> Result<Option<Vec<u8>>, ValidationError> 
         Value::String(text) => Ok(Some(text.as_bytes().to_vec())),
         other => bytes()
             .map(Some)
-            .ok_or_else(|| ValidationError::new(format!("expected a string, found {}", described(other)))),
+            .ok_or_else(|| ValidationError::new(format!("expected a string, found {}", describe_value(other)))),
     }
 }
 
@@ -107,14 +107,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn headers_of_every_kind_come_back() {
+    fn repeated_null_and_binary_headers_round_trip() {
         let header = |name: &str, value: Option<&[u8]>| Header { name: name.into(), value: value.map(<[u8]>::to_vec) };
         let given = [header("a", Some(b"1")), header("a", None), header("b", Some(&[0xff]))];
         let object = headers(&given);
         assert_eq!(object, json!({ "a": ["1", null], "b": { "base64": "/w==" } }));
         assert_eq!(read_headers(&object), Ok(given.to_vec()));
         assert_eq!(
-            read_headers(&json!({ "a": 7 })).expect_err("a number is no text").to_string(),
+            read_headers(&json!({ "a": 7 })).expect_err("a number is not a header value").to_string(),
             "`a`: expected a string, found the number 7"
         );
     }

@@ -5,30 +5,30 @@ use schema::{Document, json_schema as json, protobuf as protobuf_schema};
 use serde_json::Value;
 
 use crate::frame::Frame;
-use crate::json_schema::Checker;
+use crate::json_schema::SchemaValidator;
 use crate::plain::{self, Payload};
-use crate::sample::Dice;
+use crate::sample::Rng;
 use crate::validation::ValidationError;
 use crate::{avro, json_schema, protobuf};
 
 /// A serializer for keys or values.
 #[derive(Clone, Debug)]
 pub struct Encoder {
-    form: Form,
+    serializer: Serializer,
 }
 
 #[derive(Clone, Debug)]
-enum Form {
+enum Serializer {
     Plain(Payload),
     Avro { id: u32, codec: JsonCodec },
     Protobuf { id: u32, document: protobuf_schema::Document, message: String },
-    Json { id: u32, document: json::Document, checker: Checker },
+    Json { id: u32, document: json::Document, validator: SchemaValidator },
 }
 
 impl Encoder {
     /// Creates a serializer for a type without a schema.
     pub fn plain(payload: Payload) -> Self {
-        Self { form: Form::Plain(payload) }
+        Self { serializer: Serializer::Plain(payload) }
     }
 
     /// Creates a serializer for a schema, in the Schema Registry wire format. `message` is the full name of a Protobuf
@@ -38,28 +38,28 @@ impl Encoder {
     ///
     /// If the schema cannot be used to validate values.
     pub fn of(document: Document, id: u32, message: Option<String>) -> Result<Self, ValidationError> {
-        let form = match document {
-            Document::Avro(document) => Form::Avro { id, codec: avro::codec(&document) },
+        let serializer = match document {
+            Document::Avro(document) => Serializer::Avro { id, codec: avro::codec(&document) },
             Document::Protobuf(document) => {
                 let message = message.or_else(|| document.record_name()).unwrap_or_default();
-                Form::Protobuf { id, document, message }
+                Serializer::Protobuf { id, document, message }
             }
-            Document::Json(document) => Form::Json { id, checker: Checker::new(&document)?, document },
+            Document::Json(document) => Serializer::Json { id, validator: SchemaValidator::new(&document)?, document },
         };
-        Ok(Self { form })
+        Ok(Self { serializer })
     }
 
     /// The primitive type, or `None` if the serializer has a schema.
     pub fn payload(&self) -> Option<Payload> {
-        match self.form {
-            Form::Plain(payload) => Some(payload),
-            Form::Avro { .. } | Form::Protobuf { .. } | Form::Json { .. } => None,
+        match self.serializer {
+            Serializer::Plain(payload) => Some(payload),
+            Serializer::Avro { .. } | Serializer::Protobuf { .. } | Serializer::Json { .. } => None,
         }
     }
 
     /// Whether it writes JSON, whose numbers have no limit on their precision.
     pub fn is_json(&self) -> bool {
-        matches!(self.form, Form::Json { .. })
+        matches!(self.serializer, Serializer::Json { .. })
     }
 
     /// Serializes a value.
@@ -68,12 +68,12 @@ impl Encoder {
     ///
     /// If the value does not match the schema. The error has the path of the mismatch.
     pub fn write(&self, value: &Value) -> Result<Vec<u8>, ValidationError> {
-        let (schema, payload) = match &self.form {
-            Form::Plain(payload) => return plain::write(*payload, value),
-            Form::Avro { id, codec } => (*id, avro::write(codec, value)?),
-            Form::Protobuf { id, document, message } => (*id, protobuf::write(document, message, value)?),
-            Form::Json { id, checker, .. } => {
-                checker.check(value)?;
+        let (schema, payload) = match &self.serializer {
+            Serializer::Plain(payload) => return plain::write(*payload, value),
+            Serializer::Avro { id, codec } => (*id, avro::write(codec, value)?),
+            Serializer::Protobuf { id, document, message } => (*id, protobuf::write(document, message, value)?),
+            Serializer::Json { id, validator, .. } => {
+                validator.check(value)?;
                 (*id, value.to_string().into_bytes())
             }
         };
@@ -85,15 +85,15 @@ impl Encoder {
     /// # Errors
     ///
     /// If the schema does not define the message.
-    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
-        Ok(match &self.form {
-            Form::Plain(Payload::Nothing) => Value::Null,
-            Form::Plain(Payload::Bytes) => dice.bytes(8).into(),
-            Form::Plain(Payload::Int | Payload::Long) => dice.whole(name).into(),
-            Form::Plain(_) => dice.text(name).into(),
-            Form::Avro { codec, .. } => avro::sample(codec, dice),
-            Form::Protobuf { document, message, .. } => protobuf::sample(document, message, dice)?,
-            Form::Json { document, .. } => json_schema::sample(document, dice),
+    pub fn sample(&self, name: &str, rng: &mut Rng) -> Result<Value, ValidationError> {
+        Ok(match &self.serializer {
+            Serializer::Plain(Payload::Nothing) => Value::Null,
+            Serializer::Plain(Payload::Bytes) => rng.bytes(8).into(),
+            Serializer::Plain(Payload::Int | Payload::Long) => rng.integer(name).into(),
+            Serializer::Plain(_) => rng.text(name).into(),
+            Serializer::Avro { codec, .. } => avro::sample(codec, rng),
+            Serializer::Protobuf { document, message, .. } => protobuf::sample(document, message, rng)?,
+            Serializer::Json { document, .. } => json_schema::sample(document, rng),
         })
     }
 }

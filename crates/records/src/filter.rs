@@ -15,6 +15,9 @@ use std::fmt;
 
 use serde_json::Value;
 
+#[doc(hidden)]
+pub use crate::aliases::Mistake;
+
 /// A condition on a record.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Filter {
@@ -23,11 +26,11 @@ pub struct Filter {
 
 #[derive(Clone, Debug, PartialEq)]
 enum Expression {
-    Either(Box<Expression>, Box<Expression>),
-    Both(Box<Expression>, Box<Expression>),
+    Or(Box<Expression>, Box<Expression>),
+    And(Box<Expression>, Box<Expression>),
     Not(Box<Expression>),
-    /// A part of the record by itself: whether it is true.
-    Holds(Operand),
+    /// An operand without a comparison, which matches if its value is `true`.
+    IsTrue(Operand),
     Compare(Operand, Operator, Operand),
 }
 
@@ -36,9 +39,9 @@ enum Operator {
     Equal,
     NotEqual,
     Less,
-    AtMost,
+    LessOrEqual,
     Greater,
-    AtLeast,
+    GreaterOrEqual,
     Contains,
     StartsWith,
 }
@@ -46,7 +49,7 @@ enum Operator {
 #[derive(Clone, Debug, PartialEq)]
 enum Operand {
     Literal(Value),
-    /// The names and positions that lead to a part of the record.
+    /// The field names and list indexes of a path into the record.
     Path(Vec<Step>),
 }
 
@@ -61,14 +64,14 @@ pub const PARTS: [&str; 7] = ["key", "value", "headers", "partition", "offset", 
 
 /// A syntax error in a filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct SyntaxError {
     text: String,
     /// The byte offset of the error.
     at: usize,
     reason: String,
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for SyntaxError {
     /// Writes the reason, then the filter with a caret under the error.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let column = self.text[..self.at].chars().count();
@@ -76,12 +79,12 @@ impl fmt::Display for Mistake {
     }
 }
 
-impl std::error::Error for Mistake {}
+impl std::error::Error for SyntaxError {}
 
 impl std::str::FromStr for Filter {
-    type Err = Mistake;
+    type Err = SyntaxError;
 
-    fn from_str(text: &str) -> Result<Self, Mistake> {
+    fn from_str(text: &str) -> Result<Self, SyntaxError> {
         parse::parse(text).map(|expression| Self { expression })
     }
 }
@@ -89,7 +92,7 @@ impl std::str::FromStr for Filter {
 impl Filter {
     /// Whether a record, given as an object with the [`PARTS`], matches the filter.
     pub fn admits(&self, record: &Value) -> bool {
-        self.expression.holds(record)
+        self.expression.evaluate(record)
     }
 
     /// The paths that the filter refers to. A path that is null in every record may be misspelled.
@@ -128,23 +131,23 @@ impl fmt::Display for Part {
 impl Expression {
     fn collect(&self, parts: &mut Vec<Part>) {
         match self {
-            Self::Either(left, right) | Self::Both(left, right) => {
+            Self::Or(left, right) | Self::And(left, right) => {
                 left.collect(parts);
                 right.collect(parts);
             }
             Self::Not(inner) => inner.collect(parts),
-            Self::Holds(operand) => parts.push(Part(operand.clone())),
+            Self::IsTrue(operand) => parts.push(Part(operand.clone())),
             Self::Compare(left, _, right) => parts.extend([left, right].map(|operand| Part(operand.clone()))),
         }
         parts.retain(|part| matches!(part.0, Operand::Path(_)));
     }
 
-    fn holds(&self, record: &Value) -> bool {
+    fn evaluate(&self, record: &Value) -> bool {
         match self {
-            Self::Either(left, right) => left.holds(record) || right.holds(record),
-            Self::Both(left, right) => left.holds(record) && right.holds(record),
-            Self::Not(inner) => !inner.holds(record),
-            Self::Holds(operand) => *operand.value(record) == Value::Bool(true),
+            Self::Or(left, right) => left.evaluate(record) || right.evaluate(record),
+            Self::And(left, right) => left.evaluate(record) && right.evaluate(record),
+            Self::Not(inner) => !inner.evaluate(record),
+            Self::IsTrue(operand) => *operand.value(record) == Value::Bool(true),
             Self::Compare(left, operator, right) => operator.compare(left.value(record), right.value(record)),
         }
     }
@@ -168,9 +171,9 @@ impl Operator {
             Self::Equal => is_equal(left, right),
             Self::NotEqual => !is_equal(left, right),
             Self::Less => order(left, right) == Some(Ordering::Less),
-            Self::AtMost => order(left, right).is_some_and(Ordering::is_le),
+            Self::LessOrEqual => order(left, right).is_some_and(Ordering::is_le),
             Self::Greater => order(left, right) == Some(Ordering::Greater),
-            Self::AtLeast => order(left, right).is_some_and(Ordering::is_ge),
+            Self::GreaterOrEqual => order(left, right).is_some_and(Ordering::is_ge),
             Self::Contains => match left {
                 Value::Array(items) => items.iter().any(|item| is_equal(item, right)),
                 _ => texts(left, right).is_some_and(|(left, right)| left.contains(right)),
@@ -189,7 +192,7 @@ fn is_equal(left: &Value, right: &Value) -> bool {
 fn order(left: &Value, right: &Value) -> Option<Ordering> {
     if let Some((left, right)) = texts(left, right) {
         let instant =
-            |text: &str| if text.as_bytes().get(4) == Some(&b'-') { crate::moment::nanos(text) } else { None };
+            |text: &str| if text.as_bytes().get(4) == Some(&b'-') { crate::timestamp::nanos(text) } else { None };
         let instants = instant(right).and_then(|right| Some(instant(left)?.cmp(&right)));
         return Some(instants.unwrap_or_else(|| left.cmp(right)));
     }
@@ -219,11 +222,11 @@ mod tests {
             "headers": { "trace-id": "t1" },
             "value": { "amount": 12.5, "price": "9.90", "paid": true, "note": null, "items": [{ "sku": "x" }], "tags": ["new"] },
         });
-        filter.parse::<Filter>().expect("it is a filter").admits(&record)
+        filter.parse::<Filter>().expect("the filter is valid").admits(&record)
     }
 
     #[test]
-    fn comparisons_see_keys_values_and_headers() {
+    fn filters_compare_keys_values_and_headers() {
         for filter in [
             r#"value.amount > 10 && key == "a""#,
             "value.paid",
@@ -246,18 +249,18 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_shown_at_its_place() {
-        let mistake = |text: &str| text.parse::<Filter>().expect_err("it is a mistake").to_string();
+    fn syntax_errors_show_their_position() {
+        let error = |text: &str| text.parse::<Filter>().expect_err("the filter must be rejected").to_string();
         assert_eq!(
-            mistake("amount > 1"),
+            error("amount > 1"),
             "`amount` is not a part of a record: did you mean `value.amount`?\namount > 1\n^"
         );
-        assert_eq!(mistake("value.a >"), "a value is missing after `>`\nvalue.a >\n         ^");
-        assert!(mistake("value.a = 1").starts_with("`=` is not a comparison: use `==`"));
-        assert!(mistake("(key == 1").starts_with("a `)` is missing"));
-        assert!(mistake("key == 'a").starts_with("unterminated string"));
-        assert!(mistake("").starts_with("the filter is empty"));
-        assert!(mistake("key == a").starts_with("`a` is not a part of a record"));
-        assert!(mistake("key == 1 value").starts_with("`&&` or `||` is missing"));
+        assert_eq!(error("value.a >"), "a value is missing after `>`\nvalue.a >\n         ^");
+        assert!(error("value.a = 1").starts_with("`=` is not a comparison: use `==`"));
+        assert!(error("(key == 1").starts_with("a `)` is missing"));
+        assert!(error("key == 'a").starts_with("unterminated string"));
+        assert!(error("").starts_with("the filter is empty"));
+        assert!(error("key == a").starts_with("`a` is not a part of a record"));
+        assert!(error("key == 1 value").starts_with("`&&` or `||` is missing"));
     }
 }

@@ -1,7 +1,7 @@
 //! The Schema Registry wire format: the magic byte 0, a 4-byte schema id, and the payload.
 
-/// The bytes in front of a payload.
-const HEAD: usize = 5;
+/// The length of the magic byte and the schema id.
+const HEADER_BYTES: usize = 5;
 
 /// A payload and the id of the schema that it was written with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,8 +15,8 @@ pub struct Frame<'a> {
 impl<'a> Frame<'a> {
     /// Splits bytes into schema id and payload, if they are in the wire format.
     pub fn of(bytes: &'a [u8]) -> Option<Self> {
-        let (head, payload) = bytes.split_first_chunk::<HEAD>()?;
-        let [0, id @ ..] = head else { return None };
+        let (header, payload) = bytes.split_first_chunk::<HEADER_BYTES>()?;
+        let [0, id @ ..] = header else { return None };
         Some(Self { schema: u32::from_be_bytes(*id), payload })
     }
 
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_framed_is_found_again_and_other_bytes_are_no_frame() {
+    fn frames_round_trip_and_other_bytes_are_rejected() {
         let frame = Frame { schema: 258, payload: b"payload" };
         assert_eq!(frame.bytes()[..5], [0, 0, 0, 1, 2]);
         assert_eq!(Frame::of(&frame.bytes()), Some(frame));

@@ -1,7 +1,7 @@
 //! Reads and produces records, and reads and changes the committed offsets of consumer groups.
 //!
 //! In reading order:
-//! * [`point`]: a position in a partition, as given on the command line; [`moment`]: timestamps.
+//! * [`point`]: a position in a partition, as given on the command line; [`timestamp`]: timestamps.
 //! * [`validation`]: validation errors.
 //! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
 //!   that are known only at run time. [`precision`]: JSON numbers that would be rounded.
@@ -9,18 +9,18 @@
 //!   tests.
 //! * [`filter`]: record filters.
 //! * [`cluster`]: client settings and errors.
-//! * [`partitions`], [`read`], [`headers`]: partition offsets and reading records; `growth`: new partitions.
+//! * [`partitions`], [`read`], [`headers`]: partition offsets and reading records; `partition_watcher`: new partitions.
 //! * [`partitioner`]: the partition of a key.
-//! * [`positions`]: committed offsets.
+//! * [`offsets`]: committed offsets.
 //! * [`mod@document`]: a record as JSON; [`write`](mod@write): producing; [`copy`](mod@copy): copying to another topic.
-//! * [`letters`]: the headers of failed records; [`mailbox`]: the dead-letter queue of a group; [`replayed`]: which
+//! * [`dlq_headers`]: the headers of failed records; [`dlq`]: the dead-letter queue of a group; [`replayed`]: which
 //!   dead letters were replayed.
 //!
 //! The modules listed before `cluster` are pure. This crate does not depend on manifests or registries: the caller
 //! looks up schemas. It never joins a consumer group, and commits offsets only on request.
 
 pub mod point;
-pub mod moment;
+pub mod timestamp;
 pub mod validation;
 pub mod frame;
 pub mod plain;
@@ -37,15 +37,16 @@ pub mod cluster;
 pub mod partitions;
 pub mod partitioner;
 pub mod headers;
-mod growth;
+mod partition_watcher;
 pub mod read;
-pub mod positions;
+pub mod offsets;
 pub mod document;
 pub mod write;
 pub mod copy;
-pub mod letters;
+pub mod dlq_headers;
 pub mod replayed;
-pub mod mailbox;
+pub mod dlq;
+mod aliases;
 
 pub use cluster::{Cluster, Error};
 pub use partitions::Partitions;
@@ -55,6 +56,4 @@ pub use read::{Reader, Record};
 pub use write::{NewRecord, Writer};
 
 #[doc(hidden)]
-pub mod misfit {
-    pub use crate::validation::ValidationError as Misfit;
-}
+pub use aliases::{letters, mailbox, misfit, moment, positions};

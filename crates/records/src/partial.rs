@@ -6,14 +6,14 @@
 use serde_json::{Map, Value};
 
 use crate::encode::Encoder;
-use crate::sample::Dice;
+use crate::sample::Rng;
 use crate::validation::ValidationError;
 
-/// How many made-up values are tried. Half of the optional ones are null, and unions are of any of their types.
-const TRIES: u64 = 24;
+/// The number of samples to try. Samples differ in their union branches, and half of the optional fields are null.
+const SAMPLE_COUNT: u64 = 24;
 
-/// How far apart numbers with a point may be, by their size: sums differ that much by the order of what is added.
-const ROUNDING: f64 = 1e-9;
+/// The relative tolerance for floating-point numbers, whose sums depend on the order of addition.
+const TOLERANCE: f64 = 1e-9;
 
 impl Encoder {
     /// Checks that some valid value has these fields.
@@ -23,12 +23,12 @@ impl Encoder {
     /// If a field does not match the schema. The error has its path.
     pub fn check_part(&self, part: &Value) -> Result<(), ValidationError> {
         let mut first = None;
-        for seed in 0..TRIES {
-            let whole = self.sample("value", &mut Dice::new(seed))?;
+        for seed in 0..SAMPLE_COUNT {
+            let whole = self.sample("value", &mut Rng::new(seed))?;
             match self.write(&laid_over(&whole, part)) {
                 Ok(_) => return Ok(()),
-                // A made-up null says nothing of the fields around those that are told.
-                Err(mismatch) if mismatch.is_absence() => {}
+                // The sample had null in place of a record, so the fields that the partial value omits are missing.
+                Err(mismatch) if mismatch.is_missing_field() => {}
                 Err(mismatch) => drop(first.get_or_insert(mismatch)),
             }
         }
@@ -42,14 +42,14 @@ pub fn laid_over(whole: &Value, part: &Value) -> Value {
         (Value::Object(whole), Value::Object(part)) => {
             let mut members = whole.clone();
             for (name, value) in part {
-                let laid = whole.get(name).map_or_else(|| value.clone(), |whole| laid_over(whole, value));
-                members.insert(name.clone(), laid);
+                let merged = whole.get(name).map_or_else(|| value.clone(), |whole| laid_over(whole, value));
+                members.insert(name.clone(), merged);
             }
             members.into()
         }
         (Value::Array(whole), Value::Array(part)) => {
             let item = |(index, part): (usize, &Value)| {
-                // Made-up lists may be shorter, and their items are alike.
+                // A sample list may be shorter, but all its items have the same type.
                 whole.get(index).or(whole.first()).map_or_else(|| part.clone(), |whole| laid_over(whole, part))
             };
             part.iter().enumerate().map(item).collect()
@@ -62,9 +62,9 @@ pub fn laid_over(whole: &Value, part: &Value) -> Value {
 pub fn is_same(one: &Value, other: &Value) -> bool {
     match (one, other) {
         (Value::Number(one), Value::Number(other)) => {
-            let (Some(near), Some(far)) = (one.as_f64(), other.as_f64()) else { return one == other };
-            let are_whole = one.as_i128().is_some() && other.as_i128().is_some();
-            one == other || (!are_whole && (near - far).abs() <= ROUNDING * near.abs().max(far.abs()))
+            let (Some(left), Some(right)) = (one.as_f64(), other.as_f64()) else { return one == other };
+            let are_integers = one.as_i128().is_some() && other.as_i128().is_some();
+            one == other || (!are_integers && (left - right).abs() <= TOLERANCE * left.abs().max(right.abs()))
         }
         (Value::Array(one), Value::Array(other)) => {
             one.len() == other.len() && one.iter().zip(other).all(|(one, other)| is_same(one, other))
@@ -94,24 +94,25 @@ mod tests {
 
     fn encoder() -> Encoder {
         let document = Document::parse(&Source::new(Format::Avro, ORDER), Strictness::Strict).document;
-        Encoder::of(document.expect("it is a schema"), 1, None).expect("values can be written")
+        Encoder::of(document.expect("the schema is valid"), 1, None).expect("the encoder is created")
     }
 
     #[test]
-    fn a_part_fits_if_its_fields_do() {
+    fn a_partial_value_is_valid_if_its_fields_are() {
         for part in
             [json!({}), json!({ "place": { "zip": 7 } }), json!({ "lines": [{ "what": "tea" }, { "count": 2 }] })]
         {
             assert_eq!(encoder().check_part(&part), Ok(()), "{part}");
         }
-        let place = |part: Value| encoder().check_part(&part).expect_err("it does not fit").place().to_owned();
+        let place =
+            |part: Value| encoder().check_part(&part).expect_err("the value must be rejected").place().to_owned();
         assert_eq!(place(json!({ "amout": 1 })), "amout");
         assert_eq!(place(json!({ "place": { "zip": "x" } })), "place.zip");
         assert_eq!(place(json!({ "lines": [{}, { "count": "x" }] })), "lines[1].count");
     }
 
     #[test]
-    fn sums_are_the_same_however_they_were_rounded() {
+    fn comparison_tolerates_only_floating_point_rounding() {
         assert!(is_same(&json!([0.1 + 0.2, { "a": 1 }]), &json!([0.3, { "a": 1.0 }])));
         assert!(!is_same(&json!(0.3), &json!(0.301)));
         assert!(!is_same(&json!(9_007_199_254_740_993_i64), &json!(9_007_199_254_740_992_i64)));

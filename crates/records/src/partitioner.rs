@@ -7,9 +7,9 @@ use rdkafka::bindings;
 
 /// The partition of `key` among `count` partitions, or `None` if there are no partitions.
 pub fn partition_of(key: &[u8], count: i32) -> Option<i32> {
-    let nobody = ptr::null_mut();
-    // SAFETY: it reads the key and nothing else, and divides by a number above 0.
+    let unused = ptr::null_mut();
+    // SAFETY: the function reads only the key, and its divisor `count` is positive.
     (count > 0).then(|| unsafe {
-        bindings::rd_kafka_msg_partitioner_murmur2(ptr::null(), key.as_ptr().cast(), key.len(), count, nobody, nobody)
+        bindings::rd_kafka_msg_partitioner_murmur2(ptr::null(), key.as_ptr().cast(), key.len(), count, unused, unused)
     })
 }

@@ -12,7 +12,7 @@ use rdkafka::topic_partition_list::TopicPartitionListElem;
 use rdkafka::types::RDKafkaErrorCode;
 use rdkafka::{Offset, TopicPartitionList};
 
-use crate::cluster::{Cluster, Error, Listener, REQUEST_TIMEOUT};
+use crate::cluster::{Cluster, Error, ErrorCollector, REQUEST_TIMEOUT};
 use crate::point::Point;
 
 /// A topic name and a partition number.
@@ -29,8 +29,8 @@ pub struct Bounds {
 
 /// A client for partition metadata, and for the committed offsets of one group.
 pub struct Partitions {
-    pub(crate) client: Authenticated<BaseConsumer<Listener>>,
-    pub(crate) listener: Listener,
+    pub(crate) client: Authenticated<BaseConsumer<ErrorCollector>>,
+    pub(crate) errors: ErrorCollector,
 }
 
 impl std::fmt::Debug for Partitions {
@@ -39,24 +39,24 @@ impl std::fmt::Debug for Partitions {
     }
 }
 
-/// What ListOffsets has in place of a time.
-const FIRST: i64 = -2;
-const END: i64 = -1;
+/// The special timestamps with which `ListOffsets` requests the earliest and the latest offset.
+const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
 
-/// How long it takes until a partition that nobody leads is asked about again.
-const PAUSE: Duration = Duration::from_millis(100);
+/// The backoff before retrying a request for a partition without a leader.
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 impl Partitions {
     /// Connects to a cluster. `group` selects whose committed offsets are used; the client never joins that group.
     pub fn connect(cluster: &Cluster, group: Option<&str>) -> Result<Self, Error> {
-        let listener = Listener::default();
-        let client = cluster.reading(group.unwrap_or("topology")).create_with_context(listener.clone());
-        Ok(Self { client: client.map_err(|error| listener.error("accept the client settings", error))?, listener })
+        let errors = ErrorCollector::default();
+        let client = cluster.consumer_config(group.unwrap_or("topology")).create_with_context(errors.clone());
+        Ok(Self { client: client.map_err(|error| errors.error("accept the client settings", error))?, errors })
     }
 
     /// The partition numbers of a topic, or `None` if it does not exist.
     pub fn of(&self, topic: &str) -> Result<Option<Vec<i32>>, Error> {
-        let failed = |error| self.listener.error(format!("return the partitions of `{topic}`"), error);
+        let failed = |error| self.errors.error(format!("return the partitions of `{topic}`"), error);
         let metadata = self.client.fetch_metadata(Some(topic), REQUEST_TIMEOUT).map_err(failed)?;
         let Some(found) = metadata.topics().iter().find(|found| found.name() == topic) else { return Ok(None) };
         match found.error().map(RDKafkaErrorCode::from) {
@@ -73,13 +73,13 @@ impl Partitions {
     /// The names of all topics.
     pub fn topics(&self) -> Result<Vec<String>, Error> {
         let metadata = self.client.fetch_metadata(None, REQUEST_TIMEOUT);
-        let metadata = metadata.map_err(|error| self.listener.error("list its topics", error))?;
+        let metadata = metadata.map_err(|error| self.errors.error("list its topics", error))?;
         Ok(metadata.topics().iter().map(|topic| topic.name().to_owned()).collect())
     }
 
     /// The start and end offsets of these partitions.
     pub fn bounds(&self, partitions: &[PartitionId]) -> Result<BTreeMap<PartitionId, Bounds>, Error> {
-        let (first, end) = (self.offsets(partitions, FIRST)?, self.offsets(partitions, END)?);
+        let (first, end) = (self.offsets(partitions, EARLIEST)?, self.offsets(partitions, LATEST)?);
         let bounds = first.into_iter().filter_map(|(partition, first)| {
             let end = *end.get(&partition)?;
             Some((partition, Bounds { first, end }))
@@ -125,38 +125,38 @@ impl Partitions {
     }
 
     fn offsets(&self, partitions: &[PartitionId], time: i64) -> Result<BTreeMap<PartitionId, i64>, Error> {
-        let failed = |error| self.listener.error("return the offsets of its partitions", error);
+        let failed = |error| self.errors.error("return the offsets of its partitions", error);
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let mut asked = TopicPartitionList::with_capacity(partitions.len());
+        let mut request = TopicPartitionList::with_capacity(partitions.len());
         for (topic, partition) in partitions {
-            asked.add_partition_offset(topic, *partition, Offset::from_raw(time)).map_err(failed)?;
+            request.add_partition_offset(topic, *partition, Offset::from_raw(time)).map_err(failed)?;
         }
         let deadline = Instant::now() + REQUEST_TIMEOUT;
-        let answer = loop {
-            match self.ask_offsets(&asked) {
-                Err(error) if error.rdkafka_error_code().is_some_and(is_unled) && Instant::now() < deadline => {
-                    sleep(PAUSE);
+        let response = loop {
+            match self.list_offsets(&request) {
+                Err(error) if error.rdkafka_error_code().is_some_and(is_leaderless) && Instant::now() < deadline => {
+                    sleep(RETRY_BACKOFF);
                 }
-                answer => break answer.map_err(failed)?,
+                response => break response.map_err(failed)?,
             }
         };
         let offset = |element: TopicPartitionListElem<'_>| {
             let partition = (element.topic().to_owned(), element.partition());
-            (partition, element.offset().to_raw().unwrap_or(END))
+            (partition, element.offset().to_raw().unwrap_or(LATEST))
         };
-        Ok(answer.elements().into_iter().map(offset).collect())
+        Ok(response.elements().into_iter().map(offset).collect())
     }
 
-    fn ask_offsets(&self, partitions: &TopicPartitionList) -> Result<TopicPartitionList, KafkaError> {
-        let answer = self.client.offsets_for_times(partitions.clone(), REQUEST_TIMEOUT)?;
-        answer.elements().iter().try_for_each(TopicPartitionListElem::error)?;
-        Ok(answer)
+    fn list_offsets(&self, partitions: &TopicPartitionList) -> Result<TopicPartitionList, KafkaError> {
+        let response = self.client.offsets_for_times(partitions.clone(), REQUEST_TIMEOUT)?;
+        response.elements().iter().try_for_each(TopicPartitionListElem::error)?;
+        Ok(response)
     }
 }
 
-/// Whether nobody leads a partition yet: a broker hears that it does a moment after others know.
-fn is_unled(code: RDKafkaErrorCode) -> bool {
+/// Whether the partition has no leader yet. A broker can learn that it is the leader shortly after other brokers do.
+fn is_leaderless(code: RDKafkaErrorCode) -> bool {
     matches!(code, RDKafkaErrorCode::NotLeaderForPartition | RDKafkaErrorCode::LeaderNotAvailable)
 }

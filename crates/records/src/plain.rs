@@ -5,9 +5,9 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use codec::dynamic::whole_number;
 use serde_json::Value;
 
-use crate::validation::{ValidationError, described};
+use crate::validation::{ValidationError, describe_value};
 
-/// What the bytes of a key or value are, by the manifest.
+/// The type of a key or value, as the manifest declares it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Payload {
     /// No type. Services ignore any bytes, but this crate shows them.
@@ -26,7 +26,7 @@ pub enum Payload {
     Unknown,
 }
 
-/// The value of bytes without a schema.
+/// Deserializes a key or value that has no schema.
 pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, ValidationError> {
     let sized =
         |name: &str, size: usize| ValidationError::new(format!("{name} takes {size} bytes, found {}", bytes.len()));
@@ -51,21 +51,21 @@ pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, ValidationEr
     })
 }
 
-/// The bytes of a value without a schema.
+/// Serializes a key or value that has no schema.
 pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, ValidationError> {
-    let needed = |what: &str| ValidationError::new(format!("expected {what}, found {}", described(value)));
+    let mismatch = |what: &str| ValidationError::new(format!("expected {what}, found {}", describe_value(value)));
     match payload {
         Payload::Bytes => {
             let bytes = value.as_str().and_then(|text| BASE64.decode(text).ok());
-            bytes.ok_or_else(|| needed("bytes in base64"))
+            bytes.ok_or_else(|| mismatch("bytes in base64"))
         }
         Payload::Int => {
             let int = whole_number(value).and_then(|number| i32::try_from(number).ok());
-            Ok(int.ok_or_else(|| needed("a 32-bit integer"))?.to_be_bytes().to_vec())
+            Ok(int.ok_or_else(|| mismatch("a 32-bit integer"))?.to_be_bytes().to_vec())
         }
-        Payload::Long => Ok(whole_number(value).ok_or_else(|| needed("a 64-bit integer"))?.to_be_bytes().to_vec()),
-        Payload::String => Ok(value.as_str().ok_or_else(|| needed("a string"))?.as_bytes().to_vec()),
-        Payload::Nothing => Err(needed("null")),
+        Payload::Long => Ok(whole_number(value).ok_or_else(|| mismatch("a 64-bit integer"))?.to_be_bytes().to_vec()),
+        Payload::String => Ok(value.as_str().ok_or_else(|| mismatch("a string"))?.as_bytes().to_vec()),
+        Payload::Nothing => Err(mismatch("null")),
         Payload::Schema | Payload::Unknown => Ok(match value {
             Value::String(text) => text.as_bytes().to_vec(),
             other => other.to_string().into_bytes(),

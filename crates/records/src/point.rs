@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::moment;
+use crate::timestamp;
 
 /// A position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,8 +46,8 @@ impl FromStr for Point {
             (_, Ok(count)) if signed => Ok(Self::Relative(count)),
             (_, Ok(offset)) => Ok(Self::Offset(offset)),
             (_, Err(_)) => match codec::duration::parse(text) {
-                Ok(distance) => Ok(Self::Time(moment::ago(distance))),
-                Err(_) => moment::parse(text).map(Self::Time).ok_or(UnknownPoint),
+                Ok(distance) => Ok(Self::Time(timestamp::ago(distance))),
+                Err(_) => timestamp::parse(text).map(Self::Time).ok_or(UnknownPoint),
             },
         }
     }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_written_as_people_say_them() {
+    fn parses_points_and_record_locations() {
         let point = |text: &str| text.parse::<Point>();
         assert_eq!(point("earliest"), Ok(Point::Earliest));
         assert_eq!(point("1234"), Ok(Point::Offset(1234)));

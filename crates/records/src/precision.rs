@@ -8,14 +8,14 @@ use serde_json::Value;
 
 use crate::validation::ValidationError;
 
-/// The most significant digits with which a program prints a double.
+/// The maximum number of significant digits with which programs print a double.
 const DOUBLE_DIGITS: usize = 17;
 
-/// Refuses a JSON text that has a number which parsing would round.
+/// Rejects a JSON text that contains a number that parsing would round.
 ///
 /// # Errors
 ///
-/// With the first such number.
+/// The error names the first such number.
 pub fn require_exact(text: &str) -> Result<(), ValidationError> {
     match inexact_numbers(text.as_bytes()).first() {
         None => Ok(()),
@@ -63,7 +63,7 @@ fn inexact_numbers(bytes: &[u8]) -> Vec<Range<usize>> {
     found
 }
 
-/// Whether a number is a 64-bit integer, or has the digits that printing the nearest double gives.
+/// Whether a number is a 64-bit integer, or keeps its digits when it is parsed as a double and printed again.
 fn is_exact(number: &str) -> bool {
     if number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok() {
         return true;

@@ -8,13 +8,13 @@ use schema::protobuf::Document;
 use serde_json::{Map, Value};
 use serde_path_to_error::{Path, Segment};
 
-use crate::sample::Dice;
-use crate::validation::{ValidationError, described};
+use crate::sample::Rng;
+use crate::validation::{ValidationError, describe_value};
 
-/// Messages do not nest deeper.
+/// The maximum number of message indexes, which is the nesting depth of a message type.
 const MAX_INDEXES: i64 = 100;
 
-/// The value of a payload that begins with the indexes of its message.
+/// Decodes a payload, which starts with the message indexes.
 pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, ValidationError> {
     let mut cursor = codec::Cursor::new(payload);
     let indexes = indexes(&mut cursor)?;
@@ -36,9 +36,9 @@ pub(crate) fn message_name(document: &Document, payload: &[u8]) -> Option<String
     Some(message(document, &indexes)?.full_name().to_owned())
 }
 
-/// The payload of a JSON value: the indexes of the message and its encoding.
+/// Encodes a JSON value as the message indexes, followed by the message.
 pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
-    let (descriptor, indexes) = named(document, message)?;
+    let (descriptor, indexes) = find_message(document, message)?;
     let mut strict = value.clone();
     normalize_timestamps(&descriptor, &mut strict);
     let mut track = serde_path_to_error::Track::new();
@@ -55,7 +55,7 @@ pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result
 fn normalize_timestamps(message: &MessageDescriptor, value: &mut Value) {
     match value {
         Value::String(text) if message.full_name() == "google.protobuf.Timestamp" => {
-            *text = crate::moment::rfc_3339(text);
+            *text = crate::timestamp::rfc_3339(text);
         }
         Value::Array(items) => items.iter_mut().for_each(|item| normalize_timestamps(message, item)),
         Value::Object(fields) => {
@@ -74,7 +74,7 @@ fn normalize_timestamps(message: &MessageDescriptor, value: &mut Value) {
     }
 }
 
-/// What is wrong, with its place and the value that is there.
+/// Builds the error for a failed conversion, with its path and the value at that path.
 fn mismatch(path: &Path, value: &Value, error: &serde_json::Error) -> ValidationError {
     let found = path.iter().try_fold(value, |value, segment| match segment {
         Segment::Map { key } => value.get(key),
@@ -82,15 +82,15 @@ fn mismatch(path: &Path, value: &Value, error: &serde_json::Error) -> Validation
         _ => None,
     });
     let place = if path.iter().next().is_none() { String::new() } else { path.to_string() };
-    ValidationError::at(place, format!("{error}; found {}", described(found.unwrap_or(value))))
+    ValidationError::at(place, format!("{error}; found {}", describe_value(found.unwrap_or(value))))
 }
 
-/// A made-up value of a message.
-pub(crate) fn sample(document: &Document, message: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
-    named(document, message).map(|(descriptor, _)| made_up(&descriptor, dice, 0))
+/// Generates a sample value of a message type.
+pub(crate) fn sample(document: &Document, message: &str, rng: &mut Rng) -> Result<Value, ValidationError> {
+    find_message(document, message).map(|(descriptor, _)| sample_message(&descriptor, rng, 0))
 }
 
-fn named(document: &Document, message: &str) -> Result<(MessageDescriptor, Vec<i32>), ValidationError> {
+fn find_message(document: &Document, message: &str) -> Result<(MessageDescriptor, Vec<i32>), ValidationError> {
     let descriptor = document.file().parent_pool().get_message_by_name(message);
     let found = descriptor.zip(document.message_indexes(message));
     found.ok_or_else(|| ValidationError::new(format!("the schema has no message `{message}`")))
@@ -103,7 +103,7 @@ fn indexes(cursor: &mut codec::Cursor<'_>) -> Result<Vec<usize>, ValidationError
     if !(0..=MAX_INDEXES).contains(&count) {
         return Err(ValidationError::new(format!("the record has an out-of-range number of message indexes: {count}")));
     }
-    // The first message of a file is so common that it has a form of its own.
+    // As an optimization, the wire format encodes the indexes `[0]` as a single zero.
     if count == 0 {
         return Ok(vec![0]);
     }
@@ -122,7 +122,7 @@ fn write_indexes(indexes: &[i32], out: &mut Vec<u8>) {
     }
 }
 
-/// The message that indexes lead to, from the outermost inwards.
+/// Finds the message type with these indexes, which start at the outermost message.
 fn message(document: &Document, indexes: &[usize]) -> Option<MessageDescriptor> {
     let (first, inner) = indexes.split_first()?;
     let outermost = document.file().messages().nth(*first)?;
@@ -131,53 +131,53 @@ fn message(document: &Document, indexes: &[usize]) -> Option<MessageDescriptor> 
     })
 }
 
-/// How deep messages in messages are made up.
-const DEPTH: usize = 4;
+/// The maximum nesting depth of sample messages.
+const MAX_DEPTH: usize = 4;
 
-fn made_up(message: &MessageDescriptor, dice: &mut Dice, depth: usize) -> Value {
+fn sample_message(message: &MessageDescriptor, rng: &mut Rng, depth: usize) -> Value {
     let mut members = Map::new();
     for field in message.fields() {
-        // Of a `oneof` only one may be there: the first.
-        let is_left_out = field.containing_oneof().is_some_and(|oneof| oneof.fields().next() != Some(field.clone()));
-        let is_too_deep = depth >= DEPTH && matches!(field.kind(), Kind::Message(_));
-        if !is_left_out && !is_too_deep {
-            members.insert(field.name().to_owned(), made_up_field(&field, dice, depth));
+        // Only one field of a `oneof` may be set, so use the first.
+        let is_omitted = field.containing_oneof().is_some_and(|oneof| oneof.fields().next() != Some(field.clone()));
+        let is_too_deep = depth >= MAX_DEPTH && matches!(field.kind(), Kind::Message(_));
+        if !is_omitted && !is_too_deep {
+            members.insert(field.name().to_owned(), sample_field(&field, rng, depth));
         }
     }
     Value::Object(members)
 }
 
-fn made_up_field(field: &FieldDescriptor, dice: &mut Dice, depth: usize) -> Value {
+fn sample_field(field: &FieldDescriptor, rng: &mut Rng, depth: usize) -> Value {
     let name = field.name();
     let kind = field.kind();
     if let (true, Kind::Message(entry)) = (field.is_map(), &kind) {
         let value = entry.map_entry_value_field();
-        return Value::Object(Map::from_iter([("1".to_owned(), made_up_one(name, &value.kind(), dice, depth))]));
+        return Value::Object(Map::from_iter([("1".to_owned(), sample_value(name, &value.kind(), rng, depth))]));
     }
     if field.is_list() {
-        return (0..dice.count()).map(|_| made_up_one(name, &kind, dice, depth)).collect();
+        return (0..rng.count()).map(|_| sample_value(name, &kind, rng, depth)).collect();
     }
-    made_up_one(name, &kind, dice, depth)
+    sample_value(name, &kind, rng, depth)
 }
 
-fn made_up_one(name: &str, kind: &Kind, dice: &mut Dice, depth: usize) -> Value {
+fn sample_value(name: &str, kind: &Kind, rng: &mut Rng, depth: usize) -> Value {
     match kind {
-        Kind::Double | Kind::Float => dice.amount(name).into(),
-        Kind::Bool => dice.flag().into(),
-        Kind::String => dice.text(name).into(),
-        Kind::Bytes => dice.bytes(8).into(),
-        Kind::Int64 | Kind::Uint64 | Kind::Sint64 | Kind::Fixed64 | Kind::Sfixed64 => dice.whole(name).into(),
-        // A moment in milliseconds does not fit.
-        Kind::Int32 | Kind::Uint32 | Kind::Sint32 | Kind::Fixed32 | Kind::Sfixed32 => dice.whole("").into(),
+        Kind::Double | Kind::Float => rng.amount().into(),
+        Kind::Bool => rng.flag().into(),
+        Kind::String => rng.text(name).into(),
+        Kind::Bytes => rng.bytes(8).into(),
+        Kind::Int64 | Kind::Uint64 | Kind::Sint64 | Kind::Fixed64 | Kind::Sfixed64 => rng.integer(name).into(),
+        // Ignore the field name, which could select a timestamp that does not fit in 32 bits.
+        Kind::Int32 | Kind::Uint32 | Kind::Sint32 | Kind::Fixed32 | Kind::Sfixed32 => rng.integer("").into(),
         Kind::Enum(symbols) => {
             let values: Vec<_> = symbols.values().collect();
-            dice.one_of(&values).name().into()
+            rng.one_of(&values).name().into()
         }
         Kind::Message(message) => match message.full_name() {
-            "google.protobuf.Timestamp" => crate::moment::text(dice.moment()).into(),
-            "google.protobuf.Duration" => format!("{}s", dice.whole("")).into(),
+            "google.protobuf.Timestamp" => crate::timestamp::text(rng.timestamp()).into(),
+            "google.protobuf.Duration" => format!("{}s", rng.integer("")).into(),
             known if known.starts_with("google.protobuf.") => Value::Null,
-            _ => made_up(message, dice, depth + 1),
+            _ => sample_message(message, rng, depth + 1),
         },
     }
 }

@@ -10,9 +10,9 @@ use rdkafka::error::KafkaError;
 use rdkafka::types::RDKafkaErrorCode;
 use rdkafka::{Message as _, Offset, TopicPartitionList};
 
-use crate::cluster::{Cluster, Error, Listener};
-use crate::growth::Growth;
+use crate::cluster::{Cluster, Error, ErrorCollector};
 use crate::headers::{Header, headers};
+use crate::partition_watcher::PartitionWatcher;
 use crate::partitions::PartitionId;
 use crate::point::Place;
 
@@ -47,10 +47,10 @@ pub struct Range {
     pub to: Option<i64>,
 }
 
-/// What a client has received.
+/// The result of polling a consumer.
 enum Received {
     Record(Record),
-    /// A partition has no more records for now.
+    /// The consumer has reached the current end of a partition.
     End(PartitionId),
     Failed(KafkaError),
 }
@@ -58,12 +58,12 @@ enum Received {
 /// Reads several partitions at once.
 pub struct Reader {
     /// One client for each unfinished topic, because the end-of-partition event does not name its topic.
-    clients: BTreeMap<String, Authenticated<StreamConsumer<Listener>>>,
-    listener: Listener,
+    clients: BTreeMap<String, Authenticated<StreamConsumer<ErrorCollector>>>,
+    errors: ErrorCollector,
     ranges: BTreeMap<PartitionId, Range>,
     /// The partitions that have not been read to the end of their range.
     open: BTreeSet<PartitionId>,
-    growth: Option<Growth>,
+    watcher: Option<PartitionWatcher>,
 }
 
 impl std::fmt::Debug for Reader {
@@ -73,33 +73,35 @@ impl std::fmt::Debug for Reader {
 }
 
 impl Reader {
-    /// Starts reading. Must be called inside a tokio runtime.
+    /// Starts reading. Must be called inside a Tokio runtime.
     pub fn open(cluster: &Cluster, ranges: BTreeMap<PartitionId, Range>) -> Result<Self, Error> {
-        let listener = Listener::default();
-        let failed = |error| listener.error("return the records", error);
+        let errors = ErrorCollector::default();
+        let failed = |error| errors.error("return the records", error);
         let has_records = |range: &Range| range.to.is_none_or(|to| range.from < to);
         let open: BTreeSet<PartitionId> =
             ranges.iter().filter(|(_, range)| has_records(range)).map(|(partition, _)| partition.clone()).collect();
         let mut assigned: BTreeMap<&str, TopicPartitionList> = BTreeMap::new();
         for id @ (topic, partition) in &open {
-            let of_topic = assigned.entry(topic).or_default();
-            of_topic.add_partition_offset(topic, *partition, Offset::Offset(ranges[id].from)).map_err(failed)?;
+            let topic_partitions = assigned.entry(topic).or_default();
+            topic_partitions
+                .add_partition_offset(topic, *partition, Offset::Offset(ranges[id].from))
+                .map_err(failed)?;
         }
         let mut clients = BTreeMap::new();
         for (topic, partitions) in assigned {
-            let client = connect(cluster, &listener)?;
+            let client = connect(cluster, &errors)?;
             client.assign(&partitions).map_err(failed)?;
             clients.insert(topic.to_owned(), client);
         }
-        Ok(Self { clients, listener, ranges, open, growth: None })
+        Ok(Self { clients, errors, ranges, open, watcher: None })
     }
 
     /// Also reads partitions that are added to `topic` later, from their start. Reading then continues indefinitely.
     pub fn with_new_partitions(mut self, cluster: &Cluster, topic: &str) -> Result<Self, Error> {
         let known = self.ranges.keys().filter(|(of, _)| of == topic).map(|(_, partition)| *partition).collect();
-        self.growth = Some(Growth::of(cluster, topic, known)?);
+        self.watcher = Some(PartitionWatcher::start(cluster, topic, known)?);
         if !self.clients.contains_key(topic) {
-            self.clients.insert(topic.to_owned(), connect(cluster, &self.listener)?);
+            self.clients.insert(topic.to_owned(), connect(cluster, &self.errors)?);
         }
         Ok(self)
     }
@@ -107,40 +109,40 @@ impl Reader {
     /// Returns the next record, or `None` when all ranges have been read. Offset gaps from compaction and transactions
     /// are skipped.
     pub async fn next(&mut self) -> Result<Option<Record>, Error> {
-        while !self.open.is_empty() || self.growth.is_some() {
-            let growth = async {
-                match &mut self.growth {
-                    Some(growth) => growth.next().await,
+        while !self.open.is_empty() || self.watcher.is_some() {
+            let watcher = async {
+                match &mut self.watcher {
+                    Some(watcher) => watcher.next().await,
                     None => pending().await,
                 }
             };
             let received = tokio::select! {
                 received = receive(&self.clients) => received,
-                partition = growth => {
+                partition = watcher => {
                     self.add(partition)?;
                     continue;
                 }
             };
             match received {
                 Received::Record(record) => {
-                    if self.note(&record) {
+                    if self.advance(&record) {
                         return Ok(Some(record));
                     }
                 }
-                Received::End(partition) => self.note_end(&partition),
-                // The client looks for the coordinator of a group that it is no member of.
+                Received::End(partition) => self.reach_end(&partition),
+                // Harmless: the client looks up the group coordinator, but never joins the group.
                 Received::Failed(error)
                     if error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed) => {}
-                Received::Failed(error) if is_passing(&error) => {}
-                Received::Failed(error) => return Err(self.listener.error("return the records", error)),
+                Received::Failed(error) if is_transient(&error) => {}
+                Received::Failed(error) => return Err(self.errors.error("return the records", error)),
             }
         }
         Ok(None)
     }
 
-    /// Reads one more partition from its beginning.
+    /// Starts reading a new partition from its beginning.
     fn add(&mut self, partition: PartitionId) -> Result<(), Error> {
-        let failed = |error| self.listener.error("return the records", error);
+        let failed = |error| self.errors.error("return the records", error);
         let mut added = TopicPartitionList::new();
         added.add_partition_offset(&partition.0, partition.1, Offset::Beginning).map_err(failed)?;
         self.clients[&partition.0].incremental_assign(&added).map_err(failed)?;
@@ -149,8 +151,8 @@ impl Reader {
         Ok(())
     }
 
-    /// Whether a record is one of those that are read; its partition is done after the last one.
-    fn note(&mut self, record: &Record) -> bool {
+    /// Returns whether a record is within its partition's range, and closes the partition at the end of the range.
+    fn advance(&mut self, record: &Record) -> bool {
         let partition = (record.place.topic.clone(), record.place.partition);
         let to = self.ranges.get(&partition).and_then(|range| range.to);
         if to.is_some_and(|to| record.place.offset + 1 >= to) {
@@ -159,29 +161,29 @@ impl Reader {
         to.is_none_or(|to| record.place.offset < to)
     }
 
-    /// Nothing follows: the last offsets of a range may have no records.
-    fn note_end(&mut self, partition: &PartitionId) {
+    /// Closes a bounded partition at the end of its log, because the last offsets of a range may have no records.
+    fn reach_end(&mut self, partition: &PartitionId) {
         if self.ranges.get(partition).is_some_and(|range| range.to.is_some()) {
             self.close(partition);
         }
     }
 
-    /// A partition is done. The client of a topic that is done would go on with what is behind its ranges.
+    /// Closes a partition. Drops the consumer of a finished topic, which would keep fetching beyond the ranges.
     fn close(&mut self, partition: &PartitionId) {
         self.open.remove(partition);
-        if self.growth.is_none() && !self.open.iter().any(|(topic, _)| *topic == partition.0) {
+        if self.watcher.is_none() && !self.open.iter().any(|(topic, _)| *topic == partition.0) {
             self.clients.remove(&partition.0);
         }
     }
 }
 
-fn connect(cluster: &Cluster, listener: &Listener) -> Result<Authenticated<StreamConsumer<Listener>>, Error> {
-    let client = cluster.reading("topology").create_with_context(listener.clone());
-    client.map_err(|error| listener.error("return the records", error))
+fn connect(cluster: &Cluster, errors: &ErrorCollector) -> Result<Authenticated<StreamConsumer<ErrorCollector>>, Error> {
+    let client = cluster.consumer_config("topology").create_with_context(errors.clone());
+    client.map_err(|error| errors.error("return the records", error))
 }
 
-/// What comes next of any topic. Cancel-safe, as each client is.
-async fn receive(clients: &BTreeMap<String, Authenticated<StreamConsumer<Listener>>>) -> Received {
+/// Waits for the next event of any consumer. Cancellation safe, because `StreamConsumer::recv` is.
+async fn receive(clients: &BTreeMap<String, Authenticated<StreamConsumer<ErrorCollector>>>) -> Received {
     let mut receiving: Vec<_> = clients.iter().map(|(topic, client)| (topic, Box::pin(client.recv()))).collect();
     let (topic, received) = poll_fn(|context| {
         let ready = receiving.iter_mut().find_map(|(topic, next)| match next.as_mut().poll(context) {
@@ -198,8 +200,8 @@ async fn receive(clients: &BTreeMap<String, Authenticated<StreamConsumer<Listene
     }
 }
 
-/// Whether the client goes on by itself: brokers come and go.
-fn is_passing(error: &KafkaError) -> bool {
+/// Whether librdkafka recovers from this error by itself, as after a broker restart.
+fn is_transient(error: &KafkaError) -> bool {
     use RDKafkaErrorCode::{
         AllBrokersDown, BrokerTransportFailure, LeaderNotAvailable, NotLeaderForPartition, OperationTimedOut,
         RequestTimedOut, Resolve,

@@ -4,10 +4,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use codec::Uuid;
 
-/// Where made-up moments begin: 2026-01-01T00:00:00Z, in milliseconds since 1970.
+#[doc(hidden)]
+pub use crate::aliases::Dice;
+
+/// The earliest sample timestamp, 2026-01-01T00:00:00Z, in epoch milliseconds.
 const EPOCH: i64 = 1_767_225_600_000;
 
-/// What text fields hold, by a part of their names.
+/// Sample strings for the fields whose names contain each key.
 const WORDS: &[(&str, &[&str])] = &[
     ("email", &["ada@example.com", "grace@example.com", "linus@example.com", "barbara@example.com"]),
     ("currency", &["EUR", "USD", "GBP", "JPY"]),
@@ -20,15 +23,15 @@ const WORDS: &[(&str, &[&str])] = &[
     ("url", &["https://example.com/a", "https://example.com/b"]),
 ];
 
-const ANY: &[&str] = &["amber", "birch", "cedar", "delta", "ember", "fjord"];
+const DEFAULT_WORDS: &[&str] = &["amber", "birch", "cedar", "delta", "ember", "fjord"];
 
 /// A seeded pseudo-random number generator (`SplitMix64`).
 #[derive(Clone, Debug)]
-pub struct Dice {
+pub struct Rng {
     state: u64,
 }
 
-impl Dice {
+impl Rng {
     /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
         Self { state: seed }
@@ -41,7 +44,7 @@ impl Dice {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below `limit`, which is not 0.
+    /// A number from 0 to `limit - 1`. `limit` must not be 0.
     fn below(&mut self, limit: u64) -> i64 {
         i64::try_from(self.next() % limit).unwrap_or_default()
     }
@@ -50,7 +53,7 @@ impl Dice {
         self.below(2) == 1
     }
 
-    /// How many items a list has.
+    /// The length of a sample list: 1 to 3.
     pub(crate) fn count(&mut self) -> usize {
         usize::try_from(1 + self.below(3)).unwrap_or(1)
     }
@@ -61,11 +64,11 @@ impl Dice {
         &choices[usize::try_from(self.below(length)).unwrap_or_default()]
     }
 
-    /// A whole number for a field of this name.
-    pub(crate) fn whole(&mut self, name: &str) -> i64 {
+    /// Generates an integer that suits a field of this name.
+    pub(crate) fn integer(&mut self, name: &str) -> i64 {
         let name = name.to_lowercase();
         if name.ends_with("_at") || name.contains("time") {
-            self.moment()
+            self.timestamp()
         } else if name.ends_with("id") {
             1 + self.below(100_000)
         } else {
@@ -73,8 +76,8 @@ impl Dice {
         }
     }
 
-    /// A number with two digits after the point.
-    pub(crate) fn amount(&mut self, _: &str) -> f64 {
+    /// Generates a number with two decimal places.
+    pub(crate) fn amount(&mut self) -> f64 {
         let cents = i32::try_from(self.below(50_000)).unwrap_or_default();
         f64::from(cents) / 100.0
     }
@@ -87,11 +90,11 @@ impl Dice {
             let what = if what.is_empty() { "id" } else { what };
             return format!("{what}-{}", 1 + self.below(100_000));
         }
-        let words = WORDS.iter().find(|(part, _)| lower.contains(part)).map_or(ANY, |(_, words)| words);
+        let words = WORDS.iter().find(|(part, _)| lower.contains(part)).map_or(DEFAULT_WORDS, |(_, words)| words);
         (*self.one_of(words)).to_owned()
     }
 
-    /// Bytes in base64.
+    /// Generates random bytes, encoded in base64.
     pub(crate) fn bytes(&mut self, length: usize) -> String {
         let bytes: Vec<u8> = (0..length).map(|_| self.next().to_le_bytes()[0]).collect();
         BASE64.encode(bytes)
@@ -104,7 +107,7 @@ impl Dice {
         Uuid::from_u128(number).to_string()
     }
 
-    /// A decimal of at most `precision` digits, `scale` of them after the point.
+    /// Generates a decimal that fits `precision` and `scale`.
     pub(crate) fn decimal(&mut self, precision: u32, scale: u32) -> String {
         let whole = self.below(10_u64.pow((precision - scale).min(4)));
         let fraction = self.below(10_u64.pow(scale.min(4)));
@@ -115,8 +118,8 @@ impl Dice {
         }
     }
 
-    /// A moment of the first half of 2026, in milliseconds since 1970.
-    pub(crate) fn moment(&mut self) -> i64 {
+    /// Generates a timestamp in the first half of 2026, in epoch milliseconds.
+    pub(crate) fn timestamp(&mut self) -> i64 {
         EPOCH + self.below(180 * 86_400_000)
     }
 }

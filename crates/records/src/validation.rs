@@ -8,7 +8,7 @@ pub struct ValidationError {
     /// The path of the mismatch, such as `items[2].price`; empty for the whole value.
     place: String,
     reason: String,
-    is_absence: bool,
+    is_missing_field: bool,
 }
 
 impl ValidationError {
@@ -19,12 +19,12 @@ impl ValidationError {
 
     /// Creates an error for the part of the value at this path.
     pub fn at(place: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self { place: place.into(), reason: reason.into(), is_absence: false }
+        Self { place: place.into(), reason: reason.into(), is_missing_field: false }
     }
 
-    /// Nothing is where something must be.
-    pub(crate) fn absence(reason: impl Into<String>) -> Self {
-        Self { is_absence: true, ..Self::new(reason) }
+    /// Creates an error for a missing required field.
+    pub(crate) fn missing_field(reason: impl Into<String>) -> Self {
+        Self { is_missing_field: true, ..Self::new(reason) }
     }
 
     /// The path of the mismatch, such as `items[2].price`; empty for the whole value.
@@ -37,23 +37,23 @@ impl ValidationError {
         &self.reason
     }
 
-    pub(crate) fn is_absence(&self) -> bool {
-        self.is_absence
+    pub(crate) fn is_missing_field(&self) -> bool {
+        self.is_missing_field
     }
 
-    /// The value is a field of another one.
+    /// Prepends a field name to the path.
     pub(crate) fn in_field(self, name: &str) -> Self {
         self.inside(name)
     }
 
-    /// The value is an item of a list.
+    /// Prepends a list index to the path.
     pub(crate) fn in_item(self, index: usize) -> Self {
         self.inside(&format!("[{index}]"))
     }
 
     fn inside(self, outer: &str) -> Self {
-        let point = if self.place.is_empty() || self.place.starts_with('[') { "" } else { "." };
-        Self { place: format!("{outer}{point}{}", self.place), ..self }
+        let separator = if self.place.is_empty() || self.place.starts_with('[') { "" } else { "." };
+        Self { place: format!("{outer}{separator}{}", self.place), ..self }
     }
 }
 
@@ -68,8 +68,8 @@ impl fmt::Display for ValidationError {
 
 impl std::error::Error for ValidationError {}
 
-/// What a JSON value is, with its article.
-pub(crate) fn described(value: &serde_json::Value) -> String {
+/// Describes a JSON value for an error message, such as "the number 7".
+pub(crate) fn describe_value(value: &serde_json::Value) -> String {
     match value {
         serde_json::Value::Null => "null".to_owned(),
         serde_json::Value::Bool(value) => format!("{value}"),

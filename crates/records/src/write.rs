@@ -6,12 +6,12 @@ use auth::kafka::Authenticated;
 use rdkafka::error::KafkaError;
 use rdkafka::producer::future_producer::{DeliveryFuture, FutureProducer, FutureRecord};
 
-use crate::cluster::{Cluster, Error, Listener};
-use crate::headers::{Header, written};
+use crate::cluster::{Cluster, Error, ErrorCollector};
+use crate::headers::{Header, to_kafka_headers};
 use crate::point::Place;
 
 /// The maximum number of records in flight.
-const WINDOW: usize = 1000;
+const MAX_IN_FLIGHT: usize = 1000;
 
 /// A record to write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct NewRecord {
 }
 
 impl NewRecord {
-    /// How many bytes its value has.
+    /// The size of the value in bytes.
     pub(crate) fn size(&self) -> usize {
         self.value.as_ref().map_or(0, Vec::len)
     }
@@ -39,8 +39,8 @@ impl NewRecord {
 
 /// An idempotent producer with `acks=all`, as services use.
 pub struct Writer {
-    producer: Authenticated<FutureProducer<Listener>>,
-    listener: Listener,
+    producer: Authenticated<FutureProducer<ErrorCollector>>,
+    errors: ErrorCollector,
 }
 
 impl std::fmt::Debug for Writer {
@@ -52,28 +52,28 @@ impl std::fmt::Debug for Writer {
 impl Writer {
     /// Connects to a cluster.
     pub fn connect(cluster: &Cluster) -> Result<Self, Error> {
-        let listener = Listener::default();
-        let producer = cluster.writing().create_with_context(listener.clone());
-        Ok(Self { producer: producer.map_err(|error| listener.error("accept the client settings", error))?, listener })
+        let errors = ErrorCollector::default();
+        let producer = cluster.producer_config().create_with_context(errors.clone());
+        Ok(Self { producer: producer.map_err(|error| errors.error("accept the client settings", error))?, errors })
     }
 
-    /// Produces records in order, and calls `landed` with the location of each in the same order.
+    /// Produces records in order, and calls `on_delivery` with the location of each in the same order.
     ///
     /// # Errors
     ///
     /// If a record is rejected. All earlier records were written, and up to 1000 later ones may have been.
-    pub async fn write(&self, records: &[NewRecord], mut landed: impl FnMut(Place)) -> Result<(), Error> {
-        let mut under_way = VecDeque::with_capacity(WINDOW.min(records.len()));
+    pub async fn write(&self, records: &[NewRecord], mut on_delivery: impl FnMut(Place)) -> Result<(), Error> {
+        let mut in_flight = VecDeque::with_capacity(MAX_IN_FLIGHT.min(records.len()));
         for record in records {
-            if under_way.len() == WINDOW
-                && let Some((topic, delivery)) = under_way.pop_front()
+            if in_flight.len() == MAX_IN_FLIGHT
+                && let Some((topic, delivery)) = in_flight.pop_front()
             {
-                landed(self.place(topic, delivery).await?);
+                on_delivery(self.delivered(topic, delivery).await?);
             }
-            under_way.push_back((record.topic.as_str(), self.send(record)?));
+            in_flight.push_back((record.topic.as_str(), self.send(record)?));
         }
-        for (topic, delivery) in under_way {
-            landed(self.place(topic, delivery).await?);
+        for (topic, delivery) in in_flight {
+            on_delivery(self.delivered(topic, delivery).await?);
         }
         Ok(())
     }
@@ -85,18 +85,18 @@ impl Writer {
             payload: record.value.as_deref(),
             key: record.key.as_deref(),
             timestamp: record.timestamp,
-            headers: (!record.headers.is_empty()).then(|| written(&record.headers)),
+            headers: (!record.headers.is_empty()).then(|| to_kafka_headers(&record.headers)),
         };
-        self.producer.send_result(sent).map_err(|(error, _)| self.refused(&record.topic, error))
+        self.producer.send_result(sent).map_err(|(error, _)| self.produce_error(&record.topic, error))
     }
 
-    async fn place(&self, topic: &str, delivery: DeliveryFuture) -> Result<Place, Error> {
-        let delivered = delivery.await.map_err(|_| self.refused(topic, KafkaError::Canceled))?;
-        let delivery = delivered.map_err(|(error, _)| self.refused(topic, error))?;
+    async fn delivered(&self, topic: &str, delivery: DeliveryFuture) -> Result<Place, Error> {
+        let delivered = delivery.await.map_err(|_| self.produce_error(topic, KafkaError::Canceled))?;
+        let delivery = delivered.map_err(|(error, _)| self.produce_error(topic, error))?;
         Ok(Place { topic: topic.to_owned(), partition: delivery.partition, offset: delivery.offset })
     }
 
-    fn refused(&self, topic: &str, error: KafkaError) -> Error {
-        self.listener.error(format!("accept a record for `{topic}`"), error)
+    fn produce_error(&self, topic: &str, error: KafkaError) -> Error {
+        self.errors.error(format!("accept a record for `{topic}`"), error)
     }
 }

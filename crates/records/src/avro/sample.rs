@@ -3,19 +3,19 @@
 use codec::dynamic::{Arena, JsonCodec, Logical, Node, NodeId, Primitive, Time};
 use serde_json::Value;
 
-use crate::sample::Dice;
+use crate::sample::Rng;
 
-/// The depth of records below which optional values are null and collections are empty, so that recursion ends.
-const DEPTH: usize = 4;
+/// Beyond this record depth, optional values are null and collections are empty, so that recursive schemas terminate.
+const MAX_DEPTH: usize = 4;
 
-/// A value that [`write`](super::write()) accepts.
-pub(crate) fn sample(codec: &JsonCodec, dice: &mut Dice) -> Value {
-    Sampler { arena: &codec.arena, dice, depth: 0 }.value(codec.root, "")
+/// Generates a value that [`write`](super::write()) accepts.
+pub(crate) fn sample(codec: &JsonCodec, rng: &mut Rng) -> Value {
+    Sampler { arena: &codec.arena, rng, depth: 0 }.value(codec.root, "")
 }
 
 struct Sampler<'a> {
     arena: &'a Arena,
-    dice: &'a mut Dice,
+    rng: &'a mut Rng,
     depth: usize,
 }
 
@@ -26,8 +26,8 @@ impl Sampler<'_> {
         let node = arena.node(id);
         if let Node::Primitive { logical: Some(logical), .. } | Node::Fixed { logical: Some(logical), .. } = node {
             match logical {
-                Logical::Uuid => return self.dice.uuid().into(),
-                Logical::Decimal { precision, scale } => return self.dice.decimal(*precision, *scale).into(),
+                Logical::Uuid => return self.rng.uuid().into(),
+                Logical::Decimal { precision, scale } => return self.rng.decimal(*precision, *scale).into(),
                 Logical::Time(time) => return self.time(*time).into(),
                 Logical::Duration | Logical::Other(_) => {}
             }
@@ -35,21 +35,23 @@ impl Sampler<'_> {
         match node {
             Node::Primitive { primitive, .. } => match primitive {
                 Primitive::Null => Value::Null,
-                Primitive::Boolean => self.dice.flag().into(),
-                Primitive::Int | Primitive::Long => self.dice.whole(name).into(),
-                Primitive::Float | Primitive::Double => self.dice.amount(name).into(),
-                Primitive::Bytes => self.dice.bytes(8).into(),
-                Primitive::String => self.dice.text(name).into(),
+                Primitive::Boolean => self.rng.flag().into(),
+                Primitive::Int | Primitive::Long => self.rng.integer(name).into(),
+                Primitive::Float | Primitive::Double => self.rng.amount().into(),
+                Primitive::Bytes => self.rng.bytes(8).into(),
+                Primitive::String => self.rng.text(name).into(),
             },
-            Node::Fixed { size, .. } => self.dice.bytes(*size).into(),
-            Node::Enum { symbols, .. } => self.dice.one_of(symbols).clone().into(),
+            Node::Fixed { size, .. } => self.rng.bytes(*size).into(),
+            Node::Enum { symbols, .. } => self.rng.one_of(symbols).clone().into(),
             Node::Array(items) => (0..self.count()).map(|_| self.value(*items, name)).collect(),
             Node::Map(values) => {
                 (0..self.count()).map(|index| (format!("key-{index}"), self.value(*values, name))).collect()
             }
-            Node::Union(branches) if self.depth > DEPTH && branches.iter().any(|id| arena.is_null(*id)) => Value::Null,
+            Node::Union(branches) if self.depth > MAX_DEPTH && branches.iter().any(|id| arena.is_null(*id)) => {
+                Value::Null
+            }
             Node::Union(branches) => {
-                let branch = *self.dice.one_of(branches);
+                let branch = *self.rng.one_of(branches);
                 arena.union_value(branches, branch, self.value(branch, name))
             }
             Node::Record { fields, .. } => {
@@ -63,11 +65,11 @@ impl Sampler<'_> {
     }
 
     fn count(&mut self) -> usize {
-        if self.depth > DEPTH { 0 } else { self.dice.count() }
+        if self.depth > MAX_DEPTH { 0 } else { self.rng.count() }
     }
 
     fn time(&mut self, time: Time) -> String {
-        let millis = self.dice.moment();
+        let millis = self.rng.timestamp();
         time.format(match time {
             Time::Date => millis / 86_400_000,
             Time::TimeMillis => millis % 86_400_000,

@@ -17,25 +17,25 @@ const HEADERS: [&str; 9] = [
     "topology-partition",
     "topology-offset",
     "topology-timestamp",
-    TRIES,
+    ATTEMPTS_HEADER,
     "topology-kind",
     "topology-error",
     "topology-service",
     "topology-failed-at",
 ];
 
-const TRIES: &str = "topology-tries";
+const ATTEMPTS_HEADER: &str = "topology-tries";
 
 /// The failure details in the headers of a dead letter.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Letter {
+pub struct DeadLetterHeaders {
     /// The location of the original record.
     pub origin: Place,
     /// The timestamp of the original record, in epoch milliseconds.
     pub timestamp: Option<i64>,
     /// The total number of attempts.
     pub tries: u32,
-    /// `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`.
+    /// `poison`, `rejected`, `failed`, `panicked`, `produce_error` or `oversized`.
     pub kind: String,
     /// The error message of the last attempt.
     pub error: String,
@@ -45,7 +45,7 @@ pub struct Letter {
     pub failed_at: Option<i64>,
 }
 
-impl Letter {
+impl DeadLetterHeaders {
     /// Whether the value was dropped because it was too large. Replaying such a record would produce a tombstone.
     pub fn lacks_value(&self) -> bool {
         self.kind == "oversized"
@@ -54,8 +54,8 @@ impl Letter {
     /// Parses the headers of a record. Returns `None` if they do not identify an original record.
     pub fn of(record: &Record) -> Option<Self> {
         let text = |name: &str| {
-            let is_meant = |header: &&Header| header.name.strip_prefix(b"topology-") == Some(name.as_bytes());
-            std::str::from_utf8(record.headers.iter().rev().find(is_meant)?.value.as_deref()?).ok()
+            let is_match = |header: &&Header| header.name.strip_prefix(b"topology-") == Some(name.as_bytes());
+            std::str::from_utf8(record.headers.iter().rev().find(is_match)?.value.as_deref()?).ok()
         };
         let number = |name: &str| text(name)?.parse::<i64>().ok();
         let origin = Place {
@@ -77,18 +77,19 @@ impl Letter {
 
 /// Builds the retry-topic record that makes a service process `record` again. An original record gets the headers with
 /// its location. A dead letter already has them, and its attempt count is reset.
-pub fn again(record: Record, service: &str, retry_topic: &str) -> NewRecord {
-    let own = if Letter::of(&record).is_some() { Vec::new() } else { story(&record, service) };
+pub fn retry_record(record: Record, service: &str, retry_topic: &str) -> NewRecord {
+    let added_headers =
+        if DeadLetterHeaders::of(&record).is_some() { Vec::new() } else { replay_headers(&record, service) };
     let Record { key, value, mut headers, .. } = record;
-    headers.extend(own);
-    if let Some(tries) = headers.iter_mut().rfind(|header| header.name == TRIES.as_bytes()) {
+    headers.extend(added_headers);
+    if let Some(tries) = headers.iter_mut().rfind(|header| header.name == ATTEMPTS_HEADER.as_bytes()) {
         tries.value = Some(b"0".to_vec());
     }
     NewRecord { topic: retry_topic.to_owned(), partition: None, timestamp: None, key, value, headers }
 }
 
-/// The headers of an original that did not fail.
-fn story(record: &Record, service: &str) -> Vec<Header> {
+/// Builds the headers for an original record that is replayed without having failed.
+fn replay_headers(record: &Record, service: &str) -> Vec<Header> {
     let Place { topic, partition, offset } = &record.place;
     let timestamp = record.timestamp.map(|millis| millis.to_string()).unwrap_or_default();
     let now = TimestampMillis::now().0.to_string();
@@ -120,30 +121,31 @@ mod tests {
         Record { place, timestamp: Some(1500), key: Some(b"k".to_vec()), value: None, headers }
     }
 
-    /// What a service finds at the end of the headers.
-    fn own(record: &NewRecord) -> Vec<&str> {
+    /// The names of the last nine headers, which a service examines.
+    fn added_headers(record: &NewRecord) -> Vec<&str> {
         record.headers[record.headers.len() - HEADERS.len()..]
             .iter()
-            .map(|header| std::str::from_utf8(&header.name).expect("it is a text"))
+            .map(|header| std::str::from_utf8(&header.name).expect("the header name is UTF-8"))
             .collect()
     }
 
     #[test]
-    fn an_original_says_where_it_is_from_and_keeps_its_headers() {
-        let again = again(record(vec![header("trace", "t1")]), "billing", "shop-billing-retry");
-        assert_eq!((again.topic.as_str(), again.key.as_deref()), ("shop-billing-retry", Some(&b"k"[..])));
-        assert_eq!((again.headers[0].clone(), own(&again)), (header("trace", "t1"), HEADERS.to_vec()));
-        let letter = Letter::of(&Record { headers: again.headers, ..record(Vec::new()) }).expect("it is one");
+    fn a_replayed_original_gets_its_location_and_keeps_its_headers() {
+        let retried = retry_record(record(vec![header("trace", "t1")]), "billing", "shop-billing-retry");
+        assert_eq!((retried.topic.as_str(), retried.key.as_deref()), ("shop-billing-retry", Some(&b"k"[..])));
+        assert_eq!((retried.headers[0].clone(), added_headers(&retried)), (header("trace", "t1"), HEADERS.to_vec()));
+        let letter = DeadLetterHeaders::of(&Record { headers: retried.headers, ..record(Vec::new()) })
+            .expect("the record has dead-letter headers");
         assert_eq!((letter.origin.to_string().as_str(), letter.timestamp, letter.tries), ("orders:3:7", Some(1500), 0));
     }
 
     #[test]
-    fn the_tries_of_a_letter_are_forgotten_and_nothing_else() {
+    fn replaying_a_dead_letter_resets_only_its_attempt_count() {
         let values = ["orders", "1", "9", "", "6", "failed", "no", "billing", "1500"];
         let headers: Vec<Header> = HEADERS.iter().zip(values).map(|(name, value)| header(name, value)).collect();
-        let again = again(record(headers.clone()), "billing", "r");
-        assert_eq!(own(&again), HEADERS);
-        let changed: Vec<&Header> = again.headers.iter().filter(|header| !headers.contains(header)).collect();
-        assert_eq!(changed, [&header(TRIES, "0")]);
+        let retried = retry_record(record(headers.clone()), "billing", "r");
+        assert_eq!(added_headers(&retried), HEADERS);
+        let changed: Vec<&Header> = retried.headers.iter().filter(|header| !headers.contains(header)).collect();
+        assert_eq!(changed, [&header(ATTEMPTS_HEADER, "0")]);
     }
 }

@@ -12,23 +12,23 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use crate::cluster::{Cluster, Error};
 use crate::partitions::{PartitionId, Partitions};
 
-/// How often the cluster is asked.
-const INTERVAL: Duration = Duration::from_secs(2);
+/// The interval between metadata requests.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The partitions that a topic gets from now on.
+/// Receives the partitions that are added to a topic.
 #[derive(Debug)]
-pub(crate) struct Growth(UnboundedReceiver<PartitionId>);
+pub(crate) struct PartitionWatcher(UnboundedReceiver<PartitionId>);
 
-impl Growth {
-    /// `known` are those that it has.
-    pub(crate) fn of(cluster: &Cluster, topic: &str, known: BTreeSet<i32>) -> Result<Self, Error> {
+impl PartitionWatcher {
+    /// Starts watching `topic` for partitions that are not in `known`.
+    pub(crate) fn start(cluster: &Cluster, topic: &str, known: BTreeSet<i32>) -> Result<Self, Error> {
         let (partitions, topic) = (Partitions::connect(cluster, None)?, topic.to_owned());
         let (sender, receiver) = unbounded_channel();
         thread::spawn(move || watch(&partitions, &topic, known, &sender));
         Ok(Self(receiver))
     }
 
-    /// The next one. Cancel-safe.
+    /// Waits for the next new partition. Cancellation safe.
     pub(crate) async fn next(&mut self) -> PartitionId {
         match self.0.recv().await {
             Some(partition) => partition,
@@ -45,6 +45,6 @@ fn watch(partitions: &Partitions, topic: &str, mut known: BTreeSet<i32>, sender:
                 sender.send((topic.to_owned(), partition)).ok();
             }
         }
-        thread::sleep(INTERVAL);
+        thread::sleep(POLL_INTERVAL);
     }
 }

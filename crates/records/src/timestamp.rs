@@ -13,12 +13,12 @@ pub fn parse(text: &str) -> Option<i64> {
     i64::try_from(nanos.div_euclid(1_000_000)).ok()
 }
 
-/// The same in nanoseconds, of a time alone.
+/// Parses an RFC 3339 timestamp to epoch nanoseconds. Unlike [`parse`], does not accept a date alone.
 pub(crate) fn nanos(text: &str) -> Option<i128> {
     OffsetDateTime::parse(&rfc_3339(text), &Rfc3339).ok().map(OffsetDateTime::unix_timestamp_nanos)
 }
 
-/// A timestamp in the strict notation: with a `T`, and with a colon in its offset.
+/// Rewrites a timestamp as strict RFC 3339, with a `T` separator and a colon in its UTC offset.
 pub(crate) fn rfc_3339(text: &str) -> String {
     with_rfc_3339_offset(text).replacen(' ', "T", 1)
 }
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_is_read_as_it_is_written() {
+    fn parses_and_formats_timestamps() {
         assert_eq!(parse("1970-01-01T00:00:01.500Z"), Some(1500));
         assert_eq!(parse("1970-01-01 02:00:00+02:00"), Some(0));
         assert_eq!(parse("1970-01-01 01:00:00 +0100"), Some(0));

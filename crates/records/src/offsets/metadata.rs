@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use rdkafka::consumer::{CommitMode, Consumer as _};
+use rdkafka::consumer::Consumer as _;
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::{Commit, is_occupied};
+use super::Commit;
 use crate::cluster::{Error, REQUEST_TIMEOUT};
 use crate::partitions::{PartitionId, Partitions};
 
@@ -24,12 +24,12 @@ impl Partitions {
         offsets: &BTreeMap<PartitionId, i64>,
         replace: fn(&str) -> String,
     ) -> Result<Commit, Error> {
-        let failed = |error| self.listener.error("commit the offsets", error);
-        let mut asked = TopicPartitionList::with_capacity(offsets.len());
+        let failed = |error| self.errors.error("commit the offsets", error);
+        let mut request = TopicPartitionList::with_capacity(offsets.len());
         for (topic, partition) in offsets.keys() {
-            asked.add_partition(topic, *partition);
+            request.add_partition(topic, *partition);
         }
-        let committed = self.client.committed_offsets(asked, REQUEST_TIMEOUT).map_err(failed)?;
+        let committed = self.client.committed_offsets(request, REQUEST_TIMEOUT).map_err(failed)?;
         let mut list = TopicPartitionList::with_capacity(offsets.len());
         for ((topic, partition), offset) in offsets {
             let mut element = list.add_partition(topic, *partition);
@@ -39,10 +39,6 @@ impl Partitions {
                 element.set_metadata(replace(before.metadata()));
             }
         }
-        match self.client.commit(&list, CommitMode::Sync) {
-            Ok(()) => Ok(Commit::Done),
-            Err(error) if error.rdkafka_error_code().is_some_and(is_occupied) => Ok(Commit::Refused),
-            Err(error) => Err(failed(error)),
-        }
+        self.commit_list(&list)
     }
 }

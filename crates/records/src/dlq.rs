@@ -17,7 +17,7 @@ use crate::replayed::{PADDING, Replayed};
 
 /// The dead-letter queue of a group, and which of its records were replayed.
 #[derive(Debug)]
-pub struct Mailbox {
+pub struct DeadLetterQueue {
     client: Partitions,
     /// The start and end offsets of each partition.
     pub bounds: BTreeMap<PartitionId, Bounds>,
@@ -26,10 +26,10 @@ pub struct Mailbox {
     /// Whether the group's retry topic exists.
     pub has_retry_topic: bool,
     /// The length of the longest offset metadata that the cluster has accepted so far.
-    taken: Option<usize>,
+    max_accepted_length: Option<usize>,
 }
 
-impl Mailbox {
+impl DeadLetterQueue {
     /// Opens a dead-letter topic, or returns `None` if it does not exist. Records are replayed to `retry_topic`.
     pub fn open(cluster: &Cluster, topic: &str, retry_topic: &str) -> Result<Option<Self>, Error> {
         let client = Partitions::connect(cluster, Some(&format!("{topic}-replay")))?;
@@ -38,7 +38,7 @@ impl Mailbox {
         let bounds = client.bounds(&partitions)?;
         let replayed = client.replayed(&bounds)?;
         let has_retry_topic = client.of(retry_topic)?.is_some();
-        Ok(Some(Self { client, bounds, replayed, has_retry_topic, taken: None }))
+        Ok(Some(Self { client, bounds, replayed, has_retry_topic, max_accepted_length: None }))
     }
 
     /// The current offset range of each partition.
@@ -55,46 +55,46 @@ impl Mailbox {
     /// How many of these dead letters, counted from the first, can be recorded as replayed. The cluster limits the size
     /// of offset metadata and who may commit, so this is checked with the cluster before any record is replayed.
     pub fn room(&mut self, letters: &[Original]) -> Result<usize, Error> {
-        let (mut fitting, mut too_many, mut asked) = (0, letters.len() + 1, letters.len());
-        while fitting + 1 < too_many {
-            *(if self.takes(&letters[..asked])? { &mut fitting } else { &mut too_many }) = asked;
-            asked = usize::midpoint(fitting, too_many);
+        let (mut accepted, mut rejected, mut count) = (0, letters.len() + 1, letters.len());
+        while accepted + 1 < rejected {
+            *(if self.accepts(&letters[..count])? { &mut accepted } else { &mut rejected }) = count;
+            count = usize::midpoint(accepted, rejected);
         }
-        Ok(fitting)
+        Ok(accepted)
     }
 
-    /// Whether the cluster takes as much as it needs to remember these letters.
-    fn takes(&mut self, letters: &[Original]) -> Result<bool, Error> {
-        for (partition, planned) in self.with(letters) {
+    /// Whether the cluster accepts offset metadata that is long enough to record these dead letters as replayed.
+    fn accepts(&mut self, letters: &[Original]) -> Result<bool, Error> {
+        for (partition, planned) in self.after_replaying(letters) {
             let length = planned.metadata().len();
-            if self.taken >= Some(length) {
+            if self.max_accepted_length >= Some(length) {
                 continue;
             }
-            let now = self.replayed.get(&partition).cloned().unwrap_or_default();
-            match self.client.save(&partition, &now, length) {
-                Err(error) if error.is_too_much_metadata() => return Ok(false),
+            let current = self.replayed.get(&partition).cloned().unwrap_or_default();
+            match self.client.save(&partition, &current, length) {
+                Err(error) if error.is_metadata_too_large() => return Ok(false),
                 saved => saved?,
             }
-            self.taken = Some(length);
+            self.max_accepted_length = Some(length);
         }
         Ok(true)
     }
 
     /// Records that these dead letters were replayed.
     pub fn remember(&mut self, letters: &[Original]) -> Result<(), Error> {
-        for (partition, replayed) in self.with(letters) {
+        for (partition, replayed) in self.after_replaying(letters) {
             self.client.save(&partition, &replayed, 0)?;
             self.replayed.insert(partition, replayed);
         }
         Ok(())
     }
 
-    /// What was handled again of the partitions of these letters, once they are, too.
-    fn with(&self, letters: &[Original]) -> BTreeMap<PartitionId, Replayed> {
+    /// The replayed offsets that each affected partition would have after replaying these dead letters.
+    fn after_replaying(&self, letters: &[Original]) -> BTreeMap<PartitionId, Replayed> {
         let mut planned = BTreeMap::new();
         for Original { partition, offsets } in letters {
-            let now = || self.replayed.get(partition).cloned().unwrap_or_default();
-            planned.entry(partition.clone()).or_insert_with(now).insert(offsets.clone());
+            let current = || self.replayed.get(partition).cloned().unwrap_or_default();
+            planned.entry(partition.clone()).or_insert_with(current).insert(offsets.clone());
         }
         planned
     }
@@ -102,12 +102,12 @@ impl Mailbox {
 
 impl Partitions {
     fn replayed(&self, bounds: &BTreeMap<PartitionId, Bounds>) -> Result<BTreeMap<PartitionId, Replayed>, Error> {
-        let failed = |error| self.listener.error("return which DLQ records were replayed", error);
-        let mut asked = TopicPartitionList::with_capacity(bounds.len());
+        let failed = |error| self.errors.error("return which DLQ records were replayed", error);
+        let mut request = TopicPartitionList::with_capacity(bounds.len());
         for (topic, partition) in bounds.keys() {
-            asked.add_partition(topic, *partition);
+            request.add_partition(topic, *partition);
         }
-        let committed = self.client.committed_offsets(asked, REQUEST_TIMEOUT).map_err(failed)?;
+        let committed = self.client.committed_offsets(request, REQUEST_TIMEOUT).map_err(failed)?;
         let mut replayed = BTreeMap::new();
         for element in committed.elements() {
             let partition = (element.topic().to_owned(), element.partition());
@@ -121,10 +121,11 @@ impl Partitions {
         Ok(replayed)
     }
 
-    /// Commits what was handled again of one partition: of several, the client tells no error as long as one of them is fine.
-    /// The metadata is made `length` bytes long at least.
+    /// Commits the replayed offsets of one partition, with the metadata padded to at least `length` bytes.
+    ///
+    /// Partitions are committed one by one, because librdkafka reports no error if any partition of a request succeeds.
     fn save(&self, (topic, partition): &PartitionId, replayed: &Replayed, length: usize) -> Result<(), Error> {
-        let failed = |error| self.listener.error("record which DLQ records were replayed", error);
+        let failed = |error| self.errors.error("record which DLQ records were replayed", error);
         let mut list = TopicPartitionList::with_capacity(1);
         let mut element = list.add_partition(topic, *partition);
         element.set_offset(Offset::Offset(replayed.position())).map_err(failed)?;
@@ -137,14 +138,14 @@ impl Partitions {
 
 /// Permanently deletes the records before these offsets.
 pub async fn delete_before(cluster: &Cluster, offsets: &BTreeMap<PartitionId, i64>) -> Result<(), Error> {
-    let listener = crate::cluster::Listener::default();
-    let failed = |error| listener.error("delete the records", error);
+    let errors = crate::cluster::ErrorCollector::default();
+    let failed = |error| errors.error("delete the records", error);
     let mut list = TopicPartitionList::with_capacity(offsets.len());
     for ((topic, partition), offset) in offsets {
         list.add_partition_offset(topic, *partition, Offset::Offset(*offset)).map_err(failed)?;
     }
     let admin: Authenticated<AdminClient<DefaultClientContext>> =
-        cluster.writing().create_with_context(DefaultClientContext).map_err(failed)?;
+        cluster.producer_config().create_with_context(DefaultClientContext).map_err(failed)?;
     let options = AdminOptions::new().request_timeout(Some(REQUEST_TIMEOUT)).operation_timeout(Some(REQUEST_TIMEOUT));
     let deleted = admin.delete_records(&list, &options).await.map_err(failed)?;
     deleted.elements().iter().try_for_each(TopicPartitionListElem::error).map_err(failed)

@@ -89,21 +89,25 @@ pub enum Commit {
 impl Partitions {
     /// Commits offsets for this connection's group, in one request.
     pub fn commit(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
-        let failed = |error| self.listener.error("commit the offsets", error);
+        let failed = |error| self.errors.error("commit the offsets", error);
         let mut list = TopicPartitionList::with_capacity(offsets.len());
         for ((topic, partition), offset) in offsets {
             list.add_partition_offset(topic, *partition, Offset::Offset(*offset)).map_err(failed)?;
         }
-        match self.client.commit(&list, CommitMode::Sync) {
+        self.commit_list(&list)
+    }
+
+    fn commit_list(&self, list: &TopicPartitionList) -> Result<Commit, Error> {
+        match self.client.commit(list, CommitMode::Sync) {
             Ok(()) => Ok(Commit::Done),
-            Err(error) if error.rdkafka_error_code().is_some_and(is_occupied) => Ok(Commit::Refused),
-            Err(error) => Err(failed(error)),
+            Err(error) if error.rdkafka_error_code().is_some_and(has_active_members) => Ok(Commit::Refused),
+            Err(error) => Err(self.errors.error("commit the offsets", error)),
         }
     }
 }
 
-/// Whether a code says that a group has members, of which this client is none.
-fn is_occupied(code: RDKafkaErrorCode) -> bool {
+/// Whether a commit was rejected because the group has active members, and this client is not one of them.
+fn has_active_members(code: RDKafkaErrorCode) -> bool {
     use RDKafkaErrorCode::{
         FencedMemberEpoch, IllegalGeneration, RebalanceInProgress, StaleMemberEpoch, UnknownMemberId,
     };
@@ -117,7 +121,7 @@ mod tests {
     const POSITION: Position = Position { bounds: Bounds { first: 10, end: 100 }, committed: Some(40), begins: 10 };
 
     #[test]
-    fn a_group_goes_where_it_is_sent_and_not_beyond() {
+    fn targets_stay_within_the_partition_bounds() {
         let target = |point| POSITION.target(point, Some(55));
         assert_eq!(target(Point::Earliest), Ok(10));
         assert_eq!(target(Point::Latest), Ok(100));
@@ -131,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_without_a_commit_is_where_it_begins() {
+    fn a_missing_or_deleted_committed_offset_falls_back_to_the_start() {
         let fresh = Position { committed: None, ..POSITION };
         assert_eq!((fresh.next(), fresh.lag()), (10, 90));
         let behind = Position { committed: Some(3), ..POSITION };
