@@ -136,8 +136,7 @@ impl Users {
         self.current().entries.len()
     }
 
-    /// Reloads the file if it has changed, and returns whether it did. After an error, the previous users stay in
-    /// effect.
+    /// Reloads the file if it has changed, and returns whether it did. An error keeps the previous users.
     pub(crate) fn reload(&self) -> Result<bool, AuthError> {
         if modified(&self.path) == self.current().modified {
             return Ok(false);
@@ -154,8 +153,7 @@ impl Users {
         if let Some(user) = contents.cached(&credentials) {
             return Ok(user);
         }
-        // Clients often start with several concurrent requests. Checking the cache again lets them share one
-        // verification.
+        // Check the cache again, so that a client's concurrent first requests share one verification.
         let check = move || contents.cached(&credentials).or_else(|| contents.verify(&credentials));
         self.limiter.run(check).await.map_err(AuthFailure::from)?.ok_or(AuthFailure::InvalidCredentials)
     }

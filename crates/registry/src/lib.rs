@@ -62,8 +62,7 @@ pub struct Config {
     pub listen: SocketAddr,
     /// The topic that holds the schemas. Default: `_schemas`.
     pub topic: String,
-    /// The replication factor with which a missing topic is created. Default: 3, or the number of brokers if that is
-    /// less.
+    /// The replication factor, if the topic must be created. Default: 3, or the number of brokers if that is less.
     pub replication_factor: Option<u16>,
     /// How long to wait for the cluster at startup. Default: 1 min.
     pub startup_timeout: Duration,

@@ -47,8 +47,7 @@ fn transactional_id(config: &ServerConfig) -> String {
     format!("{}-writer", config.topic)
 }
 
-/// The configuration that all Kafka clients of the registry share. The user's client properties override these
-/// defaults.
+/// The base configuration of the registry's Kafka clients. The user's client properties take precedence.
 pub(crate) fn client_config(config: &ServerConfig) -> ClientConfig {
     let mut client = ClientConfig::with_credentials(config.credentials.clone());
     client

@@ -61,7 +61,7 @@ fn pairs(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
 
 /// Joins continued lines and drops comments. Returns each logical line with the number of its last physical line.
 fn lines(text: &str) -> Vec<(usize, String)> {
-    let mut whole: Vec<(usize, String)> = Vec::new();
+    let mut logical_lines: Vec<(usize, String)> = Vec::new();
     let mut is_joined = false;
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
         if !is_joined && (line.is_empty() || line.starts_with(['#', '!'])) {
@@ -71,13 +71,13 @@ fn lines(text: &str) -> Vec<(usize, String)> {
         let backslashes = line.len() - line.trim_end_matches('\\').len();
         let continues = backslashes % 2 == 1;
         let part = &line[..line.len() - usize::from(continues)];
-        match whole.last_mut().filter(|_| is_joined) {
+        match logical_lines.last_mut().filter(|_| is_joined) {
             Some(last) => *last = (number, format!("{}{part}", last.1)),
-            None => whole.push((number, part.to_owned())),
+            None => logical_lines.push((number, part.to_owned())),
         }
         is_joined = continues;
     }
-    whole
+    logical_lines
 }
 
 /// Replaces the escapes `\n`, `\r` and `\t`. After any other backslash, the next character is literal.
@@ -100,7 +100,7 @@ fn unescaped(text: &str) -> String {
 }
 
 fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result<Vec<(String, String)>, Unusable> {
-    let one = |name: &str| Ok(vec![(name.to_owned(), value.to_owned())]);
+    let single = |name: &str| Ok(vec![(name.to_owned(), value.to_owned())]);
     match name {
         // The bootstrap servers come from the command line.
         "bootstrap.servers" => Ok(Vec::new()),
@@ -112,8 +112,8 @@ fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result
         }
         "ssl.truststore.type" | "ssl.keystore.type" if value.eq_ignore_ascii_case("PEM") => Ok(Vec::new()),
         "ssl.truststore.type" | "ssl.keystore.type" => Err(store(name, value)),
-        "ssl.truststore.location" => is_pem(all, "ssl.truststore.type").and_then(|()| one("ssl.ca.location")),
-        "ssl.truststore.certificates" => one("ssl.ca.pem"),
+        "ssl.truststore.location" => is_pem(all, "ssl.truststore.type").and_then(|()| single("ssl.ca.location")),
+        "ssl.truststore.certificates" => single("ssl.ca.pem"),
         // A PEM key store holds the key and the certificate.
         "ssl.keystore.location"
             if all.get("ssl.keystore.type").is_some_and(|kind| kind.eq_ignore_ascii_case("PEM")) =>
@@ -121,10 +121,10 @@ fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result
             let files = ["ssl.certificate.location", "ssl.key.location"];
             Ok(files.map(|name| (name.to_owned(), value.to_owned())).into())
         }
-        "ssl.keystore.certificate.chain" => one("ssl.certificate.pem"),
-        "ssl.keystore.key" => one("ssl.key.pem"),
+        "ssl.keystore.certificate.chain" => single("ssl.certificate.pem"),
+        "ssl.keystore.key" => single("ssl.key.pem"),
         "ssl.endpoint.identification.algorithm" if value.is_empty() => Ok(vec![(name.to_owned(), "none".to_owned())]),
-        name => one(name),
+        name => single(name),
     }
 }
 

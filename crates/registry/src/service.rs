@@ -88,11 +88,7 @@ enum Leader {
 }
 
 impl Service {
-    /// Starts the writer thread, and creates the HTTP client for forwarding.
-    ///
-    /// # Errors
-    ///
-    /// Fails if either cannot be created.
+    /// Starts the writer thread, and creates the HTTP client for forwarding. Fails if either cannot be created.
     pub(crate) fn new(config: &ServerConfig, url: &str) -> Result<Self, Error> {
         let (replica, me) = (Arc::new(Replica::default()), Instance::new(url));
         Ok(Self {

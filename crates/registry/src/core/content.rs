@@ -42,11 +42,7 @@ impl SchemaType {
         }
     }
 
-    /// Returns the schema format.
-    ///
-    /// # Errors
-    ///
-    /// Fails if this registry does not support the type.
+    /// Returns the schema format. Fails if this registry does not support the type.
     pub(crate) fn format(&self) -> Result<Format, ApiError> {
         match self {
             Self::Known(format) => Ok(*format),
@@ -68,20 +64,13 @@ pub(crate) struct Reference {
 }
 
 impl Reference {
-    /// The referenced subject. An unqualified name is resolved in `context`, the context of the referring schema.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the subject name is invalid.
+    /// The referenced subject. An unqualified name is resolved in `context`, the context of the referring schema. Fails
+    /// if the subject name is invalid.
     pub(crate) fn target(&self, context: &Context) -> Result<Subject, ApiError> {
         Subject::within(context, &self.subject)
     }
 
-    /// The referenced version.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the number is neither a valid version nor -1.
+    /// The referenced version. Fails if the number is neither a valid version nor -1.
     pub(crate) fn selector(&self) -> Result<VersionSelector, ApiError> {
         if self.version == -1 {
             return Ok(VersionSelector::Latest);

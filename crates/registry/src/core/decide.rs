@@ -39,8 +39,7 @@ impl<T> Decision<T> {
     }
 }
 
-/// Adds a `HighestIds` record, if necessary, to records that remove or replace versions, so that their ids are not
-/// reused.
+/// Appends a `HighestIds` record if `records` remove a version whose id could otherwise be reused.
 fn with_highest_ids(state: &State, mut records: Vec<Record>) -> Vec<Record> {
     records.extend(state.highest_ids_without(&records));
     records

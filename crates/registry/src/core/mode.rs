@@ -49,8 +49,7 @@ impl Mode {
         matches!(self, Self::Import | Self::Forward)
     }
 
-    /// The mode in effect for a scope: a global override, or else the mode of the scope or of its nearest parent that
-    /// has a mode.
+    /// The mode in effect for a scope: a global override, or else the scope's own or inherited mode.
     pub(crate) fn effective(state: &State, scope: &Scope) -> Self {
         let overriding = [Scope::Context(crate::core::names::Context::global()), Scope::Global];
         let is_override = |mode: &Self| matches!(mode, Self::ReadOnlyOverride | Self::Forward);

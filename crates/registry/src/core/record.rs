@@ -93,11 +93,7 @@ pub(crate) enum RecordError {
 }
 
 impl Record {
-    /// Parses a message of the schemas topic.
-    ///
-    /// # Errors
-    ///
-    /// Fails for a poison record. The reader skips such a record and continues.
+    /// Parses a message of the schemas topic. Fails for a poison record. The reader skips such a record and continues.
     pub(crate) fn parse(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Self, RecordError> {
         json::parse(key.ok_or(RecordError::NoKey)?, value.filter(|bytes| !bytes.is_empty()))
     }

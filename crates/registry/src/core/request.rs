@@ -42,11 +42,7 @@ struct Body {
 const RESPONSE_FIELDS: [&str; 5] = ["subject", "guid", "ts", "deleted", "propagateSchemaTags"];
 
 impl SchemaRequest {
-    /// Parses a request body.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the body is not valid JSON, or has an unknown or invalid field.
+    /// Parses a request body. Fails if the body is not valid JSON, or has an unknown or invalid field.
     pub(crate) fn parse(body: &[u8]) -> Result<Self, ApiError> {
         let body: Body = from_json(body)?;
         reject_unknown(body.other.iter().filter(|(field, _)| !RESPONSE_FIELDS.contains(&field.as_str())))?;
@@ -73,11 +69,7 @@ impl SchemaRequest {
     }
 }
 
-/// Parses the body of `PUT /config`.
-///
-/// # Errors
-///
-/// Fails if the body is not valid JSON, or has an unknown or invalid field.
+/// Parses the body of `PUT /config`. Fails if the body is not valid JSON, or has an unknown or invalid field.
 pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, ApiError> {
     let fields: Map<String, Value> = from_json(body)?;
     let update: ConfigUpdate = from_json(body)?;
@@ -107,11 +99,7 @@ fn every_field() -> ConfigUpdate {
     }
 }
 
-/// Parses the body of `PUT /mode`.
-///
-/// # Errors
-///
-/// Fails if the body is not valid JSON, has an unknown field, or has no valid mode.
+/// Parses the body of `PUT /mode`. Fails if the body is not valid JSON, has an unknown field, or has no valid mode.
 pub(crate) fn mode(body: &[u8]) -> Result<Mode, ApiError> {
     #[derive(Deserialize)]
     struct ModeBody {

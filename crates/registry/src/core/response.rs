@@ -77,8 +77,7 @@ impl SchemaResponse {
         }
     }
 
-    /// Converts to the format of Confluent 7 and earlier, which omits `schemaType` for Avro and has no `guid`, `ts` or
-    /// `deleted`.
+    /// Converts to the format of Confluent 7 and earlier: no `guid`, `ts` or `deleted`, and no `schemaType` for Avro.
     #[must_use]
     pub(crate) fn into_v7(self) -> Self {
         let schema_type = self.schema_type.filter(|name| name != schema::Format::Avro.as_str());
@@ -125,8 +124,7 @@ pub(crate) struct Page {
 }
 
 impl Page {
-    /// Interprets the query parameters. A limit that is absent, below 1 or above `max_limit` is replaced by
-    /// `max_limit`.
+    /// Creates a page. A limit that is absent, below 1 or above `max_limit` is replaced by `max_limit`.
     pub(crate) fn new(offset: Option<i64>, limit: Option<i64>, max_limit: Option<usize>) -> Self {
         let number = |number: Option<i64>| number.and_then(|number| usize::try_from(number).ok());
         let is_limit = |limit: &usize| *limit > 0 && max_limit.is_none_or(|max_limit| *limit <= max_limit);

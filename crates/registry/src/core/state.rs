@@ -98,10 +98,11 @@ impl State {
 
     /// The subjects that match `prefix` and `visibility`, sorted.
     pub(crate) fn subjects(&self, prefix: &SubjectPrefix, visibility: Visibility) -> Vec<&Subject> {
-        let every = prefix.context.is_none().then(|| self.subjects.into_iter());
-        let every = every.into_iter().flatten().filter(|(subject, _)| subject.name().starts_with(&prefix.name));
-        let of_one = prefix.context.iter().flat_map(|context| self.with_prefix(context, &prefix.name));
-        let found = every.chain(of_one).filter(|(_, versions)| versions.is_visible(visibility));
+        let all_contexts = prefix.context.is_none().then(|| self.subjects.into_iter());
+        let all_contexts =
+            all_contexts.into_iter().flatten().filter(|(subject, _)| subject.name().starts_with(&prefix.name));
+        let in_context = prefix.context.iter().flat_map(|context| self.with_prefix(context, &prefix.name));
+        let found = all_contexts.chain(in_context).filter(|(_, versions)| versions.is_visible(visibility));
         found.map(|(subject, _)| subject).collect()
     }
 
@@ -218,8 +219,8 @@ impl State {
                 context_state.highest_id == Some(*id) && context_state.recorded_id != Some(*id)
             })
         };
-        let fresh: BTreeMap<_, _> = removed.filter(is_highest).collect();
-        if fresh.is_empty() {
+        let newly_removed: BTreeMap<_, _> = removed.filter(is_highest).collect();
+        if newly_removed.is_empty() {
             return None;
         }
         // The new record replaces the previous record, so it must cover all contexts.
@@ -227,7 +228,7 @@ impl State {
             .contexts
             .into_iter()
             .filter_map(|(context, context_state)| Some((context.clone(), context_state.recorded_id?)));
-        Some(Record::HighestIds(known.chain(fresh).collect()))
+        Some(Record::HighestIds(known.chain(newly_removed).collect()))
     }
 
     /// The id for the next new schema in a context, or `None` if the ids are exhausted.
@@ -247,12 +248,12 @@ impl State {
 
     /// The subject scopes within `scope` that have a mode.
     pub(crate) fn modes_within<'a>(&'a self, scope: &'a Scope) -> impl Iterator<Item = &'a Scope> {
-        let subjects = self.modes.into_iter().map(|(one, _)| one);
-        subjects.filter(move |one| matches!(one, Scope::Subject(subject) if scope.covers(subject)))
+        let subjects = self.modes.into_iter().map(|(scope_with_mode, _)| scope_with_mode);
+        subjects
+            .filter(move |scope_with_mode| matches!(scope_with_mode, Scope::Subject(subject) if scope.covers(subject)))
     }
 
-    /// Resolves an alias: returns the subject named by the `alias` in this subject's configuration, or else this
-    /// subject.
+    /// Resolves an alias: returns the `alias` in this subject's configuration, or else this subject.
     pub(crate) fn target(&self, subject: &Subject) -> Subject {
         let alias = self.config(&Scope::Subject(subject.clone())).and_then(|config| config.alias.as_deref());
         let target = alias.filter(|alias| !alias.is_empty());

@@ -1,5 +1,4 @@
-//! Tests of the registry's logic without Kafka: each request is decided on a state, and its records are applied to that
-//! state.
+//! Tests without Kafka: each request is decided on a state, and its records are applied to that state.
 
 mod harness;
 mod register;

@@ -115,8 +115,7 @@ impl Api {
         self.service.read(|state| query(state, &self.engine))
     }
 
-    /// Runs a CPU-bound read, such as one that parses schemas, on the blocking thread pool, under the concurrency
-    /// limit.
+    /// Runs a CPU-bound read, such as parsing, on the blocking thread pool, under the concurrency limit.
     pub(super) async fn check<T: Send + 'static>(
         &self,
         query: impl FnOnce(&State, &Engine) -> Result<T, ApiError> + Send + 'static,

@@ -10,10 +10,10 @@ use crate::core::request::SchemaRequest;
 
 /// `POST /compatibility/subjects/{subject}/versions` and `.../versions/{version}`
 pub(super) async fn check(api: &Api, request: &ApiRequest) -> Result<Reply, HttpError> {
-    let one = request.endpoint == Endpoint::CompatibilityWithVersion;
+    let with_version = request.endpoint == Endpoint::CompatibilityWithVersion;
     let check = CompatibilityCheck {
         subject: request.subject()?,
-        version: if one { Some(request.version()?.1) } else { None },
+        version: if with_version { Some(request.version()?.1) } else { None },
         request: SchemaRequest::parse(&request.body)?,
         normalize: request.query.flag("normalize"),
         verbose: request.query.flag("verbose"),

@@ -1,5 +1,4 @@
-//! Errors of the HTTP layer: unknown paths and methods, unsupported media types, failed authentication and exceeded
-//! limits.
+//! Errors of the HTTP layer: routing, media types, authentication and limits.
 //!
 //! [`HttpError`] also wraps the [`ApiError`]s of the registry's logic. Both are sent in Confluent's format,
 //! `{"error_code": .., "message": ..}`, and their messages start with Confluent's wording.

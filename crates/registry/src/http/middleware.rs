@@ -1,5 +1,4 @@
-//! The steps that every request passes: rate limiting, routing, authorization, content negotiation, forwarding and
-//! metrics.
+//! The steps of every request: rate limiting, routing, authorization, content negotiation, forwarding and metrics.
 //!
 //! The cheapest checks run first, and the body is read only after all checks have passed.
 

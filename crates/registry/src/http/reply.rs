@@ -43,8 +43,7 @@ impl Reply {
         Self::registry(body.into())
     }
 
-    /// A schema text. It is sent with the negotiated media type even if it is not JSON, because clients request that
-    /// type.
+    /// A schema text. It has the negotiated media type even if it is not JSON, because clients request that type.
     pub(crate) fn text(text: &str) -> Self {
         Self::registry(Bytes::copy_from_slice(text.as_bytes()))
     }

@@ -21,13 +21,12 @@ pub(super) async fn list(api: &Api, request: &ApiRequest) -> HandlerResult {
         rule_type: request.query.text("ruleType").filter(|rule_type| !rule_type.is_empty()).map(str::to_owned),
         page: request.page(Some(Listing::LIMIT))?,
     };
-    // Serializing up to 1,000 schemas is slow, so it runs on the blocking thread pool, where it delays no other
-    // request.
+    // Serializing up to 1,000 schemas is slow, so it runs on the blocking thread pool.
     let level = api.level();
-    let shown = move |state: &_, _: &_| -> Vec<_> {
+    let render = move |state: &_, _: &_| -> Vec<_> {
         schemas(state, &listing).into_iter().map(|response| level.for_api_level(response)).collect()
     };
-    api.check(move |state, engine| Ok(Reply::json(&shown(state, engine)))).await
+    api.check(move |state, engine| Ok(Reply::json(&render(state, engine)))).await
 }
 
 /// `GET /schemas/ids/{id}`

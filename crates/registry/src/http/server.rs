@@ -62,8 +62,7 @@ impl Server {
         let graceful = GracefulShutdown::new();
         let reloading = tokio::spawn(reload_files(Arc::clone(&acceptor)));
         loop {
-            // Only one accepted connection waits here for a permit. Other connections wait in the kernel's listen
-            // backlog.
+            // One accepted connection waits here for a permit. The others wait in the kernel's listen backlog.
             let next = async {
                 let accepted = listener.accept().await?;
                 Ok((accepted, acceptor.acquire_permit().await))

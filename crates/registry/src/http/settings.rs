@@ -18,19 +18,16 @@ pub struct HttpSettings {
     pub read_only: bool,
     /// The Confluent release whose responses the registry imitates. Default: [`ApiLevel::Eight`].
     pub api_level: ApiLevel,
-    /// The maximum size of a request body, in bytes. Default: 4 MiB, four times the default message size limit of a
-    /// topic.
+    /// The maximum size of a request body, in bytes. Default: 4 MiB, four times the default `max.message.bytes`.
     pub max_body: usize,
     /// The maximum number of open connections. At the limit, a new connection replaces the connection that has been
     /// idle the longest. Default: 4096.
     pub max_connections: usize,
     /// The maximum number of requests per second from one address. Default: unlimited.
     pub rate_limit: Option<NonZeroU32>,
-    /// The maximum number of schema checks that wait for a CPU. Further checks are rejected with status 503. Default:
-    /// 256.
+    /// How many schema checks may wait for a CPU. Further checks are rejected with status 503. Default: 256.
     pub max_waiting_checks: usize,
-    /// The timeout for an idle connection, for reading the request headers, and for a blocked write of a response.
-    /// Default: 60 s.
+    /// The timeout for idle connections, for reading request headers, and for blocked writes. Default: 60 s.
     pub idle_timeout: Duration,
     /// The timeout for reading a request body. Default: 30 s.
     pub body_timeout: Duration,

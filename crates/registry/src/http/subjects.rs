@@ -47,10 +47,10 @@ pub(super) async fn register(api: &Api, request: &ApiRequest) -> HandlerResult {
         let (selector, output_format) =
             (registered.version.map_or(VersionSelector::Latest, VersionSelector::Exactly), request.output_format());
         let at = request.subject()?;
-        let shown = api.check(move |state, engine| {
+        let formatted = api.check(move |state, engine| {
             subjects::version(state, engine, (&at, selector), Visibility::Live, &output_format)
         });
-        registered.schema = shown.await?.schema;
+        registered.schema = formatted.await?.schema;
     }
     Ok(Reply::json(&api.for_api_level(registered)))
 }

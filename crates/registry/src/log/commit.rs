@@ -51,11 +51,7 @@ enum Command {
 }
 
 impl Committer {
-    /// Starts the writer thread.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the thread cannot be spawned.
+    /// Starts the writer thread. Fails if the thread cannot be spawned.
     pub(crate) fn start(config: &ServerConfig, me: &Instance, replica: &Arc<Replica>) -> Result<Self, Error> {
         let (commands, receiver) = mpsc::channel();
         let leads = Arc::new(AtomicBool::new(false));
@@ -165,7 +161,7 @@ impl<T: Send, F: Fn(&State) -> Result<Decision<T>, ApiError> + Send> Job for Wri
 const FENCED_CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a registry waits for another leader's claim after a failed write, before it claims leadership again.
-const RIVAL_CLAIM_TIMEOUT: Duration = Duration::from_millis(500);
+const OTHER_LEADER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How often the leader renews its claim. A `NOOP` is a tombstone, which compaction removes after a day.
 const CLAIM_RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
@@ -272,8 +268,7 @@ impl Worker {
         let Some(session) = self.session.as_ref().filter(|_| self.is_leader()) else { return };
         if let Err(Unconfirmed { failure, .. }) = session.claim(claim, &self.replica, self.deadline()) {
             tracing::warn!(topic = %self.config.topic, "the leadership claim was not confirmed: {failure}");
-            // If this registry was fenced, another registry is now the leader. Otherwise the next election opens a new
-            // session.
+            // Either another registry is now the leader, or the next election opens a new session.
             self.close();
         }
     }
@@ -345,8 +340,7 @@ impl Worker {
         for job in jobs {
             let records = job.decide(&speculative);
             for encoded in records.iter().filter_map(Record::encode) {
-                // Other registries may have serialized the same key differently, and each serialization needs a
-                // tombstone.
+                // Each serialization of this key by another registry needs its own tombstone.
                 if encoded.value.is_none() {
                     let keys = speculative.foreign_keys(&encoded);
                     messages.extend(keys.into_iter().map(|key| message(Encoded { key, value: None })));
@@ -358,8 +352,7 @@ impl Worker {
         messages
     }
 
-    /// Determines the outcome of an unconfirmed transaction, and opens a new session unless another registry has become
-    /// the leader.
+    /// Determines the outcome of an unconfirmed transaction. Opens a new session unless there is a new leader.
     fn resolve_outcome(&mut self, Unconfirmed { failure, offset }: Unconfirmed) -> TransactionOutcome {
         tracing::warn!(topic = %self.config.topic, "a transaction was not confirmed: {failure}");
         self.close();
@@ -368,7 +361,7 @@ impl Worker {
             Failure::Fenced => FENCED_CLAIM_TIMEOUT,
             failure if failure.is_record_error() => Duration::ZERO,
             // This process may have been paused and replaced, and may not have read the new leader's claim yet.
-            _ => RIVAL_CLAIM_TIMEOUT,
+            _ => OTHER_LEADER_TIMEOUT,
         };
         let until = Instant::now() + wait.min(self.config.write_timeout);
         // Opening a session also ends the transaction, and reading up to the new claim reveals the outcome.

@@ -82,8 +82,7 @@ fn permanent_error(config: &ServerConfig, error: &KafkaError, reason: &str) -> O
     let reason = reason.to_owned();
     match error.rdkafka_error_code()? {
         RDKafkaErrorCode::Authentication => Some(Error::Login { user: user(config).to_owned(), reason }),
-        // The client rejected the broker's certificate, or the broker sent an alert for a rejected or missing client
-        // certificate.
+        // The broker's certificate is not trusted, or the client's certificate is missing or was rejected.
         _ if reason.contains("certificate verify failed") => Some(Error::Untrusted { reason }),
         _ if reason.contains("alert") && reason.contains("certificate") => Some(Error::Untrusted { reason }),
         _ => None,

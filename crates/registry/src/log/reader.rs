@@ -183,11 +183,7 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Starts reading the log into `replica`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the Kafka client rejects its configuration, or if the thread cannot be spawned.
+    /// Starts reading the log into `replica`. Fails if the Kafka client or the thread cannot be created.
     pub(crate) fn start(config: &ServerConfig, replica: &Arc<Replica>) -> Result<Self, Error> {
         let consumer = consumer(config).map_err(|error| Error::settings(config, error))?;
         let (sender, failed) = oneshot::channel();

@@ -37,11 +37,8 @@ enum Attempt {
     ConfigUnavailable,
 }
 
-/// Waits for the cluster, then creates or verifies the topic.
-///
-/// # Errors
-///
-/// Fails if the cluster is unavailable for `config.startup_timeout`, or if the topic could lose schemas.
+/// Waits for the cluster, then creates or verifies the topic. Fails if the cluster is unavailable for
+/// `config.startup_timeout`, or if the topic could lose schemas.
 pub(crate) async fn prepare(config: &ServerConfig) -> Result<(), Error> {
     let deadline = Instant::now() + config.startup_timeout;
     let mut last_logged = String::new();
@@ -121,10 +118,11 @@ struct TopicLayout {
 
 fn observe(admin: &AdminClient<QuietContext>, topic: &str) -> Result<ClusterMetadata, KafkaError> {
     let metadata = admin.inner().fetch_metadata(None, METADATA_TIMEOUT)?;
-    let topic = metadata.topics().iter().find(|one| one.name() == topic).map(|topic| TopicLayout {
-        partitions: topic.partitions().len(),
-        replicas: topic.partitions().first().map_or(0, |partition| partition.replicas().len()),
-    });
+    let topic =
+        metadata.topics().iter().find(|metadata_topic| metadata_topic.name() == topic).map(|topic| TopicLayout {
+            partitions: topic.partitions().len(),
+            replicas: topic.partitions().first().map_or(0, |partition| partition.replicas().len()),
+        });
     Ok(ClusterMetadata { brokers: metadata.brokers().len(), topic })
 }
 
@@ -187,22 +185,22 @@ async fn verify_settings(
 fn advice(replicas: usize, brokers: usize, min_insync: &str) -> Option<String> {
     let min_insync: usize = min_insync.parse().unwrap_or(1);
     if brokers > 1 && replicas == 1 {
-        let how = "reassign it to three (kafka-reassign-partitions) and set min.insync.replicas=2";
+        let remedy = "reassign it to three (kafka-reassign-partitions) and set min.insync.replicas=2";
         return Some(format!(
-            "the schemas topic has one replica on a cluster of {brokers} brokers, so one disk failure loses it; {how}"
+            "the schemas topic has one replica on a cluster of {brokers} brokers, so one disk failure loses it; {remedy}"
         ));
     }
     if replicas > 2 && min_insync < 2 {
-        let how = "kafka-configs --alter --add-config min.insync.replicas=2";
+        let remedy = "kafka-configs --alter --add-config min.insync.replicas=2";
         return Some(format!(
             "writes to the schemas topic are acknowledged by only one broker, and can be lost if it \
-            fails; {how}"
+            fails; {remedy}"
         ));
     }
     if min_insync >= replicas && replicas > 1 {
-        let how = format!("set it to {}", replicas - 1);
+        let remedy = format!("set it to {}", replicas - 1);
         return Some(format!(
-            "with min.insync.replicas={min_insync}, schemas cannot be written while any replica is down; {how}"
+            "with min.insync.replicas={min_insync}, schemas cannot be written while any replica is down; {remedy}"
         ));
     }
     None

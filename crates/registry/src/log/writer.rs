@@ -43,8 +43,7 @@ const TRANSACTION_TIMEOUT_MS: &str = "15000";
 /// Larger than any request body, so that the topic's `max.message.bytes` is the effective limit.
 const MESSAGE_MAX_BYTES: &str = "16000000";
 
-/// The timeout of a fast attempt to open a session. An attempt that meets no obstacle or backoff takes half of this
-/// time.
+/// The timeout of a fast attempt to open a session: twice the time of an attempt without any backoff.
 const FAST_OPEN_TIMEOUT: Duration = Duration::from_millis(120);
 /// The number of fast attempts. One final attempt then gets all the remaining time.
 const FAST_OPEN_ATTEMPTS: usize = 4;
@@ -190,8 +189,7 @@ impl Session {
 #[derive(Debug)]
 pub(crate) struct Unconfirmed {
     pub(crate) failure: Failure,
-    /// The offset of the last message, if the commit was requested and may have succeeded. `None` if it certainly did
-    /// not.
+    /// The offset of the last message if the commit may have succeeded, or `None` if it was never requested.
     pub(crate) offset: Option<i64>,
 }
 

@@ -132,11 +132,8 @@ impl ConfigUpdate {
         config
     }
 
-    /// Validates the update, and converts its level and policy to upper case.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the level, the policy, an alias or a rule set is invalid.
+    /// Validates the update, and converts its level and policy to upper case. Fails if the level, the policy, an alias
+    /// or a rule set is invalid.
     pub(crate) fn validated(mut self) -> Result<Self, ApiError> {
         if let Field::Value(level) = &mut self.compatibility {
             let known = Level::from_name(level).ok_or_else(|| ApiError::InvalidCompatibilityLevel(truncated(level)))?;

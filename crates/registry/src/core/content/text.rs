@@ -94,8 +94,7 @@ fn compress(text: &str, dictionary: &[u8]) -> Option<Box<[u8]>> {
     })
 }
 
-/// The shared dictionary, set once enough samples are collected. It never changes, because compressed texts depend on
-/// it.
+/// Set once enough samples are collected. It never changes, because compressed texts depend on it.
 static SHARED_DICTIONARY: OnceLock<Box<[u8]>> = OnceLock::new();
 
 /// Selects the dictionary for `text`. Until the shared dictionary is complete, adds a sample of `text` to it.

@@ -108,8 +108,7 @@ impl<'a> PendingRegistration<'a> {
         found.filter(|entry| self.matches_request(entry))
     }
 
-    /// Checks that the mode allows the registration. `READWRITE` forbids an id in the request, and the import modes
-    /// require an id.
+    /// Checks that the mode allows the request. `READWRITE` forbids an `id`, and the import modes require it.
     fn check_mode(&self) -> Result<(), ApiError> {
         let scope = Scope::Subject(self.subject.clone());
         ensure_writable(self.state, &scope)?;

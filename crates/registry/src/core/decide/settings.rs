@@ -70,8 +70,7 @@ pub(crate) fn set_mode(state: &State, scope: &Scope, mode: Mode, force: Force) -
     Ok(Decision { response: ModeResponse { mode: Some(mode) }, records })
 }
 
-/// The records that remove the scope's soft-deleted versions, whose ids and version numbers would collide with an
-/// import.
+/// Removes the scope's soft-deleted versions, whose ids and version numbers would collide with an import.
 fn clear_for_import(state: &State, scope: &Scope) -> Result<Vec<Record>, ApiError> {
     let subjects: Vec<_> = match scope {
         Scope::Subject(subject) => state.subject(subject).map(|_| subject).into_iter().collect(),
@@ -114,7 +113,9 @@ pub(crate) fn delete_mode(state: &State, scope: &Scope, recursive: Recursive) ->
     let own = state.mode(scope);
     let below: Vec<_> = match recursive {
         Recursive::No => Vec::new(),
-        Recursive::Yes => state.modes_within(scope).filter(|one| *one != scope).cloned().collect(),
+        Recursive::Yes => {
+            state.modes_within(scope).filter(|scope_with_mode| *scope_with_mode != scope).cloned().collect()
+        }
     };
     let is_global = *scope == Scope::Global;
     if own.is_none() && recursive == Recursive::No && !is_global {

@@ -31,11 +31,7 @@ struct BuildOptions {
 
 impl Candidate {
     /// Builds the next version of a subject, with the fields that it inherits from the previous version and the
-    /// configuration.
-    ///
-    /// # Errors
-    ///
-    /// Lists the errors in the schema.
+    /// configuration. An error lists the problems in the schema.
     pub(crate) fn new(
         state: &State,
         engine: &Engine,
@@ -49,11 +45,7 @@ impl Candidate {
     }
 
     /// Builds a candidate for a lookup or an import. It inherits nothing and is parsed leniently, because the schema
-    /// may predate the rules for new schemas or come from another registry.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the schema cannot be parsed.
+    /// may predate the rules for new schemas or come from another registry. Fails if the schema cannot be parsed.
     pub(crate) fn lenient(
         state: &State,
         engine: &Engine,
@@ -158,8 +150,8 @@ impl EquivalenceCheck<'_> {
     /// A candidate without references matches any references: a client may send the inlined form of a schema.
     fn same_references(&self, stored: &Content) -> bool {
         let wanted = self.wanted.references();
-        let numbered = || pin_versions(self.state, self.context, stored.references(), Visibility::All);
-        wanted.is_empty() || numbered().is_ok_and(|references| references == wanted)
+        let pinned = || pin_versions(self.state, self.context, stored.references(), Visibility::All);
+        wanted.is_empty() || pinned().is_ok_and(|references| references == wanted)
     }
 
     fn same_schema(&self, stored: &Content) -> bool {

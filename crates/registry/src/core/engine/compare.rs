@@ -44,11 +44,7 @@ impl Incompatibility {
 
 impl Engine {
     /// Checks `candidate` against the `earlier` versions, which are sorted oldest first. Returns `None` if it is
-    /// compatible.
-    ///
-    /// # Errors
-    ///
-    /// Fails if an earlier version cannot be parsed.
+    /// compatible. Fails if an earlier version cannot be parsed.
     pub(crate) fn incompatibility(
         &self,
         state: &State,
@@ -77,9 +73,9 @@ impl Engine {
         }
         if let Some(newest) = report.failures.first() {
             messages.extend(confluent_messages(&report, newest.version));
-            let shown = earlier.iter().find(|entry| entry.version.get() == newest.version);
+            let failing_entry = earlier.iter().find(|entry| entry.version.get() == newest.version);
             messages.push(format!("{{oldSchemaVersion: {}}}", newest.version));
-            let text: String = shown
+            let text: String = failing_entry
                 .map(|entry| entry.content.text().chars().take(MAX_QUOTED_SCHEMA_CHARS).collect())
                 .unwrap_or_default();
             messages.push(format!("{{oldSchema: '{text}'}}"));

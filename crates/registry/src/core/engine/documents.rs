@@ -24,7 +24,7 @@ pub(super) struct Weigher;
 impl quick_cache::Weighter<CacheKey, Arc<Document>> for Weigher {
     fn weight(&self, _: &CacheKey, document: &Arc<Document>) -> u64 {
         let source = document.source();
-        let texts = source.text.len() + source.references.iter().map(|one| one.text.len()).sum::<usize>();
+        let texts = source.text.len() + source.references.iter().map(|reference| reference.text.len()).sum::<usize>();
         // A syntax tree takes several times the size of its text.
         1024 + 6 * u64::try_from(texts).unwrap_or(u64::MAX / 8)
     }
@@ -40,11 +40,8 @@ pub(crate) struct Unparsed<'a> {
 }
 
 impl Engine {
-    /// Parses a stored schema. Parsing is lenient, and references may point to soft-deleted versions.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the schema type is unsupported, or if even lenient parsing fails.
+    /// Parses a stored schema. Parsing is lenient, and references may point to soft-deleted versions. Fails if the
+    /// schema type is unsupported, or if even lenient parsing fails.
     pub(crate) fn parse_stored(
         &self,
         state: &State,
@@ -57,11 +54,7 @@ impl Engine {
         self.documents.get_or_insert_with(&key, || parse(format, content.text(), &resolved, Strictness::Lenient))
     }
 
-    /// Parses a schema that a client sent.
-    ///
-    /// # Errors
-    ///
-    /// Lists the errors in the schema.
+    /// Parses a schema that a client sent. An error lists the problems in the schema.
     pub(crate) fn parse_submitted(
         &self,
         state: &State,
@@ -71,7 +64,7 @@ impl Engine {
         let Unparsed { context, format, text, references } = unparsed;
         let resolved = resolve_all(state, context, references, reference_visibility(strictness))?;
         if strictness == Strictness::Strict {
-            resolved.iter().try_for_each(|one| one.ensure_format(format))?;
+            resolved.iter().try_for_each(|reference| reference.ensure_format(format))?;
         }
         let key = key(format, strictness, Identity::of(text, [], None, None), &resolved);
         self.documents.get_or_insert_with(&key, || parse(format, text.into(), &resolved, strictness))
@@ -90,10 +83,10 @@ fn key(format: Format, strictness: Strictness, identity: Identity, resolved: &[R
     let mut hash = Md5::new();
     hash.update([format as u8, u8::from(strictness == Strictness::Strict)]);
     hash.update(identity.0);
-    for one in resolved {
-        hash.update(one.name.as_bytes());
+    for reference in resolved {
+        hash.update(reference.name.as_bytes());
         hash.update([0]);
-        hash.update(one.identity().0);
+        hash.update(reference.identity().0);
     }
     CacheKey(hash.finalize().into())
 }
@@ -126,7 +119,7 @@ fn invalid(source: &Source, errors: &[&Finding]) -> String {
 fn describe_finding(source: &Source, finding: &Finding) -> String {
     let reference = finding.place.file.checked_sub(1).and_then(|position| source.references.get(position));
     let (text, location) = match reference {
-        Some(one) => (&one.text, format!("reference '{}', ", one.name)),
+        Some(reference) => (&reference.text, format!("reference '{}', ", reference.name)),
         None => (&source.text, String::new()),
     };
     let offset = (finding.place.span.start as usize).min(text.len());

@@ -20,11 +20,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    /// Uses only the fields of the request.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the request has no schema text.
+    /// Uses only the fields of the request. Fails if the request has no schema text.
     pub(super) fn from_request(request: &'a SchemaRequest) -> Result<Self, ApiError> {
         let SchemaRequest { schema_type, text, references, contract, .. } = request;
         let text = text.as_deref().ok_or_else(missing_schema)?.into();
@@ -32,9 +28,6 @@ impl<'a> Draft<'a> {
     }
 
     /// Builds the next version of a subject. Fields that the request omits are inherited from the previous version.
-    ///
-    /// # Errors
-    ///
     /// Fails if the request has no schema text and there is no previous version.
     pub(super) fn next(
         state: &'a State,

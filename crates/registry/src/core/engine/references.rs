@@ -59,11 +59,7 @@ impl ResolvedReference {
 }
 
 /// Resolves the `references` of a schema in `context` transitively. Each schema in the result follows its own
-/// dependencies.
-///
-/// # Errors
-///
-/// Fails if a referenced version does not exist, or if the references exceed the limit on depth or count.
+/// dependencies. Fails if a referenced version does not exist, or if the references exceed the limit on depth or count.
 pub(super) fn resolve_all(
     state: &State,
     context: &Context,
@@ -75,11 +71,7 @@ pub(super) fn resolve_all(
     Ok(resolver.found)
 }
 
-/// Resolves one reference of a schema in `context`.
-///
-/// # Errors
-///
-/// Fails with Confluent's message if the version does not exist.
+/// Resolves one reference of a schema in `context`. Fails with Confluent's message if the version does not exist.
 pub(crate) fn resolve<'a>(
     state: &'a State,
     context: &Context,
@@ -105,11 +97,11 @@ fn missing(state: &State, subject: &Subject, reference: &Reference) -> ApiError 
     } else {
         let versions = state.versions(subject, Visibility::Live).map(|entry| entry.version.to_string());
         let deleted = Version::try_from(i64::from(*version)).ok().and_then(|version| state.version(subject, version));
-        let was = if deleted.is_some() { "this version was deleted; " } else { "" };
+        let deleted_note = if deleted.is_some() { "this version was deleted; " } else { "" };
         let mut live: Vec<_> = versions.collect();
         let first = live.len().saturating_sub(10);
         live.drain(..first);
-        format!("{was}its latest versions are {}", live.join(", "))
+        format!("{deleted_note}its latest versions are {}", live.join(", "))
     };
     ApiError::InvalidSchema(format!(
         "Invalid schema, details: No schema reference found for subject \"{subject}\" and version {version} \

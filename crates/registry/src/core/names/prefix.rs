@@ -3,8 +3,7 @@
 use super::Context;
 use super::subject::split;
 
-/// A subject prefix. `:*:name` matches in all contexts, `:.context:name` in one context, and `name` in the default
-/// context.
+/// A prefix: `:*:name` matches in all contexts, `:.context:name` in one, and `name` in the default context.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SubjectPrefix {
     /// `None` matches all contexts.

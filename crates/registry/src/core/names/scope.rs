@@ -15,19 +15,12 @@ pub(crate) enum Scope {
 }
 
 impl Scope {
-    /// Parses the path segment after `/config` or `/mode`: a subject, or a context qualifier alone.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the segment is neither.
+    /// Parses the path segment after `/config` or `/mode`, which must be a subject or a context qualifier.
     pub(crate) fn parse(text: &str) -> Result<Self, ApiError> {
         text.parse().map(|subject: Subject| Self::from_subject(&subject, text))
     }
 
     /// Like [`Scope::parse`], for a path under `/contexts/{context}`. Without a segment, the scope is the context.
-    ///
-    /// # Errors
-    ///
     /// Fails if the segment is neither a subject nor a context.
     pub(crate) fn within(context: &Context, text: Option<&str>) -> Result<Self, ApiError> {
         match text {

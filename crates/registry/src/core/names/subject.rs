@@ -42,10 +42,6 @@ impl Subject {
     }
 
     /// Parses `name` as a subject of `context`, unless the name has a context qualifier of its own.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the name is invalid.
     pub(crate) fn within(context: &Context, name: &str) -> Result<Self, ApiError> {
         if name.starts_with(":.") { name.parse() } else { format!("{}{name}", context.qualifier()).parse() }
     }

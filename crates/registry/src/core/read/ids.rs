@@ -100,7 +100,7 @@ pub(crate) fn by_guid(
     guid: &str,
     output_format: &OutputFormat,
 ) -> Result<SchemaResponse, ApiError> {
-    let (context, id) = of_guid(state, guid).next().ok_or_else(|| unknown_guid(guid))?;
+    let (context, id) = lookup_guid(state, guid).next().ok_or_else(|| unknown_guid(guid))?;
     let content = state.schema(&context, id).ok_or_else(|| unknown_guid(guid))?;
     let mut response = SchemaResponse::from_content(content);
     response.ts = state.uses(&context, id).next().and_then(|(_, entry)| entry.timestamp);
@@ -109,11 +109,11 @@ pub(crate) fn by_guid(
 
 /// `GET /schemas/guids/{guid}/ids`
 pub(crate) fn ids_of_guid(state: &State, guid: &str) -> Result<Vec<ContextId>, ApiError> {
-    let ids: Vec<_> = of_guid(state, guid).map(|(context, id)| ContextId { context, id }).collect();
+    let ids: Vec<_> = lookup_guid(state, guid).map(|(context, id)| ContextId { context, id }).collect();
     if ids.is_empty() { Err(unknown_guid(guid)) } else { Ok(ids) }
 }
 
-fn of_guid<'a>(state: &'a State, guid: &str) -> impl Iterator<Item = (Context, SchemaId)> + use<'a> {
+fn lookup_guid<'a>(state: &'a State, guid: &str) -> impl Iterator<Item = (Context, SchemaId)> + use<'a> {
     let identity = guid.parse::<Identity>().ok();
     let ids = identity.into_iter().flat_map(|identity| state.ids_of(identity));
     ids.map(|(context, id)| (context.clone(), id))

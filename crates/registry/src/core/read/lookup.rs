@@ -29,19 +29,19 @@ pub(crate) struct Lookup {
 pub(crate) fn look_up(state: &State, engine: &Engine, lookup: &Lookup) -> Result<SchemaResponse, ApiError> {
     let Lookup { subject, request, normalize, visibility, output_format } = lookup;
     let mut error = ApiError::SubjectNotFound(subject.clone());
-    for one in candidates(state, subject) {
-        if state.versions(&one, *visibility).next().is_none() {
+    for target in candidates(state, subject) {
+        if state.versions(&target, *visibility).next().is_none() {
             continue;
         }
         if request.text.is_none() {
             return Err(ApiError::SchemaNotFound(None));
         }
-        let config = Config::effective(state, &Scope::Subject(one.clone()));
+        let config = Config::effective(state, &Scope::Subject(target.clone()));
         let normalize = *normalize || config.normalize == Some(true);
-        let candidate = Candidate::lenient(state, engine, &one, request, normalize)?;
-        if let Some(entry) = engine.find(state, &one, &candidate, *visibility) {
-            let response = SchemaResponse::version(&one, entry);
-            return Ok(engine.present(state, &one.context(), &entry.content, output_format, response));
+        let candidate = Candidate::lenient(state, engine, &target, request, normalize)?;
+        if let Some(entry) = engine.find(state, &target, &candidate, *visibility) {
+            let response = SchemaResponse::version(&target, entry);
+            return Ok(engine.present(state, &target.context(), &entry.content, output_format, response));
         }
         error = ApiError::SchemaNotFound(None);
     }

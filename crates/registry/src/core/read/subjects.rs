@@ -53,7 +53,7 @@ pub(crate) fn versions(
 
 /// The first of the [`candidates`] for `subject` that has a visible version.
 fn with_versions(state: &State, subject: &Subject, visibility: Visibility) -> Result<Subject, ApiError> {
-    let shown = |one: &Subject| state.versions(one, visibility).next().is_some();
+    let shown = |target: &Subject| state.versions(target, visibility).next().is_some();
     let found = candidates(state, subject).into_iter().find(shown);
     found.ok_or_else(|| ApiError::SubjectNotFound(subject.clone()))
 }
@@ -70,9 +70,9 @@ pub(crate) fn find<'a>(
     visibility: Visibility,
 ) -> Result<(Subject, &'a Entry), ApiError> {
     let mut error = ApiError::SubjectNotFound(subject.clone());
-    for one in candidates(state, subject) {
-        match find_exactly(state, &one, selector, visibility) {
-            Ok(entry) => return Ok((one, entry)),
+    for target in candidates(state, subject) {
+        match find_exactly(state, &target, selector, visibility) {
+            Ok(entry) => return Ok((target, entry)),
             Err(missing @ ApiError::VersionNotFound(_)) => error = missing,
             Err(_) => {}
         }

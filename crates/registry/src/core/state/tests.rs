@@ -73,11 +73,11 @@ fn a_prefix_scan_returns_exactly_the_matching_subjects() {
         "s", "s1", "s19", "s1999", "s2", "", "zz", "a", ":.c:", ":.c:s00", ":.c:t", ":.none:", ":*:s123", ":*:", ":odd",
     ] {
         let wanted = SubjectPrefix::parse(prefix);
-        let fits = |subject: &&&Subject| {
+        let matches = |subject: &&&Subject| {
             wanted.context.as_ref().is_none_or(|context| subject.context() == *context)
                 && subject.name().starts_with(&wanted.name)
         };
-        let expected: Vec<_> = all.iter().filter(fits).copied().collect();
+        let expected: Vec<_> = all.iter().filter(matches).copied().collect();
         assert_eq!(state.subjects(&wanted, Visibility::Live), expected, "{prefix}");
     }
 }

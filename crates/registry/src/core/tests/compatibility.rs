@@ -33,10 +33,14 @@ fn an_incompatible_schema_gets_confluents_message_and_an_explanation() {
 fn the_result_depends_on_the_compatibility_level() {
     let mut registry = Registry::default();
     registry.register("a", record("A")).unwrap();
-    for (level, fits) in [("NONE", true), ("BACKWARD", false), ("FORWARD", true), ("FULL", false)] {
+    for (level, is_compatible) in [("NONE", true), ("BACKWARD", false), ("FORWARD", true), ("FULL", false)] {
         registry.configure(&scope("a"), &json!({ "compatibility": level })).unwrap();
-        assert_eq!(registry.check("a", Some("latest"), WITHOUT_DEFAULT).unwrap().is_compatible, fits, "{level}");
-        assert_eq!(registry.check("a", None, WITHOUT_DEFAULT).unwrap().is_compatible, fits, "{level}");
+        assert_eq!(
+            registry.check("a", Some("latest"), WITHOUT_DEFAULT).unwrap().is_compatible,
+            is_compatible,
+            "{level}"
+        );
+        assert_eq!(registry.check("a", None, WITHOUT_DEFAULT).unwrap().is_compatible, is_compatible, "{level}");
     }
 }
 

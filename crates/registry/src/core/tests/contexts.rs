@@ -30,8 +30,8 @@ fn a_new_context_is_written_once() {
     let mut registry = Registry::default();
     registry.register(":.x:a", "\"int\"").unwrap();
     registry.register(":.x:b", "\"int\"").unwrap();
-    let keys = registry.log.iter().filter(|one| String::from_utf8_lossy(&one.key).contains("CONTEXT"));
-    let keys: Vec<_> = keys.map(|one| String::from_utf8_lossy(&one.key).into_owned()).collect();
+    let keys = registry.log.iter().filter(|entry| String::from_utf8_lossy(&entry.key).contains("CONTEXT"));
+    let keys: Vec<_> = keys.map(|entry| String::from_utf8_lossy(&entry.key).into_owned()).collect();
     assert_eq!(keys, [r#"{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}"#]);
 }
 

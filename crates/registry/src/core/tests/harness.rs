@@ -1,5 +1,4 @@
-//! A registry without Kafka. The records of each decision are serialized, parsed and applied, as if they passed through
-//! the log.
+//! A registry without Kafka. Records are serialized, parsed and applied, as if they passed through the log.
 
 use serde_json::{Value, json};
 
@@ -57,8 +56,8 @@ impl Registry {
     pub(super) fn compacted(&self) -> Self {
         let is_last = |position: usize, key: &[u8]| self.log[position + 1..].iter().all(|later| later.key != key);
         let retained = self.log.iter().enumerate();
-        let retained = retained.filter(|(position, one)| one.value.is_some() && is_last(*position, &one.key));
-        let log = retained.map(|(_, one)| one.clone()).collect();
+        let retained = retained.filter(|(position, entry)| entry.value.is_some() && is_last(*position, &entry.key));
+        let log = retained.map(|(_, entry)| entry.clone()).collect();
         Self { log, ..Self::default() }.replayed()
     }
 
@@ -157,9 +156,9 @@ pub(super) fn describe(state: &State) -> String {
         text += &format!("{subject} {:?} {:?}\n", state.config(&scope), state.mode(&scope));
         for entry in state.versions(subject, Visibility::All) {
             let referrers: Vec<_> =
-                state.referrers(subject, entry.version).map(|(referrer, one)| (referrer, one.version)).collect();
+                state.referrers(subject, entry.version).map(|(name, other)| (name, other.version)).collect();
             let uses: Vec<_> =
-                state.uses(&subject.context(), entry.id).map(|(referrer, one)| (referrer, one.version)).collect();
+                state.uses(&subject.context(), entry.id).map(|(name, other)| (name, other.version)).collect();
             let identity = entry.content.identity();
             let ids: Vec<_> = state.ids_of(identity).collect();
             text += &format!("  {} {} {} {referrers:?} {uses:?} {ids:?}\n", entry.version, entry.id, entry.deleted);

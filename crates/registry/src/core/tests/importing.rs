@@ -83,7 +83,7 @@ fn entering_import_mode_clears_soft_deleted_versions() {
     assert_eq!(registry.versions("a", Visibility::All), [0; 0]);
     assert_eq!(registry.version_and_id("a", import("\"string\"", 1, 1)), (1, 1));
     assert_eq!(registry.compacted().versions("a", Visibility::All), [1]);
-    let kinds: Vec<_> = registry.log.iter().map(|one| String::from_utf8_lossy(&one.key).into_owned()).collect();
+    let kinds: Vec<_> = registry.log.iter().map(|entry| String::from_utf8_lossy(&entry.key).into_owned()).collect();
     assert!(kinds.contains(&r#"{"keytype":"CLEAR_SUBJECT","subject":"a","magic":0}"#.to_owned()), "{kinds:?}");
 }
 

@@ -132,7 +132,7 @@ fn references_within_a_subject_do_not_block_its_deletion() {
     assert_eq!(code(registry.delete_version("s", "1", Deletion::Soft)), 42206);
     registry.delete("s", Deletion::Soft).unwrap();
     registry.delete("s", Deletion::Permanent).unwrap();
-    let removed: Vec<_> = registry.log.iter().filter(|one| one.value.is_none()).map(|one| &one.key).collect();
+    let removed: Vec<_> = registry.log.iter().filter(|entry| entry.value.is_none()).map(|entry| &entry.key).collect();
     assert!(String::from_utf8_lossy(removed[0]).contains("\"version\":2"), "the referring version is deleted first");
 }
 

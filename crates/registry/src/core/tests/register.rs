@@ -22,9 +22,9 @@ fn the_compatibility_check_of_a_dry_run_is_cached() {
     let mut registry = Registry::default();
     registry.register("a", fields(&["x"])).unwrap();
     let before = registry.engine.cached_comparisons();
-    let wider = registration("a", fields(&["x", "y"])).unwrap();
+    let extended = registration("a", fields(&["x", "y"])).unwrap();
     for _ in 0..2 {
-        let decision = register(&registry.state, &registry.engine, &wider).unwrap();
+        let decision = register(&registry.state, &registry.engine, &extended).unwrap();
         assert_eq!((decision.records.len(), registry.engine.cached_comparisons()), (1, before + 1));
     }
 }
