@@ -35,7 +35,7 @@ pub struct DeadLetterHeaders {
     pub timestamp: Option<i64>,
     /// The total number of attempts.
     pub tries: u32,
-    /// `poison`, `rejected`, `failed`, `panicked`, `produce_error` or `oversized`.
+    /// `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`.
     pub kind: String,
     /// The error message of the last attempt.
     pub error: String,
