@@ -160,7 +160,7 @@ impl EquivalenceCheck<'_> {
     }
 }
 
-/// Whether both schemas have the same metadata and rules, ignoring the property `confluent_messages:version`.
+/// Whether both schemas have the same metadata and rules, ignoring the property `confluent:version`.
 fn same_contract(one: &Content, other: &Content) -> bool {
     let metadata = |content: &Content| content.metadata().and_then(schema::contract::Metadata::without_version);
     one.rule_set() == other.rule_set() && metadata(one) == metadata(other)

@@ -48,7 +48,7 @@ impl<'a> Draft<'a> {
 }
 
 /// Merges the data contract from, in rising precedence: the configured defaults, the request (or else the previous
-/// version), and the configured overrides. Sets `confluent_messages:version` if the request specifies a version or the metadata
+/// version), and the configured overrides. Sets `confluent:version` if the request specifies a version or the metadata
 /// already has that property.
 fn contract(
     state: &State,

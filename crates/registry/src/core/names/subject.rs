@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 use super::Context;
 use crate::core::error::{ApiError, truncated};
 
-/// A subject name with its context: `commands-value`, or `:.staging:commands-value`.
+/// A subject name with its context: `orders-value`, or `:.staging:orders-value`.
 ///
 /// A name may be any string, even the empty string, except one that has control characters or that Confluent reserves.
 /// Cheap to clone.
