@@ -1,11 +1,11 @@
-//! Who may use the registry: HTTP basic authentication against a file of users.
+//! HTTP basic authentication against a users file.
 //!
-//! A line of the file is `name:hash` or `name:hash:role`, where the hash is bcrypt's as `htpasswd -B` writes it and the
-//! role is `read` (the default), `write` or `admin`. The file is read again when it changes.
+//! Each line of the file is `name:hash` or `name:hash:role`. The hash is a bcrypt hash, as `htpasswd -B` writes it, and
+//! the role is `read` (the default), `write` or `admin`. The file is reloaded when it changes.
 //!
-//! Checking a bcrypt hash is slow on purpose. A password that was right once is remembered as a keyed hash, so that
-//! only the first request of a client, and every wrong guess, pays for it. Guesses get half of the processors: who guesses
-//! keeps those waiting who log in for the first time, and nobody else.
+//! Verifying a bcrypt hash is slow by design, so a verified password is cached as a salted digest. Only a client's
+//! first request and wrong passwords pay for bcrypt. Verification uses at most half of the CPUs, so a brute-force
+//! attack delays only the clients that are logging in for the first time.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -19,182 +19,183 @@ use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use thiserror::Error;
 
-use crate::turns::{Turns, Undone, processors};
+use crate::limiter::{ConcurrencyLimiter, LimiterError, cpu_count};
 
-/// What a user may do; each role may also do what the ones before it may.
+/// A user's permissions. Each role includes the permissions of the roles before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// To read, and to compare without storing.
+    /// May read schemas and check compatibility.
     Read,
-    /// To register schemas, and to delete them so that they can be had back.
+    /// May also register and soft-delete schemas.
     Write,
-    /// Everything: configurations, modes, and deletion for good.
+    /// May also change configurations and modes, and delete permanently.
     Admin,
 }
 
-/// A file of users that cannot be used.
+/// An error from loading the users file.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum AuthError {
     /// The file cannot be read.
     #[error("cannot read the users file {}", path.display())]
     Unreadable {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// The system's reason.
+        /// The I/O error.
         #[source]
         source: std::io::Error,
     },
-    /// A line is not a user.
+    /// A line is not a valid user entry.
     #[error("{}:{line}: {why}", path.display())]
     Line {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// Counted from 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// What is wrong with it.
+        /// The reason why the line is invalid.
         why: String,
     },
 }
 
-/// The users, and where they are kept.
+/// Authenticates requests against the current contents of the users file.
 #[derive(Debug)]
 pub(crate) struct Users {
     path: PathBuf,
-    loaded: RwLock<Arc<Loaded>>,
-    checks: Turns,
+    contents: RwLock<Arc<UsersFile>>,
+    limiter: ConcurrencyLimiter,
 }
 
-/// A user who proved who they are.
+/// An authenticated user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct User {
     pub(crate) name: String,
     pub(crate) role: Role,
 }
 
-/// Why somebody is not let in.
+/// Why authentication failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Denied {
-    /// They are not who they say, as far as can be told.
-    Unknown,
-    /// So many passwords wait already that this one was not looked at.
-    Crowded { waiting: usize },
+pub(crate) enum AuthFailure {
+    /// The credentials are malformed, or the user name or password is wrong.
+    InvalidCredentials,
+    /// The verification queue is full, so the password was not checked.
+    QueueFull { queued: usize },
 }
 
-/// One reading of the file. Proofs belong to it: a changed file forgets them.
-struct Loaded {
+/// One version of the users file, with its cache of verified passwords. A reload discards the cache.
+struct UsersFile {
     modified: Option<SystemTime>,
-    entries: BTreeMap<String, Entry>,
-    proofs: RwLock<BTreeMap<String, [u8; 32]>>,
-    /// Makes proofs useless to whoever reads this process's memory later.
+    entries: BTreeMap<String, UserEntry>,
+    verified: RwLock<BTreeMap<String, [u8; 32]>>,
+    /// Makes the cached digests useless to an attacker who later reads the memory of this process.
     salt: [u8; 32],
 }
 
 /// Omits the hashes and their salt.
-impl std::fmt::Debug for Loaded {
+impl std::fmt::Debug for UsersFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Loaded").field("entries", &self.entries.keys()).finish_non_exhaustive()
+        f.debug_struct("UsersFile").field("entries", &self.entries.keys()).finish_non_exhaustive()
     }
 }
 
 #[derive(Debug, PartialEq, Eq)]
-struct Entry {
+struct UserEntry {
     hash: String,
     role: Role,
 }
 
-/// A name and a password as a client sent them.
+/// The user name and password from an `Authorization` header.
 struct Credentials {
     name: String,
     password: String,
 }
 
-/// A hash that nobody knows a password for: an unknown name takes as long as a wrong password.
-const NOBODY: &str = "$2y$10$6WR.D8SmJ9MVjkuJ2VKdyOYhK6yEOtAbOJBzzd1xqaT9bwvSAdx9O";
+/// A hash with no known password. Unknown users are verified against it, so that rejecting them takes as long as
+/// rejecting a wrong password.
+const DUMMY_HASH: &str = "$2y$10$6WR.D8SmJ9MVjkuJ2VKdyOYhK6yEOtAbOJBzzd1xqaT9bwvSAdx9O";
 
-/// How often bcrypt is to turn, as a power of two: a tenth of a second for each guess, and for the first request.
-const COST: u32 = 10;
+/// The bcrypt cost factor (log2 of the rounds). One verification takes about 0.1 s.
+const BCRYPT_COST: u32 = 10;
 
-/// How many passwords may wait for their turn: a few seconds' worth.
-const MOST_WAITING: usize = 64;
+/// The maximum number of queued password checks: a few seconds of work.
+const MAX_QUEUED_CHECKS: usize = 64;
 
-/// More than this bcrypt does not read, and would not tell.
-const LONGEST_PASSWORD: usize = 72;
+/// bcrypt silently ignores the bytes of a password beyond this length.
+const MAX_PASSWORD_BYTES: usize = 72;
 
 impl Users {
-    /// Reads the file of users.
+    /// Reads the users file.
     pub(crate) fn load(path: &Path) -> Result<Self, AuthError> {
-        let loaded = Loaded::read(path)?;
-        let (loaded, checks) = (RwLock::new(Arc::new(loaded)), Turns::new(processors() / 2, MOST_WAITING));
-        Ok(Self { path: path.to_owned(), loaded, checks })
+        let contents = UsersFile::read(path)?;
+        let (contents, limiter) =
+            (RwLock::new(Arc::new(contents)), ConcurrencyLimiter::new(cpu_count() / 2, MAX_QUEUED_CHECKS));
+        Ok(Self { path: path.to_owned(), contents, limiter })
     }
 
-    /// How many users there are.
+    /// The number of users.
     pub(crate) fn count(&self) -> usize {
         self.current().entries.len()
     }
 
-    /// Reads the file again if it has changed; a file that cannot be used changes nothing.
+    /// Reloads the file if it has changed, and returns whether it did. An error keeps the previous users.
     pub(crate) fn reload(&self) -> Result<bool, AuthError> {
         if modified(&self.path) == self.current().modified {
             return Ok(false);
         }
-        let loaded = Loaded::read(&self.path)?;
-        *self.loaded.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(loaded);
+        let contents = UsersFile::read(&self.path)?;
+        *self.contents.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(contents);
         Ok(true)
     }
 
-    /// Who sends this `Authorization` header, if they are who they say. A password that was not seen before is checked
-    /// on a thread where that keeps nobody waiting.
-    pub(crate) async fn check(&self, header: &str) -> Result<User, Denied> {
-        let credentials = Credentials::parse(header).ok_or(Denied::Unknown)?;
-        let loaded = self.current();
-        if let Some(user) = loaded.remembered(&credentials) {
+    /// Authenticates an `Authorization` header. A password that is not cached is verified on the blocking thread pool.
+    pub(crate) async fn check(&self, header: &str) -> Result<User, AuthFailure> {
+        let credentials = Credentials::parse(header).ok_or(AuthFailure::InvalidCredentials)?;
+        let contents = self.current();
+        if let Some(user) = contents.cached(&credentials) {
             return Ok(user);
         }
-        // Clients begin with several requests at once: what the first of them has proved, the others need not.
-        let check = move || loaded.remembered(&credentials).or_else(|| loaded.verify(&credentials));
-        self.checks.run(check).await.map_err(Denied::from)?.ok_or(Denied::Unknown)
+        // Check the cache again, so that a client's concurrent first requests share one verification.
+        let check = move || contents.cached(&credentials).or_else(|| contents.verify(&credentials));
+        self.limiter.run(check).await.map_err(AuthFailure::from)?.ok_or(AuthFailure::InvalidCredentials)
     }
 
-    fn current(&self) -> Arc<Loaded> {
-        Arc::clone(&self.loaded.read().unwrap_or_else(PoisonError::into_inner))
+    fn current(&self) -> Arc<UsersFile> {
+        Arc::clone(&self.contents.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-impl From<Undone> for Denied {
-    fn from(undone: Undone) -> Self {
-        match undone {
-            Undone::Crowded { waiting, .. } => Self::Crowded { waiting },
-            Undone::Panicked => Self::Unknown,
+impl From<LimiterError> for AuthFailure {
+    fn from(error: LimiterError) -> Self {
+        match error {
+            LimiterError::QueueFull { queued, .. } => Self::QueueFull { queued },
+            LimiterError::Panicked => Self::InvalidCredentials,
         }
     }
 }
 
-impl Loaded {
+impl UsersFile {
     fn read(path: &Path) -> Result<Self, AuthError> {
         let modified = modified(path);
         let unreadable = |source| AuthError::Unreadable { path: path.to_owned(), source };
         let text = std::fs::read_to_string(path).map_err(unreadable)?;
         let entries = entries(&text).map_err(|(line, why)| AuthError::Line { path: path.to_owned(), line, why })?;
-        Ok(Self { modified, entries, proofs: RwLock::default(), salt: salt() })
+        Ok(Self { modified, entries, verified: RwLock::default(), salt: salt() })
     }
 
-    fn remembered(&self, credentials: &Credentials) -> Option<User> {
-        let proofs = self.proofs.read().unwrap_or_else(PoisonError::into_inner);
-        let right: bool = proofs.get(&credentials.name)?.ct_eq(&self.proof(credentials)).into();
-        if right { self.user(&credentials.name) } else { None }
+    fn cached(&self, credentials: &Credentials) -> Option<User> {
+        let verified = self.verified.read().unwrap_or_else(PoisonError::into_inner);
+        let is_valid: bool = verified.get(&credentials.name)?.ct_eq(&self.digest(credentials)).into();
+        if is_valid { self.user(&credentials.name) } else { None }
     }
 
     fn verify(&self, credentials: &Credentials) -> Option<User> {
-        let hash = self.entries.get(&credentials.name).map_or(NOBODY, |entry| &entry.hash);
-        let right = bcrypt::verify(&credentials.password, hash).unwrap_or(false);
-        if !right || credentials.password.len() > LONGEST_PASSWORD {
+        let hash = self.entries.get(&credentials.name).map_or(DUMMY_HASH, |entry| &entry.hash);
+        let is_valid = bcrypt::verify(&credentials.password, hash).unwrap_or(false);
+        if !is_valid || credentials.password.len() > MAX_PASSWORD_BYTES {
             return None;
         }
         let user = self.user(&credentials.name)?;
-        let mut proofs = self.proofs.write().unwrap_or_else(PoisonError::into_inner);
-        proofs.insert(credentials.name.clone(), self.proof(credentials));
+        let mut verified = self.verified.write().unwrap_or_else(PoisonError::into_inner);
+        verified.insert(credentials.name.clone(), self.digest(credentials));
         Some(user)
     }
 
@@ -202,7 +203,7 @@ impl Loaded {
         self.entries.get(name).map(|entry| User { name: name.to_owned(), role: entry.role })
     }
 
-    fn proof(&self, credentials: &Credentials) -> [u8; 32] {
+    fn digest(&self, credentials: &Credentials) -> [u8; 32] {
         let hash = Sha256::new().chain_update(self.salt).chain_update(&credentials.password);
         hash.finalize().into()
     }
@@ -221,7 +222,7 @@ impl Credentials {
 }
 
 impl Role {
-    /// The role's name in a file of users.
+    /// The role's name in the users file.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Read => "read",
@@ -241,11 +242,11 @@ impl FromStr for Role {
     }
 }
 
-/// The line of a file of users that lets `name` in with `password`.
+/// Returns a line for the users file that grants `role` to the user `name` with `password`.
 ///
 /// # Errors
 ///
-/// A sentence, when the name cannot stand in such a file or the password is empty or longer than 72 bytes.
+/// Returns a message if the name is not valid in a users file, or if the password is empty or longer than 72 bytes.
 pub fn user_line(name: &str, password: &str, role: Role) -> Result<String, String> {
     if name.is_empty() || name.starts_with('#') || name.chars().any(|c| c == ':' || c.is_control()) {
         return Err(format!(
@@ -253,14 +254,14 @@ pub fn user_line(name: &str, password: &str, role: Role) -> Result<String, Strin
             break"
         ));
     }
-    if password.is_empty() || password.len() > LONGEST_PASSWORD {
-        return Err(format!("a password must be 1 to {LONGEST_PASSWORD} bytes long"));
+    if password.is_empty() || password.len() > MAX_PASSWORD_BYTES {
+        return Err(format!("a password must be 1 to {MAX_PASSWORD_BYTES} bytes long"));
     }
-    let hash = bcrypt::hash_with_result(password, COST).map_err(|error| error.to_string())?;
+    let hash = bcrypt::hash_with_result(password, BCRYPT_COST).map_err(|error| error.to_string())?;
     Ok(format!("{name}:{}:{}", hash.format_for_version(bcrypt::Version::TwoY), role.as_str()))
 }
 
-fn entries(text: &str) -> Result<BTreeMap<String, Entry>, (usize, String)> {
+fn entries(text: &str) -> Result<BTreeMap<String, UserEntry>, (usize, String)> {
     let mut entries = BTreeMap::new();
     for (index, line) in text.lines().enumerate() {
         let line = line.trim();
@@ -275,11 +276,11 @@ fn entries(text: &str) -> Result<BTreeMap<String, Entry>, (usize, String)> {
     if entries.is_empty() { Err((1, "the file lists no users".to_owned())) } else { Ok(entries) }
 }
 
-fn entry(line: &str) -> Result<(&str, Entry), String> {
+fn entry(line: &str) -> Result<(&str, UserEntry), String> {
     let mut fields = line.splitn(3, ':').map(str::trim);
     let name = fields.next().filter(|name| !name.is_empty()).ok_or("the name is missing")?;
     let hash = fields.next().filter(|hash| !hash.is_empty()).ok_or("expected a line of the form NAME:HASH:ROLE")?;
-    // The hash itself is not repeated: the message goes into logs.
+    // The message is logged, so it must not contain the hash.
     hash.parse::<bcrypt::HashParts>().map_err(|_| {
         format!(
             "the password hash of `{name}` is not a bcrypt hash; create one with `htpasswd -nB {name}` or \
@@ -287,14 +288,14 @@ fn entry(line: &str) -> Result<(&str, Entry), String> {
         )
     })?;
     let role = fields.next().map_or(Ok(Role::Read), str::parse)?;
-    Ok((name, Entry { hash: hash.to_owned(), role }))
+    Ok((name, UserEntry { hash: hash.to_owned(), role }))
 }
 
 fn modified(path: &Path) -> Option<SystemTime> {
     std::fs::metadata(path).and_then(|metadata| metadata.modified()).ok()
 }
 
-/// Random bytes: the standard library's hasher is seeded by the system.
+/// Returns random bytes, derived from `RandomState`, which the operating system seeds.
 fn salt() -> [u8; 32] {
     use std::hash::{BuildHasher as _, RandomState};
     let numbers = [1_u64, 2, 3, 4].map(|number| RandomState::new().hash_one(number).to_be_bytes());
@@ -306,13 +307,13 @@ mod tests {
     use super::*;
 
     fn file(text: &str) -> (tempfile::TempDir, PathBuf) {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("users");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("users");
         std::fs::write(&path, text).unwrap();
-        (folder, path)
+        (directory, path)
     }
 
-    /// As cheap as bcrypt goes: tests need many.
+    /// A user entry with the lowest bcrypt cost, to keep the tests fast.
     fn line(name: &str, password: &str, role: &str) -> String {
         format!("{name}:{}{role}\n", bcrypt::hash(password, 4).unwrap())
     }
@@ -322,27 +323,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn lets_in_who_knows_the_password() {
-        let (_folder, path) = file(&format!("# ours\n\n{}{}", line("ann", "a:b", ":admin"), line("ben", "c", "")));
+    async fn authenticates_only_the_correct_password() {
+        let (_directory, path) = file(&format!("# ours\n\n{}{}", line("ann", "a:b", ":admin"), line("ben", "c", "")));
         let users = Users::load(&path).unwrap();
         for _ in 0..2 {
             let ann = users.check(&basic("ann:a:b")).await;
             assert_eq!(ann, Ok(User { name: "ann".to_owned(), role: Role::Admin }));
             assert_eq!(users.check(&basic("ben:c")).await.unwrap().role, Role::Read);
             for wrong in ["ann:c", "ben:a:b", "cas:c", "ann", ":", "ann:"] {
-                assert_eq!(users.check(&basic(wrong)).await, Err(Denied::Unknown), "{wrong}");
+                assert_eq!(users.check(&basic(wrong)).await, Err(AuthFailure::InvalidCredentials), "{wrong}");
             }
         }
         for wrong in ["", "Basic", "Basic !", "Bearer YW5uOmE6Yg==", "Basic /w=="] {
-            assert_eq!(users.check(wrong).await, Err(Denied::Unknown), "{wrong}");
+            assert_eq!(users.check(wrong).await, Err(AuthFailure::InvalidCredentials), "{wrong}");
         }
     }
 
     #[tokio::test]
-    async fn who_was_let_in_once_does_not_wait_for_those_who_guess() {
-        let (_folder, path) = file(&line("ann", "a", ""));
+    async fn cached_logins_bypass_a_full_verification_queue() {
+        let (_directory, path) = file(&line("ann", "a", ""));
         let mut users = Users::load(&path).unwrap();
-        users.checks = Turns::new(1, 1);
+        users.limiter = ConcurrencyLimiter::new(1, 1);
         assert!(users.check(&basic("ann:a")).await.is_ok());
         let (guesses, ann) = (["eve:1", "eve:2", "eve:3"].map(basic), basic("ann:a"));
         let (first, second, third, ann) = tokio::join!(
@@ -353,14 +354,14 @@ mod tests {
         );
         assert_eq!(
             [first, second, third].map(Result::unwrap_err),
-            [Denied::Unknown, Denied::Unknown, Denied::Crowded { waiting: 1 }]
+            [AuthFailure::InvalidCredentials, AuthFailure::InvalidCredentials, AuthFailure::QueueFull { queued: 1 }]
         );
         assert_eq!(ann.unwrap().name, "ann");
     }
 
     #[tokio::test]
-    async fn forgets_who_is_taken_out_of_the_file() {
-        let (_folder, path) = file(&line("ann", "a", ""));
+    async fn reload_revokes_removed_users() {
+        let (_directory, path) = file(&line("ann", "a", ""));
         let users = Users::load(&path).unwrap();
         assert!(users.check(&basic("ann:a")).await.is_ok());
         assert!(!users.reload().unwrap());
@@ -373,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn says_which_line_is_wrong() {
+    fn invalid_entries_are_reported_with_their_line() {
         let wrong = |text: &str| Users::load(&file(text).1).unwrap_err().to_string();
         let good = line("ann", "a", "");
         for (text, line) in [("ann\n", 1), ("ann:secret\n", 1), (":x\n", 1), ("", 1)] {
@@ -381,11 +382,14 @@ mod tests {
         }
         assert_eq!(entries(&format!("{good}{good}")).unwrap_err().0, 2);
         assert_eq!(entries(&format!("{}:owner", good.trim_end())).unwrap_err().0, 1);
-        assert!(!entries("ann:secret").unwrap_err().1.contains("secret"), "messages go into logs");
+        assert!(
+            !entries("ann:secret").unwrap_err().1.contains("secret"),
+            "messages are logged, so they must not contain the hash"
+        );
     }
 
     #[test]
-    fn writes_lines_that_it_reads() {
+    fn generated_entries_can_be_parsed() {
         let line = user_line("ann", "secret", Role::Write).unwrap();
         let entries = entries(&line).unwrap();
         assert_eq!(entries["ann"].role, Role::Write);
@@ -394,8 +398,8 @@ mod tests {
     }
 
     #[test]
-    fn nobody_has_a_hash_that_costs_what_others_cost() {
-        let parts: bcrypt::HashParts = NOBODY.parse().unwrap();
+    fn the_dummy_hash_costs_as_much_as_real_hashes() {
+        let parts: bcrypt::HashParts = DUMMY_HASH.parse().unwrap();
         assert!(parts.get_cost() >= 10);
     }
 }

@@ -1,42 +1,42 @@
-//! Settings of a Kafka client from a file as Kafka's own tools take it (`--command-config`), in librdkafka's names.
+//! Translates a Java client properties file, as for Kafka's `--command-config`, to librdkafka properties.
 //!
-//! What both call the same goes through as it is, so that every setting of librdkafka can be in the file too. What Java
-//! keeps in stores of its own is refused, with what to do instead.
+//! Properties that need no translation pass through unchanged, so the file may also contain any librdkafka property.
+//! Java key stores and trust stores are rejected, with advice on converting them.
 
 use std::collections::BTreeMap;
 
 use thiserror::Error;
 
-/// Why a file of properties cannot be used.
+/// An error in a properties file.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Unusable {
-    /// A line without a value.
+    /// A line has no `=` or `:` separator.
     #[error("line {line}: `{text}` is not NAME=VALUE")]
     Line {
-        /// Which, from 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// What it says.
+        /// The text of the line.
         text: String,
     },
-    /// A store that only Java reads.
+    /// A key store or trust store has a type that only Java supports.
     #[error("{name}={value}: only PEM is supported; convert the store (keytool, openssl) and set {name}=PEM")]
     Store {
-        /// The setting.
+        /// The name of the property.
         name: String,
-        /// Its value.
+        /// The value of the property.
         value: String,
     },
-    /// A login without a name or a password.
+    /// `sasl.jaas.config` lacks the user name or the password.
     #[error("sasl.jaas.config has no {0}: write it as `...LoginModule required username=\"..\" password=\"..\";`")]
     Login(&'static str),
 }
 
-/// Reads the text of a file.
+/// Parses the contents of a properties file.
 ///
 /// # Errors
 ///
-/// When a line says nothing, or a setting has no equal here.
+/// Fails if a line is malformed, or if a property cannot be translated for librdkafka.
 pub fn parse(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     let mut properties = BTreeMap::new();
     let given = pairs(text)?;
@@ -48,7 +48,7 @@ pub fn parse(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     Ok(properties)
 }
 
-/// The lines that say something, as Java reads them.
+/// Parses the name-value pairs, as Java does.
 fn pairs(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     let mut pairs = BTreeMap::new();
     for (line, text) in lines(text) {
@@ -59,28 +59,28 @@ fn pairs(text: &str) -> Result<BTreeMap<String, String>, Unusable> {
     Ok(pairs)
 }
 
-/// The lines that are no comments, each with the number of its last one; a backslash at the end joins the next one.
+/// Joins continued lines and drops comments. Returns each logical line with the number of its last physical line.
 fn lines(text: &str) -> Vec<(usize, String)> {
-    let mut whole: Vec<(usize, String)> = Vec::new();
+    let mut logical_lines: Vec<(usize, String)> = Vec::new();
     let mut is_joined = false;
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
         if !is_joined && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
         }
-        // Two backslashes are one that is meant.
+        // Two backslashes are an escaped backslash, not a line continuation.
         let backslashes = line.len() - line.trim_end_matches('\\').len();
-        let goes_on = backslashes % 2 == 1;
-        let part = &line[..line.len() - usize::from(goes_on)];
-        match whole.last_mut().filter(|_| is_joined) {
+        let continues = backslashes % 2 == 1;
+        let part = &line[..line.len() - usize::from(continues)];
+        match logical_lines.last_mut().filter(|_| is_joined) {
             Some(last) => *last = (number, format!("{}{part}", last.1)),
-            None => whole.push((number, part.to_owned())),
+            None => logical_lines.push((number, part.to_owned())),
         }
-        is_joined = goes_on;
+        is_joined = continues;
     }
-    whole
+    logical_lines
 }
 
-/// What a backslash stands before is meant as it is, but for the names of white space.
+/// Replaces the escapes `\n`, `\r` and `\t`. After any other backslash, the next character is literal.
 fn unescaped(text: &str) -> String {
     let mut value = String::new();
     let mut characters = text.chars();
@@ -100,9 +100,9 @@ fn unescaped(text: &str) -> String {
 }
 
 fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result<Vec<(String, String)>, Unusable> {
-    let one = |name: &str| Ok(vec![(name.to_owned(), value.to_owned())]);
+    let single = |name: &str| Ok(vec![(name.to_owned(), value.to_owned())]);
     match name {
-        // The command line says where the cluster is.
+        // The bootstrap servers come from the command line.
         "bootstrap.servers" => Ok(Vec::new()),
         "security.protocol" => Ok(vec![(name.to_owned(), value.to_lowercase())]),
         "sasl.jaas.config" => {
@@ -112,8 +112,8 @@ fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result
         }
         "ssl.truststore.type" | "ssl.keystore.type" if value.eq_ignore_ascii_case("PEM") => Ok(Vec::new()),
         "ssl.truststore.type" | "ssl.keystore.type" => Err(store(name, value)),
-        "ssl.truststore.location" => is_pem(all, "ssl.truststore.type").and_then(|()| one("ssl.ca.location")),
-        "ssl.truststore.certificates" => one("ssl.ca.pem"),
+        "ssl.truststore.location" => is_pem(all, "ssl.truststore.type").and_then(|()| single("ssl.ca.location")),
+        "ssl.truststore.certificates" => single("ssl.ca.pem"),
         // A PEM key store holds the key and the certificate.
         "ssl.keystore.location"
             if all.get("ssl.keystore.type").is_some_and(|kind| kind.eq_ignore_ascii_case("PEM")) =>
@@ -121,10 +121,10 @@ fn translated(name: &str, value: &str, all: &BTreeMap<String, String>) -> Result
             let files = ["ssl.certificate.location", "ssl.key.location"];
             Ok(files.map(|name| (name.to_owned(), value.to_owned())).into())
         }
-        "ssl.keystore.certificate.chain" => one("ssl.certificate.pem"),
-        "ssl.keystore.key" => one("ssl.key.pem"),
+        "ssl.keystore.certificate.chain" => single("ssl.certificate.pem"),
+        "ssl.keystore.key" => single("ssl.key.pem"),
         "ssl.endpoint.identification.algorithm" if value.is_empty() => Ok(vec![(name.to_owned(), "none".to_owned())]),
-        name => one(name),
+        name => single(name),
     }
 }
 
@@ -137,7 +137,7 @@ fn store(name: &str, value: &str) -> Unusable {
     Unusable::Store { name: name.to_owned(), value: value.to_owned() }
 }
 
-/// The value of `key="value"` or `key=value`; `\"` is a quote.
+/// Extracts the value of `key="value"` or `key=value`. In quotes, a backslash escapes the next character.
 fn jaas_option(text: &str, key: &str) -> Option<String> {
     let assigned = format!("{key}=");
     let is_start = |at: &usize| text[..*at].ends_with(char::is_whitespace);
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_a_login_as_kafkas_tools_take_it() {
+    fn translates_java_sasl_and_tls_properties() {
         let text = "# a comment\nbootstrap.servers=elsewhere:9092\nsecurity.protocol = SASL_SSL\nsasl.mechanism: PLAIN\n\
                     sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n  \
                     username=\"al ice\" password=\"p\\\\\\\"w;\";\nssl.truststore.type=PEM\nssl.truststore.location=/ca.pem\n";
@@ -183,21 +183,25 @@ mod tests {
     }
 
     #[test]
-    fn a_backslash_at_the_end_joins_lines_and_two_do_not() {
+    fn only_an_unescaped_trailing_backslash_continues_a_line() {
         assert_eq!(parse("a=1\\\n  2\\\n  3\nb=4"), Ok(map(&[("a", "123"), ("b", "4")])));
-        assert_eq!(parse("a=1\nb=2\\"), Ok(map(&[("a", "1"), ("b", "2")])), "the last setting counts, too");
+        assert_eq!(
+            parse("a=1\nb=2\\"),
+            Ok(map(&[("a", "1"), ("b", "2")])),
+            "a continuation on the last line is not dropped"
+        );
         assert_eq!(parse("a=1\\\\\nb=2"), Ok(map(&[("a", "1\\"), ("b", "2")])));
         assert_eq!(parse("a=C:\\\\x\\ty\\:"), Ok(map(&[("a", "C:\\x\ty:")])));
     }
 
     #[test]
-    fn librdkafkas_own_names_go_through() {
+    fn librdkafka_properties_pass_through() {
         let pairs = [("sasl.username", "a"), ("socket.keepalive.enable", "true")];
         assert_eq!(parse("sasl.username=a\nsocket.keepalive.enable=true"), Ok(map(&pairs)));
     }
 
     #[test]
-    fn says_what_cannot_be_used_and_what_to_do() {
+    fn malformed_and_unsupported_properties_are_reported() {
         assert_eq!(parse("\nnonsense"), Err(Unusable::Line { line: 2, text: "nonsense".to_owned() }));
         assert!(parse("ssl.truststore.location=/a.jks").unwrap_err().to_string().contains("convert the store"));
         let jaas = "sasl.jaas.config=Plain required username=\"a\";";

@@ -1,4 +1,4 @@
-//! How the schemas of a scope are treated: compatibility, normalisation, what is added to each.
+//! The configuration of a scope: compatibility, normalization, and the metadata and rules that are added to schemas.
 
 mod update;
 
@@ -12,13 +12,13 @@ use crate::core::state::State;
 
 pub(crate) use update::{ConfigUpdate, Field};
 
-/// The level of a registry that was never configured.
+/// The compatibility level if none is configured.
 pub(crate) const DEFAULT_LEVEL: Level = Level::Backward;
 
-/// The configuration of one scope. What is absent is left to the next wider scope.
+/// The configuration of one scope. Absent fields are inherited from the parent scope.
 ///
-/// It is read from the log, and answers `GET /config`. Levels and policies are kept as they are written: another
-/// registry may know more of them.
+/// This type is both the value of a `CONFIG` record and the response of `GET /config`. Levels and policies are stored
+/// as strings, because another registry may write values that this registry does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Config {
@@ -48,65 +48,65 @@ pub(crate) struct Config {
     pub(crate) default_rule_set: Option<RuleSet>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) override_rule_set: Option<RuleSet>,
-    /// Fields of other versions of the format; `subject` is not among them.
+    /// Unknown fields, from other versions of the format. Does not include `subject`.
     #[serde(flatten)]
     pub(crate) other: Map<String, Value>,
 }
 
 impl Config {
-    /// What counts in a scope: its own fields, then those of each wider scope, then the defaults.
+    /// The configuration in effect for a scope: its own fields, then those of each parent scope, then the defaults.
     pub(crate) fn effective(state: &State, scope: &Scope) -> Self {
-        let scopes = std::iter::successors(Some(scope.clone()), Scope::wider);
+        let scopes = std::iter::successors(Some(scope.clone()), Scope::parent);
         let mut merged = scopes
             .filter_map(|scope| state.config(&scope))
-            .fold(Self::default(), |narrow, wide| Self::merged(wide, &narrow));
+            .fold(Self::default(), |child, parent| Self::merged(parent, &child));
         merged.compatibility_level.get_or_insert_with(|| DEFAULT_LEVEL.as_str().to_owned());
         merged
     }
 
-    /// What `wide` and `narrow` say together; `narrow` wins.
-    fn merged(wide: &Self, narrow: &Self) -> Self {
-        fn either<T: Clone>(narrow: Option<&T>, wide: Option<&T>) -> Option<T> {
-            narrow.or(wide).cloned()
+    /// Merges two configurations. The fields of `child` take precedence.
+    fn merged(parent: &Self, child: &Self) -> Self {
+        fn either<T: Clone>(child: Option<&T>, parent: Option<&T>) -> Option<T> {
+            child.or(parent).cloned()
         }
-        let mut other = wide.other.clone();
-        other.extend(narrow.other.clone());
+        let mut other = parent.other.clone();
+        other.extend(child.other.clone());
         Self {
-            // An alias is for one subject: a wider scope has none to give.
-            alias: narrow.alias.clone(),
-            alias_for_deks: narrow.alias_for_deks.clone(),
-            normalize: narrow.normalize.or(wide.normalize),
-            validate_fields: narrow.validate_fields.or(wide.validate_fields),
-            validate_new_schemas: narrow.validate_new_schemas.or(wide.validate_new_schemas),
-            validate_rules: narrow.validate_rules.or(wide.validate_rules),
-            compatibility_level: either(narrow.compatibility_level.as_ref(), wide.compatibility_level.as_ref()),
-            compatibility_policy: either(narrow.compatibility_policy.as_ref(), wide.compatibility_policy.as_ref()),
-            compatibility_group: either(narrow.compatibility_group.as_ref(), wide.compatibility_group.as_ref()),
+            // An alias applies to one subject, so it is not inherited.
+            alias: child.alias.clone(),
+            alias_for_deks: child.alias_for_deks.clone(),
+            normalize: child.normalize.or(parent.normalize),
+            validate_fields: child.validate_fields.or(parent.validate_fields),
+            validate_new_schemas: child.validate_new_schemas.or(parent.validate_new_schemas),
+            validate_rules: child.validate_rules.or(parent.validate_rules),
+            compatibility_level: either(child.compatibility_level.as_ref(), parent.compatibility_level.as_ref()),
+            compatibility_policy: either(child.compatibility_policy.as_ref(), parent.compatibility_policy.as_ref()),
+            compatibility_group: either(child.compatibility_group.as_ref(), parent.compatibility_group.as_ref()),
             default_metadata: effective_metadata(
-                wide.default_metadata.as_ref(),
-                narrow.default_metadata.as_ref(),
+                parent.default_metadata.as_ref(),
+                child.default_metadata.as_ref(),
                 None,
             ),
             override_metadata: effective_metadata(
-                wide.override_metadata.as_ref(),
-                narrow.override_metadata.as_ref(),
+                parent.override_metadata.as_ref(),
+                child.override_metadata.as_ref(),
                 None,
             ),
             default_rule_set: effective_rule_set(
-                wide.default_rule_set.as_ref(),
-                narrow.default_rule_set.as_ref(),
+                parent.default_rule_set.as_ref(),
+                child.default_rule_set.as_ref(),
                 None,
             ),
             override_rule_set: effective_rule_set(
-                wide.override_rule_set.as_ref(),
-                narrow.override_rule_set.as_ref(),
+                parent.override_rule_set.as_ref(),
+                child.override_rule_set.as_ref(),
                 None,
             ),
             other,
         }
     }
 
-    /// The level; the default if another registry wrote one that is not known here.
+    /// The compatibility level, or the default level if another registry wrote an unknown value.
     pub(crate) fn level(&self) -> Level {
         self.compatibility_level.as_deref().and_then(Level::from_name).unwrap_or(DEFAULT_LEVEL)
     }
@@ -118,8 +118,8 @@ impl Config {
         }
     }
 
-    /// Whether it adds metadata or rules to schemas.
-    pub(crate) fn adds_to_schemas(&self) -> bool {
+    /// Whether this configuration adds metadata or rules to new schemas.
+    pub(crate) fn adds_metadata_or_rules(&self) -> bool {
         self.default_metadata.is_some()
             || self.override_metadata.is_some()
             || self.default_rule_set.is_some()

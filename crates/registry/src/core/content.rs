@@ -1,6 +1,7 @@
-//! What a schema is: its text, its references, its contract, and the identity that decides whether two are the same.
+//! A stored schema: its text, references and data contract, and the identity hash by which schemas are compared.
 //!
-//! Contents are immutable and shared: a text that many versions have is in memory once, compressed if that helps.
+//! A [`Content`] is immutable and shared. A text that many versions use is held in memory once, and is compressed if
+//! that saves space.
 
 mod text;
 
@@ -11,22 +12,22 @@ use schema::identity::{Identity, ReferenceKey};
 use schema::{Document, Format};
 use serde::{Deserialize, Serialize};
 
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::{Context, Subject, Version, VersionSelector};
-use crate::core::refusal::{Refusal, quoted};
 
 pub(crate) use text::Text;
 
-/// How a schema is written.
+/// The `schemaType` of a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SchemaType {
-    /// One that this registry understands.
+    /// A type that this registry supports.
     Known(Format),
-    /// One that another registry wrote: kept and returned, not understood.
+    /// An unsupported type that another registry wrote. Such schemas are stored and served, but not parsed.
     Other(Box<str>),
 }
 
 impl SchemaType {
-    /// The type of this name; none, and the empty one, mean Avro.
+    /// Parses a `schemaType`. An absent or empty name means Avro.
     pub(crate) fn named(name: Option<&str>) -> Self {
         match name.filter(|name| !name.is_empty()) {
             None => Self::Known(Format::Avro),
@@ -41,52 +42,41 @@ impl SchemaType {
         }
     }
 
-    /// The format.
-    ///
-    /// # Errors
-    ///
-    /// When it is not one that this registry understands.
-    pub(crate) fn format(&self) -> Result<Format, Refusal> {
+    /// Returns the schema format. Fails if this registry does not support the type.
+    pub(crate) fn format(&self) -> Result<Format, ApiError> {
         match self {
             Self::Known(format) => Ok(*format),
-            Self::Other(name) => Err(Refusal::InvalidSchema(format!(
+            Self::Other(name) => Err(ApiError::InvalidSchema(format!(
                 "Invalid schema type {}: this registry understands AVRO, PROTOBUF and JSON",
-                quoted(name)
+                truncated(name)
             ))),
         }
     }
 }
 
-/// A use of another subject's schema: `name` is how the text refers to it.
+/// A schema reference. `name` is the name by which the schema text refers to the referenced version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Reference {
     pub(crate) name: Box<str>,
     pub(crate) subject: Box<str>,
-    /// -1 is the latest.
+    /// -1 means the latest version.
     pub(crate) version: i32,
 }
 
 impl Reference {
-    /// The subject, in the context of the schema that refers to it unless it names one itself.
-    ///
-    /// # Errors
-    ///
-    /// When it is not a name for a subject.
-    pub(crate) fn target(&self, context: &Context) -> Result<Subject, Refusal> {
+    /// The referenced subject. An unqualified name is resolved in `context`, the context of the referring schema. Fails
+    /// if the subject name is invalid.
+    pub(crate) fn target(&self, context: &Context) -> Result<Subject, ApiError> {
         Subject::within(context, &self.subject)
     }
 
-    /// The version.
-    ///
-    /// # Errors
-    ///
-    /// When it is neither a version nor -1.
-    pub(crate) fn selector(&self) -> Result<VersionSelector, Refusal> {
+    /// The referenced version. Fails if the number is neither a valid version nor -1.
+    pub(crate) fn selector(&self) -> Result<VersionSelector, ApiError> {
         if self.version == -1 {
             return Ok(VersionSelector::Latest);
         }
         let version = Version::try_from(i64::from(self.version));
-        version.map(VersionSelector::Exactly).map_err(|_| Refusal::InvalidVersion(self.version.to_string()))
+        version.map(VersionSelector::Exactly).map_err(|_| ApiError::InvalidVersion(self.version.to_string()))
     }
 
     fn key(&self) -> ReferenceKey<'_> {
@@ -94,28 +84,28 @@ impl Reference {
     }
 }
 
-/// What a schema carries beside its text.
+/// The data contract of a schema: its metadata and rule set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Contract {
     pub(crate) metadata: Option<Metadata>,
     pub(crate) rule_set: Option<RuleSet>,
 }
 
-/// A schema as the log has it.
+/// A schema as it is stored in the log.
 #[derive(Debug)]
 pub(crate) struct Content {
     schema_type: SchemaType,
     text: Text,
-    /// Most schemas are their text alone.
-    beside: Option<Box<Beside>>,
+    /// Boxed, because most schemas have neither references nor a data contract.
+    extras: Option<Box<Extras>>,
     identity: Identity,
-    /// What it has in common with the same schema in other words, once that is known: see [`Content::equivalence`].
+    /// Caches the result of [`Content::equivalence`].
     equivalence: OnceLock<Box<Identity>>,
 }
 
-/// What a schema has beside its text.
+/// The references and data contract of a schema.
 #[derive(Debug)]
-struct Beside {
+struct Extras {
     references: Box<[Reference]>,
     contract: Contract,
 }
@@ -129,14 +119,15 @@ impl PartialEq for Content {
 impl Eq for Content {}
 
 impl Content {
-    /// A schema with this text, which is never rewritten once it is in the log: ids would change owners.
+    /// Creates a schema with exactly this text. A stored text must never be rewritten, because ids would then map to
+    /// different schemas.
     pub(crate) fn new(schema_type: SchemaType, text: &str, references: Vec<Reference>, contract: Contract) -> Self {
         let identity = identity(text, &references, &contract);
-        let is_alone = references.is_empty() && contract == Contract::default();
+        let is_text_only = references.is_empty() && contract == Contract::default();
         Self {
             schema_type,
             text: Text::new(text),
-            beside: (!is_alone).then(|| Box::new(Beside { references: references.into(), contract })),
+            extras: (!is_text_only).then(|| Box::new(Extras { references: references.into(), contract })),
             identity,
             equivalence: OnceLock::new(),
         }
@@ -146,32 +137,32 @@ impl Content {
         &self.schema_type
     }
 
-    /// The text as it is in the log.
+    /// The text as it is stored in the log.
     pub(crate) fn text(&self) -> Arc<str> {
         self.text.to_str()
     }
 
     pub(crate) fn references(&self) -> &[Reference] {
-        self.beside.as_ref().map_or(&[], |beside| &beside.references)
+        self.extras.as_ref().map_or(&[], |extras| &extras.references)
     }
 
     pub(crate) fn metadata(&self) -> Option<&Metadata> {
-        self.beside.as_ref()?.contract.metadata.as_ref()
+        self.extras.as_ref()?.contract.metadata.as_ref()
     }
 
     pub(crate) fn rule_set(&self) -> Option<&RuleSet> {
-        self.beside.as_ref()?.contract.rule_set.as_ref()
+        self.extras.as_ref()?.contract.rule_set.as_ref()
     }
 
-    /// Confluent's identity; printed, it is the GUID.
+    /// Confluent's identity hash, which is displayed as the schema's GUID.
     pub(crate) fn identity(&self) -> Identity {
         self.identity
     }
 
-    /// The hash that it shares with the same schema in other words: [`schema::Document::equivalence`].
+    /// The hash that all equivalent spellings of this schema share: see [`schema::Document::equivalence`].
     ///
-    /// It takes a parser to know, so it is asked for rarely and remembered. `None` if `parsed` has no answer now: what
-    /// the schema refers to may come yet.
+    /// Computing the hash requires parsing, so it is computed lazily and cached. Returns `None`, and caches nothing, if
+    /// `parsed` returns `None`: a missing reference may still be registered later.
     pub(crate) fn equivalence(&self, parsed: impl FnOnce() -> Option<Arc<Document>>) -> Option<Identity> {
         if let Some(known) = self.equivalence.get() {
             return Some(**known);
@@ -181,7 +172,7 @@ impl Content {
     }
 }
 
-/// The identity of a schema with this text.
+/// Computes the identity hash of a schema without constructing a [`Content`].
 pub(crate) fn identity(text: &str, references: &[Reference], contract: &Contract) -> Identity {
     let Contract { metadata, rule_set } = contract;
     Identity::of(text, references.iter().map(Reference::key), metadata.as_ref(), rule_set.as_ref())

@@ -1,4 +1,4 @@
-//! What clients send, read with nothing lost: a field that would be dropped is refused.
+//! Parses request bodies. An unknown field is rejected rather than silently dropped.
 
 use schema::contract::{Metadata, RuleSet};
 use serde::Deserialize;
@@ -6,21 +6,21 @@ use serde_json::{Map, Value};
 
 use crate::core::config::{ConfigUpdate, Field};
 use crate::core::content::{Contract, Reference, SchemaType};
+use crate::core::error::{ApiError, truncated};
 use crate::core::mode::Mode;
 use crate::core::names::{SchemaId, Version};
-use crate::core::refusal::{Refusal, quoted};
 
-/// A schema to register, to look up or to compare.
+/// The body of a registration, a lookup or a compatibility check.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SchemaRequest {
     pub(crate) schema_type: SchemaType,
-    /// The text as the client wrote it; `None` means that of the version before.
+    /// The schema text as the client sent it. `None` reuses the text of the previous version.
     pub(crate) text: Option<String>,
     pub(crate) references: Vec<Reference>,
     pub(crate) contract: Contract,
     /// The version that the client expects its schema to get.
     pub(crate) version: Option<Version>,
-    /// The id that the schema has elsewhere.
+    /// The id of an imported schema.
     pub(crate) id: Option<SchemaId>,
 }
 
@@ -38,28 +38,24 @@ struct Body {
     other: Map<String, Value>,
 }
 
-/// What answers have and requests may repeat: it says nothing here.
-const ECHOES: [&str; 5] = ["subject", "guid", "ts", "deleted", "propagateSchemaTags"];
+/// Response fields that clients may send back in a request. They are ignored.
+const RESPONSE_FIELDS: [&str; 5] = ["subject", "guid", "ts", "deleted", "propagateSchemaTags"];
 
 impl SchemaRequest {
-    /// Reads the body of a request.
-    ///
-    /// # Errors
-    ///
-    /// When it is not JSON, or has a field that would be lost.
-    pub(crate) fn parse(body: &[u8]) -> Result<Self, Refusal> {
+    /// Parses a request body. Fails if the body is not valid JSON, or has an unknown or invalid field.
+    pub(crate) fn parse(body: &[u8]) -> Result<Self, ApiError> {
         let body: Body = from_json(body)?;
-        refuse_unknown(body.other.iter().filter(|(field, _)| !ECHOES.contains(&field.as_str())))?;
+        reject_unknown(body.other.iter().filter(|(field, _)| !RESPONSE_FIELDS.contains(&field.as_str())))?;
         let references = body.references.unwrap_or_default();
         for reference in &references {
             reference.selector()?;
         }
         let metadata = body.metadata.filter(|metadata| !metadata.is_empty());
         let rule_set = body.rule_set.filter(|rules| !rules.is_empty());
-        if let Some(fault) = rule_set.as_ref().and_then(RuleSet::fault) {
-            return Err(Refusal::InvalidRuleSet(fault));
+        if let Some(reason) = rule_set.as_ref().and_then(RuleSet::fault) {
+            return Err(ApiError::InvalidRuleSet(reason));
         }
-        let version = |number: i64| Version::try_from(number).map_err(|_| Refusal::InvalidVersion(number.to_string()));
+        let version = |number: i64| Version::try_from(number).map_err(|_| ApiError::InvalidVersion(number.to_string()));
         let version = body.version.filter(|&version| version > 0).map(version).transpose()?;
         let id = body.id.filter(|&id| id > 0).map(SchemaId::try_from).transpose();
         Ok(Self {
@@ -68,38 +64,34 @@ impl SchemaRequest {
             references,
             contract: Contract { metadata, rule_set },
             version,
-            id: id.map_err(Refusal::OperationNotPermitted)?,
+            id: id.map_err(ApiError::OperationNotPermitted)?,
         })
     }
 }
 
-/// Reads the body of `PUT /config`.
-///
-/// # Errors
-///
-/// When it is not JSON, or says what no configuration can be.
-pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, Refusal> {
+/// Parses the body of `PUT /config`. Fails if the body is not valid JSON, or has an unknown or invalid field.
+pub(crate) fn config_update(body: &[u8]) -> Result<ConfigUpdate, ApiError> {
     let fields: Map<String, Value> = from_json(body)?;
     let update: ConfigUpdate = from_json(body)?;
     let known = serde_json::to_value(every_field()).unwrap_or_default();
     let is_known = |field: &str| field == "compatibilityLevel" || known.get(field).is_some();
-    refuse_unknown(fields.iter().filter(|(field, _)| !is_known(field)))?;
-    update.checked()
+    reject_unknown(fields.iter().filter(|(field, _)| !is_known(field)))?;
+    update.validated()
 }
 
-/// An update that says something in every field, for its names.
+/// An update in which every field is set. Serializing it yields the known field names.
 fn every_field() -> ConfigUpdate {
-    let word = || Field::Value(String::new());
+    let text = || Field::Value(String::new());
     ConfigUpdate {
-        alias: word(),
-        alias_for_deks: word(),
+        alias: text(),
+        alias_for_deks: text(),
         normalize: Field::Value(true),
         validate_fields: Field::Value(true),
         validate_new_schemas: Field::Value(true),
         validate_rules: Field::Value(true),
-        compatibility: word(),
-        compatibility_policy: word(),
-        compatibility_group: word(),
+        compatibility: text(),
+        compatibility_policy: text(),
+        compatibility_group: text(),
         default_metadata: Field::Value(Metadata::default()),
         override_metadata: Field::Value(Metadata::default()),
         default_rule_set: Field::Value(RuleSet::default()),
@@ -107,12 +99,8 @@ fn every_field() -> ConfigUpdate {
     }
 }
 
-/// Reads the body of `PUT /mode`.
-///
-/// # Errors
-///
-/// When it is not JSON, has a field that would be lost, or names no mode.
-pub(crate) fn mode(body: &[u8]) -> Result<Mode, Refusal> {
+/// Parses the body of `PUT /mode`. Fails if the body is not valid JSON, has an unknown field, or has no valid mode.
+pub(crate) fn mode(body: &[u8]) -> Result<Mode, ApiError> {
     #[derive(Deserialize)]
     struct ModeBody {
         mode: Option<String>,
@@ -120,28 +108,28 @@ pub(crate) fn mode(body: &[u8]) -> Result<Mode, Refusal> {
         other: Map<String, Value>,
     }
     let body: ModeBody = from_json(body)?;
-    refuse_unknown(body.other.iter())?;
-    body.mode.ok_or_else(|| Refusal::InvalidMode("(none)".to_owned()))?.parse()
+    reject_unknown(body.other.iter())?;
+    body.mode.ok_or_else(|| ApiError::InvalidMode("(none)".to_owned()))?.parse()
 }
 
-fn from_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Refusal> {
-    serde_json::from_slice(body).map_err(|error| Refusal::MalformedBody(quoted(&error.to_string())))
+fn from_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, ApiError> {
+    serde_json::from_slice(body).map_err(|error| ApiError::MalformedBody(truncated(&error.to_string())))
 }
 
-/// Refuses fields that nobody here knows, unless they say nothing.
-fn refuse_unknown<'a>(mut fields: impl Iterator<Item = (&'a String, &'a Value)>) -> Result<(), Refusal> {
-    match fields.find(|(_, value)| says_something(value)) {
-        Some((field, _)) => Err(Refusal::UnsupportedField(quoted(field))),
+/// Rejects unknown fields, unless they are empty.
+fn reject_unknown<'a>(mut fields: impl Iterator<Item = (&'a String, &'a Value)>) -> Result<(), ApiError> {
+    match fields.find(|(_, value)| is_non_empty(value)) {
+        Some((field, _)) => Err(ApiError::UnsupportedField(truncated(field))),
         None => Ok(()),
     }
 }
 
-/// Clients send empty fields for what they do not use.
-fn says_something(value: &Value) -> bool {
+/// Clients send `null`, `false` or empty collections for the features that they do not use.
+fn is_non_empty(value: &Value) -> bool {
     match value {
         Value::Null | Value::Bool(false) => false,
         Value::Array(items) => !items.is_empty(),
-        Value::Object(members) => members.values().any(says_something),
+        Value::Object(members) => members.values().any(is_non_empty),
         _ => true,
     }
 }

@@ -1,4 +1,4 @@
-//! Claims about the registry that need no Kafka: requests are decided on a state, and their records applied to it.
+//! Tests without Kafka: each request is decided on a state, and its records are applied to that state.
 
 mod harness;
 mod register;
@@ -9,4 +9,4 @@ mod importing;
 mod contexts;
 mod reading;
 mod compatibility;
-mod hostile;
+mod untrusted_input;

@@ -1,4 +1,4 @@
-//! Bodies of requests: read up to a limit and within a time, or thrown away.
+//! Reads request bodies with a size limit and a timeout, or discards them.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use hyper::body::{Body, Bytes};
 use hyper::header::EXPECT;
 use tokio::time::timeout;
 
-use super::fault::Fault;
+use super::error::HttpError;
 use super::settings::HttpSettings;
 
-/// How long a body that nobody wants is listened to.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The maximum time spent on discarding a body.
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Reads a body. One that says it is too large is not begun, and of one that turns out to be, no more than the limit
-/// is kept.
-pub(crate) async fn read<B>(request: &mut Request<B>, settings: &HttpSettings) -> Result<Bytes, Fault>
+/// Reads a request body. A body whose declared length exceeds the limit is rejected unread, and no more than the limit
+/// is ever buffered.
+pub(crate) async fn read<B>(request: &mut Request<B>, settings: &HttpSettings) -> Result<Bytes, HttpError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Into<Box<dyn std::error::Error + Send + Sync>>,
@@ -24,19 +24,19 @@ where
     let limit = settings.max_body;
     let body = request.body_mut();
     if body.size_hint().lower() > u64::try_from(limit).unwrap_or(u64::MAX) {
-        return Err(Fault::BodyTooLarge { limit });
+        return Err(HttpError::BodyTooLarge { limit });
     }
     match timeout(settings.body_timeout, Limited::new(body, limit).collect()).await {
         Ok(Ok(collected)) => Ok(collected.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Fault::BodyTooLarge { limit }),
-        Ok(Err(_)) => Err(Fault::BodyCutOff),
-        Err(_) => Err(Fault::BodyTooSlow(settings.body_timeout)),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(HttpError::BodyTooLarge { limit }),
+        Ok(Err(_)) => Err(HttpError::IncompleteBody),
+        Err(_) => Err(HttpError::BodyTimeout(settings.body_timeout)),
     }
 }
 
-/// Throws away what is left of a body, so that a client that writes all of it before it reads gets to the answer.
+/// Discards the rest of a body, so that a client that sends the whole body before reading receives the response.
 ///
-/// A client that waits to be told to go on is not told.
+/// Does nothing for `Expect: 100-continue`, because reading would ask the client to send the body.
 pub(crate) async fn discard<B>(request: &mut Request<B>)
 where
     B: Body<Data = Bytes> + Unpin,
@@ -45,7 +45,7 @@ where
         return;
     }
     let body = request.body_mut();
-    let to_its_end = async { while let Some(Ok(_)) = body.frame().await {} };
-    // Whether it ended or not, the answer comes next; hyper closes the connection in front of an unread rest.
-    drop(timeout(PATIENCE, to_its_end).await);
+    let drain = async { while let Some(Ok(_)) = body.frame().await {} };
+    // The response is sent even after a timeout. If part of the body is still unread, hyper then closes the connection.
+    drop(timeout(DISCARD_TIMEOUT, drain).await);
 }

@@ -1,11 +1,11 @@
-//! What paths there are: each endpoint, its methods, and what a user must be allowed to do to use it.
+//! The routing table: the path and methods of each endpoint, and the access level that each method requires.
 //!
-//! One table is the router, the labels of the metrics, the `Allow` headers and the permissions, so that they cannot
-//! differ; a test holds it against the `OpenAPI` text. It knows nothing of what an endpoint answers.
+//! Routing, metrics labels, `Allow` headers and authorization all use this one table, so they cannot diverge. A test
+//! compares the table with the `OpenAPI` document. The handlers are in other modules.
 
 use hyper::Method;
 
-/// Something that can be asked for.
+/// An endpoint of the REST API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Endpoint {
     Root,
@@ -45,8 +45,8 @@ pub(crate) enum Endpoint {
 }
 
 impl Endpoint {
-    /// Whether an answer is wrong before the log was read.
-    pub(crate) fn needs_the_log(self) -> bool {
+    /// Whether the endpoint is unavailable until the log has been read.
+    pub(crate) fn requires_ready(self) -> bool {
         use Endpoint::{
             ClusterId, Deployment, KarapaceHealth, Live, MasterAvailable, Metrics, OpenApi, Ready, Root, SchemaTypes,
             ServerVersion, StatusReady,
@@ -67,23 +67,23 @@ impl Endpoint {
         )
     }
 
-    /// Whether it answers as what it is, whatever a client would rather have: it is for people and their tools.
-    pub(crate) fn has_its_own_media_type(self) -> bool {
+    /// Whether the endpoint works with any `Accept` header, because it serves operators and monitoring tools.
+    pub(crate) fn ignores_accept(self) -> bool {
         use Endpoint::{KarapaceHealth, Live, MasterAvailable, Metrics, OpenApi, Ready, StatusReady};
         matches!(self, OpenApi | Metrics | Live | Ready | StatusReady | KarapaceHealth | MasterAvailable)
     }
 }
 
-/// What a user has to be allowed to do.
+/// The access level that a request requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Access {
-    /// Nothing: anybody may ask.
+    /// No authentication.
     Open,
-    /// To read, and to compare without storing.
+    /// Reads and compatibility checks.
     Read,
-    /// To register schemas, and to delete them so that they can be had back.
+    /// Registrations and soft deletes.
     Write,
-    /// To change configurations and modes, and to delete for good.
+    /// Changes of configurations and modes, and permanent deletes.
     Admin,
 }
 
@@ -91,14 +91,14 @@ pub(crate) enum Access {
 #[derive(Debug)]
 pub(crate) struct Route {
     pub(crate) endpoint: Endpoint,
-    /// The path with `{name}` for what varies, as `OpenAPI` and the metrics write it.
+    /// The path with `{name}` for each parameter, as in the `OpenAPI` document and the metrics labels.
     pub(crate) pattern: &'static str,
     pub(crate) methods: &'static [(Method, Access)],
 }
 
-/// The route that a path names, and what it says where the route varies.
+/// The route that matches a path, with the path's context prefix and parameters.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct RouteMatch {
     pub(crate) route: &'static Route,
     pub(crate) context: Option<String>,
     pub(crate) parameters: Vec<String>,
@@ -110,7 +110,7 @@ const LOOK_UP: &[(Method, Access)] = &[(Method::POST, Access::Read)];
 const SETTING: &[(Method, Access)] =
     &[(Method::GET, Access::Read), (Method::PUT, Access::Admin), (Method::DELETE, Access::Admin)];
 
-/// All paths.
+/// All routes.
 pub(crate) static ROUTES: &[Route] = &[
     route(Endpoint::Id, "/schemas/ids/{id}", READ),
     route(Endpoint::Root, "/", &[(Method::GET, Access::Read), (Method::POST, Access::Read)]),
@@ -160,41 +160,41 @@ const fn route(endpoint: Endpoint, pattern: &'static str, methods: &'static [(Me
     Route { endpoint, pattern, methods }
 }
 
-/// Finds what a path names, `/contexts/{context}` in front of it or not. The path is still percent-encoded.
-pub(crate) fn find(path: &str) -> Option<Found> {
+/// Matches a percent-encoded path, which may have the prefix `/contexts/{context}`.
+pub(crate) fn find(path: &str) -> Option<RouteMatch> {
     let segments: Vec<&str> = path.strip_prefix('/')?.split('/').collect();
-    // A slash at the end says nothing.
+    // Ignore a trailing slash.
     let segments = segments.strip_suffix(&[""]).unwrap_or(&segments);
     if let Some((route, parameters)) = matching(segments) {
-        return Some(Found { route, context: None, parameters });
+        return Some(RouteMatch { route, context: None, parameters });
     }
     let ["contexts", context, rest @ ..] = segments else { return None };
     let (route, parameters) = matching(rest)?;
-    Some(Found { route, context: Some(decoded(context)?), parameters })
+    Some(RouteMatch { route, context: Some(decoded(context)?), parameters })
 }
 
 fn matching(segments: &[&str]) -> Option<(&'static Route, Vec<String>)> {
-    let route = ROUTES.iter().find(|route| fits(route.pattern, segments))?;
+    let route = ROUTES.iter().find(|route| matches_pattern(route.pattern, segments))?;
     let parts = parts(route.pattern).zip(segments);
     let parameters = parts.filter(|(part, _)| part.starts_with('{')).map(|(_, segment)| decoded(segment));
     Some((route, parameters.collect::<Option<_>>()?))
 }
 
-fn fits(pattern: &'static str, segments: &[&str]) -> bool {
+fn matches_pattern(pattern: &'static str, segments: &[&str]) -> bool {
     let mut segments = segments.iter();
-    let fitting = |part: &str| {
+    let matches_part = |part: &str| {
         segments
             .next()
             .is_some_and(|segment| if part.starts_with('{') { !segment.is_empty() } else { part == *segment })
     };
-    parts(pattern).all(fitting) && segments.next().is_none()
+    parts(pattern).all(matches_part) && segments.next().is_none()
 }
 
 fn parts(pattern: &'static str) -> impl Iterator<Item = &'static str> {
     pattern.split('/').filter(|part| !part.is_empty())
 }
 
-/// The text that a path segment stands for; `None` if that is not UTF-8.
+/// Percent-decodes a path segment. Returns `None` if the result is not UTF-8.
 fn decoded(segment: &str) -> Option<String> {
     percent_encoding::percent_decode_str(segment).decode_utf8().ok().map(std::borrow::Cow::into_owned)
 }
@@ -204,12 +204,12 @@ mod tests {
     use super::*;
 
     fn found(path: &str) -> (Endpoint, Option<String>, Vec<String>) {
-        let found = find(path).unwrap_or_else(|| panic!("{path} is no path"));
+        let found = find(path).unwrap_or_else(|| panic!("{path} matches no route"));
         (found.route.endpoint, found.context, found.parameters)
     }
 
     #[test]
-    fn tells_paths_apart() {
+    fn paths_match_their_endpoints() {
         assert_eq!(found("/"), (Endpoint::Root, None, vec![]));
         assert_eq!(found("/subjects/"), (Endpoint::Subjects, None, vec![]));
         assert_eq!(found("/subjects/a/versions/1"), (Endpoint::Version, None, vec!["a".into(), "1".into()]));
@@ -218,20 +218,20 @@ mod tests {
     }
 
     #[test]
-    fn decodes_names_only_after_they_were_told_apart() {
+    fn parameters_are_decoded_after_the_path_is_split() {
         let name = "a/b \"%\"\n+ü".to_owned();
         assert_eq!(found("/subjects/a%2Fb%20%22%25%22%0A+%C3%BC/versions"), (Endpoint::Versions, None, vec![name]));
     }
 
     #[test]
-    fn takes_a_context_in_front_of_everything() {
+    fn paths_accept_a_context_prefix() {
         assert_eq!(found("/contexts/.c/subjects"), (Endpoint::Subjects, Some(".c".into()), vec![]));
         assert_eq!(found("/contexts/:.c:/config/a"), (Endpoint::Config, Some(":.c:".into()), vec!["a".into()]));
         assert_eq!(found("/contexts/.c/"), (Endpoint::Context, None, vec![".c".into()]));
     }
 
     #[test]
-    fn refuses_what_is_no_path() {
+    fn unknown_and_malformed_paths_do_not_match() {
         for path in [
             "/subject",
             "/subjects//versions",
@@ -242,12 +242,12 @@ mod tests {
             "x",
             "",
         ] {
-            assert!(find(path).is_none(), "{path} is no path");
+            assert!(find(path).is_none(), "{path} must match no route");
         }
     }
 
     #[test]
-    fn the_openapi_text_has_every_path_and_no_other() {
+    fn the_openapi_document_matches_the_routing_table() {
         let text: serde_json::Value = serde_json::from_str(crate::http::api::OPENAPI).unwrap();
         let paths = text["paths"].as_object().unwrap();
         assert_eq!(paths.len(), ROUTES.len());

@@ -1,24 +1,24 @@
-//! A transactional producer for the log, fenced against other registries.
+//! The transactional producer that writes the log.
 //!
-//! Every write is one transaction under one transactional id. Opening a session fences the session before it, whoever
-//! has that. So whoever commits is the last who opened, and two registries on one topic cannot give one id to two
-//! schemas.
+//! Every write is a transaction, and all registries on a topic use the same transactional id. Opening a session fences
+//! the previous session, in any process. Only the last session can commit, so two registries cannot assign the same id
+//! to different schemas.
 //!
-//! A transaction is never aborted by hand: a session that failed is dropped, and the next one to open settles what it
-//! left behind. A session also fails when one of its requests may still reach a broker: the next session fences that request.
+//! Transactions are never aborted explicitly. A failed session is dropped, and opening the next session ends its
+//! transaction. A session also fails if one of its requests may still reach a broker, so that the next session fences
+//! that request.
 //!
-//! # After a writer that was killed
+//! # Recovery after a crashed writer
 //!
-//! A broker that is asked for a session while a transaction of the one before is open aborts that and answers
-//! `CONCURRENT_TRANSACTIONS`: ask again. librdkafka does so after half a second, whatever is configured, and the abort
-//! takes milliseconds. So a session that does not open soon is asked for by a new client, which asks at once.
+//! If the previous session has an open transaction, the broker aborts it and responds to `InitProducerId` with the
+//! retriable error `CONCURRENT_TRANSACTIONS`. The abort takes milliseconds, but librdkafka always backs off for half a
+//! second. A session that does not open quickly is therefore retried with a new client, which has no backoff.
 //!
-//! # Where the time goes
+//! # Latency
 //!
-//! A transaction is three requests after another: the partition joins it, the records are appended, it is committed.
-//! On a broker nearby that is 2 to 3 ms. The commit flushes first, and its flush waits in steps of 100 ms when the
-//! reports of the deliveries are not all collected: so a session collects them, on a thread of its own, before it
-//! commits.
+//! A transaction takes three sequential requests: `AddPartitionsToTxn`, `Produce` and `EndTxn`. With a nearby broker,
+//! that is 2 to 3 ms. The commit flushes first, and the flush waits in steps of 100 ms while delivery reports are
+//! outstanding. A session therefore polls the reports on a dedicated thread, and waits for them before it commits.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -32,25 +32,24 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::message::OwnedHeaders;
 
 use super::reader::Replica;
-use super::{PARTITION, Quiet, client_config, denied, transactional_id};
+use super::{PARTITION, QuietContext, client_config, diagnosis, transactional_id};
 use crate::ServerConfig;
+use crate::core::error::ApiError;
 use crate::core::record::Encoded;
-use crate::core::refusal::Refusal;
 
-/// A transaction is small; the broker may wait this long for a writer that is gone.
+/// How long the broker keeps the transaction of a crashed writer open. Transactions are small, so this is ample.
 const TRANSACTION_TIMEOUT_MS: &str = "15000";
 
-/// Above every request body, so that the topic's own limit decides what is too large.
+/// Larger than any request body, so that the topic's `max.message.bytes` is the effective limit.
 const MESSAGE_MAX_BYTES: &str = "16000000";
 
-/// How long a session may take to open before another client tries. What nothing stands in the way of, not even one of
-/// librdkafka's pauses, takes half of this.
-const PATIENCE: Duration = Duration::from_millis(120);
-/// How many clients are given no more than that; the next one has all the time that is left.
-const IMPATIENT: usize = 4;
+/// The timeout of a fast attempt to open a session: twice the time of an attempt without any backoff.
+const FAST_OPEN_TIMEOUT: Duration = Duration::from_millis(120);
+/// The number of fast attempts. One final attempt then gets all the remaining time.
+const FAST_OPEN_ATTEMPTS: usize = 4;
 
-/// How long a delivery that is reported may still count as under way: the time of a few instructions.
-const COLLECTING: Duration = Duration::from_micros(20);
+/// The poll interval while a reported delivery still counts as in flight, which lasts only a few instructions.
+const IN_FLIGHT_POLL_INTERVAL: Duration = Duration::from_micros(20);
 
 /// The maximum time that the thread of a session blocks in one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
@@ -62,7 +61,7 @@ pub(crate) struct Message {
     pub(crate) headers: Option<OwnedHeaders>,
 }
 
-/// The one writer of the log, until another one opens.
+/// A producer epoch, which has exclusive write access to the log until another session opens.
 pub(crate) struct Session {
     producer: Arc<RawProducer<Acks>>,
     /// The thread that collects the delivery reports.
@@ -75,7 +74,7 @@ impl Drop for Session {
         self.producer.purge();
         self.acks().is_closed.store(true, Ordering::Release);
         self.producer.wake();
-        // A panic of the thread has already been reported.
+        // Ignore a panic of the thread, which has already been reported.
         self.poller.take().map(JoinHandle::join);
     }
 }
@@ -87,18 +86,18 @@ impl std::fmt::Debug for Session {
 }
 
 impl Session {
-    /// Fences every other session on the topic, and settles the transaction that it may have left open.
+    /// Opens a session. This fences the previous session on the topic, and ends any transaction that it left open.
     pub(crate) fn open(config: &ServerConfig, deadline: Instant) -> Result<Self, Failure> {
-        let opened = (0..IMPATIENT).find_map(|_| match Self::opened(config, deadline, PATIENCE) {
-            // Nobody answered in time, or the last response was to ask again.
+        let opened = (0..FAST_OPEN_ATTEMPTS).find_map(|_| match Self::try_open(config, deadline, FAST_OPEN_TIMEOUT) {
+            // The attempt timed out, or the broker's last response was a retriable error.
             Err(Failure::Transaction(error)) if error.is_retryable => None,
             opened => Some(opened),
         });
-        let opened = opened.unwrap_or_else(|| Self::opened(config, deadline, Duration::MAX));
+        let opened = opened.unwrap_or_else(|| Self::try_open(config, deadline, Duration::MAX));
         opened.map_err(|failure| failure.with_advice(config))
     }
 
-    fn opened(config: &ServerConfig, deadline: Instant, patience: Duration) -> Result<Self, Failure> {
+    fn try_open(config: &ServerConfig, deadline: Instant, timeout: Duration) -> Result<Self, Failure> {
         let mut client = client_config(config);
         client
             .set("transactional.id", transactional_id(config))
@@ -117,9 +116,9 @@ impl Session {
         });
         let poller = poller.map_err(|error| KafkaError::ClientCreation(format!("cannot start a thread: {error}")))?;
         let session = Self { producer, poller: Some(poller), config: config.clone() };
-        // Looked up first: without a broker at hand the search for the coordinator pauses for half a second.
+        // Fetch metadata first: without a known broker, the coordinator lookup backs off for half a second.
         session.producer.client().fetch_metadata(Some(&config.topic), remaining(deadline)?)?;
-        session.producer.init_transactions(remaining(deadline)?.min(patience))?;
+        session.producer.init_transactions(remaining(deadline)?.min(timeout))?;
         Ok(session)
     }
 
@@ -127,15 +126,21 @@ impl Session {
         self.producer.client().context()
     }
 
-    /// Commits the messages as one transaction, and gives the offset of the last one.
+    /// Commits the messages in one transaction, and returns the offset of the last message.
     ///
-    /// Before the commit is asked for, `replica` is told which offset to look out for.
-    pub(crate) fn commit(&self, messages: &[Message], replica: &Replica, deadline: Instant) -> Result<i64, Broken> {
-        self.transact(messages, replica, deadline, |offset| replica.look_out_for(offset))
+    /// Before requesting the commit, makes `replica` watch that offset.
+    pub(crate) fn commit(
+        &self,
+        messages: &[Message],
+        replica: &Replica,
+        deadline: Instant,
+    ) -> Result<i64, Unconfirmed> {
+        self.transact(messages, replica, deadline, |offset| replica.watch_offset(offset))
     }
 
-    /// Commits a claim. What `replica` looks out for stays as it is: a claim is made to learn what became of that.
-    pub(crate) fn claim(&self, claim: Message, replica: &Replica, deadline: Instant) -> Result<i64, Broken> {
+    /// Commits a leader claim. The watched offset of `replica` stays unchanged, because the claim may serve to
+    /// determine the outcome of that earlier transaction.
+    pub(crate) fn claim(&self, claim: Message, replica: &Replica, deadline: Instant) -> Result<i64, Unconfirmed> {
         self.transact(&[claim], replica, deadline, |_| ())
     }
 
@@ -145,12 +150,12 @@ impl Session {
         replica: &Replica,
         deadline: Instant,
         appended: impl FnOnce(i64),
-    ) -> Result<i64, Broken> {
-        let unsent = |failure| Broken { failure: self.fenced_or(failure), offset: None };
+    ) -> Result<i64, Unconfirmed> {
+        let unsent = |failure| Unconfirmed { failure: self.fenced_or(failure), offset: None };
         let offset = self.append(messages, replica, deadline).map_err(unsent)?;
         appended(offset);
         let committed = remaining(deadline).and_then(|left| Ok(self.producer.commit_transaction(left)?));
-        committed.map_err(|failure| Broken { failure: self.fenced_or(failure), offset: Some(offset) })?;
+        committed.map_err(|failure| Unconfirmed { failure: self.fenced_or(failure), offset: Some(offset) })?;
         Ok(offset)
     }
 
@@ -159,18 +164,19 @@ impl Session {
         let acks = self.acks();
         acks.expect(messages.len());
         for Message { encoded, headers } in messages {
-            let place = (self.config.topic.as_str(), PARTITION);
-            self.producer.send(place, &encoded.key, encoded.value.as_deref(), headers.as_ref())?;
+            let partition = (self.config.topic.as_str(), PARTITION);
+            self.producer.send(partition, &encoded.key, encoded.value.as_deref(), headers.as_ref())?;
         }
         let offset = acks.wait(replica, deadline)?;
         while self.producer.in_flight() > 0 {
             remaining(deadline)?;
-            thread::sleep(COLLECTING);
+            thread::sleep(IN_FLIGHT_POLL_INTERVAL);
         }
         Ok(offset)
     }
 
-    /// A fenced producer purges its messages, and their delivery reports name the purge: the cause is in the client.
+    /// A fenced producer purges its messages, and their delivery reports show only the purge. The client's fatal error
+    /// has the cause.
     fn fenced_or(&self, failure: Failure) -> Failure {
         match self.producer.client().fatal_error() {
             Some((code, _)) if is_fencing(code) => Failure::Fenced,
@@ -181,9 +187,9 @@ impl Session {
 
 /// A transaction that was not confirmed.
 #[derive(Debug)]
-pub(crate) struct Broken {
+pub(crate) struct Unconfirmed {
     pub(crate) failure: Failure,
-    /// The last message's offset if a commit was asked for, which may have happened. `None`: it did not happen.
+    /// The offset of the last message if the commit may have succeeded, or `None` if it was never requested.
     pub(crate) offset: Option<i64>,
 }
 
@@ -192,9 +198,9 @@ pub(crate) struct Broken {
 pub(crate) enum Failure {
     /// Another registry opened a session.
     Fenced,
-    /// The time was up.
-    Late,
-    /// The cluster does not allow it; what to do about that.
+    /// The deadline passed.
+    TimedOut,
+    /// An ACL is missing. Holds the advice on how to create it.
     Denied(String),
     Kafka(KafkaError),
     Transaction(TransactionError),
@@ -205,16 +211,16 @@ impl Failure {
         match self {
             Self::Kafka(error) => error.rdkafka_error_code(),
             Self::Transaction(error) => Some(error.code),
-            Self::Fenced | Self::Late | Self::Denied(_) => None,
+            Self::Fenced | Self::TimedOut | Self::Denied(_) => None,
         }
     }
 
     fn with_advice(self, config: &ServerConfig) -> Self {
-        self.code().and_then(|code| denied::advice(config, code)).map_or(self, Self::Denied)
+        self.code().and_then(|code| diagnosis::advice(config, code)).map_or(self, Self::Denied)
     }
 
-    /// Whether what was to be written is the reason.
-    pub(crate) fn is_of_the_records(&self) -> bool {
+    /// Whether the broker rejected the records themselves, for example because of their size.
+    pub(crate) fn is_record_error(&self) -> bool {
         use RDKafkaErrorCode as Code;
         matches!(
             self.code(),
@@ -222,15 +228,15 @@ impl Failure {
         )
     }
 
-    /// What a client is told when it is known that nothing was written.
-    pub(crate) fn into_refusal(self) -> Refusal {
-        let unwritten = |why: &str| Refusal::Store(format!("nothing was written: {why}"));
+    /// The error for the client, when it is certain that nothing was written.
+    pub(crate) fn into_api_error(self) -> ApiError {
+        let unwritten = |reason: &str| ApiError::Store(format!("nothing was written: {reason}"));
         match self {
             Self::Fenced => unwritten("another registry keeps writing to the same topic"),
-            Self::Late => unwritten("the Kafka cluster did not answer in time"),
+            Self::TimedOut => unwritten("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => unwritten(&advice),
             Self::Kafka(_) | Self::Transaction(_) => match self.code() {
-                Some(RDKafkaErrorCode::MessageSizeTooLarge) => Refusal::SchemaTooLarge,
+                Some(RDKafkaErrorCode::MessageSizeTooLarge) => ApiError::SchemaTooLarge,
                 Some(RDKafkaErrorCode::OperationTimedOut) => unwritten("the Kafka cluster does not answer"),
                 _ => unwritten(&self.to_string()),
             },
@@ -242,7 +248,7 @@ impl std::fmt::Display for Failure {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Fenced => f.write_str("another registry has taken over writing to the schemas topic"),
-            Self::Late => f.write_str("the Kafka cluster did not answer in time"),
+            Self::TimedOut => f.write_str("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => f.write_str(advice),
             Self::Kafka(error) => error.fmt(f),
             Self::Transaction(error) => write!(f, "Transaction error: {error}"),
@@ -269,14 +275,14 @@ fn is_fencing(code: RDKafkaErrorCode) -> bool {
 
 fn remaining(deadline: Instant) -> Result<Duration, Failure> {
     let remaining = deadline.saturating_duration_since(Instant::now());
-    if remaining.is_zero() { Err(Failure::Late) } else { Ok(remaining) }
+    if remaining.is_zero() { Err(Failure::TimedOut) } else { Ok(remaining) }
 }
 
 /// Collects the delivery reports of one transaction.
 #[derive(Debug, Default)]
 struct Acks {
     progress: Mutex<Delivery>,
-    moved: Condvar,
+    changed: Condvar,
     is_closed: AtomicBool,
 }
 
@@ -308,24 +314,24 @@ impl Acks {
         delivery.outstanding = delivery.outstanding.saturating_sub(1);
         match outcome {
             Ok(offset) => delivery.last_offset = delivery.last_offset.max(offset),
-            // The first failure is the cause; what is purged after it names the purge.
+            // Keep the first error, which is the cause. Later messages only report that they were purged.
             Err(error) => delivery.failure = delivery.failure.take().or(Some(error)),
         }
         if delivery.is_done() {
-            self.moved.notify_all();
+            self.changed.notify_all();
         }
     }
 
-    /// Waits until all messages are delivered, for the offset of the last one.
+    /// Waits until all messages are delivered, and returns the offset of the last message.
     fn wait(&self, replica: &Replica, deadline: Instant) -> Result<i64, Failure> {
         let mut delivery = self.lock();
         while !delivery.is_done() {
-            // A registry that stops to read can confirm nothing any more.
+            // Once the reader stops, no write can be confirmed.
             if replica.is_stopping() {
-                return Err(Failure::Late);
+                return Err(Failure::TimedOut);
             }
             let slice = remaining(deadline)?.min(Duration::from_millis(100));
-            delivery = self.moved.wait_timeout(delivery, slice).unwrap_or_else(PoisonError::into_inner).0;
+            delivery = self.changed.wait_timeout(delivery, slice).unwrap_or_else(PoisonError::into_inner).0;
         }
         delivery.failure.clone().map_or(Ok(delivery.last_offset), |error| Err(error.into()))
     }
@@ -333,10 +339,10 @@ impl Acks {
 
 impl ClientContext for Acks {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
-        Quiet.log(level, facility, message);
+        QuietContext.log(level, facility, message);
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
-        Quiet.error(error, reason);
+        QuietContext.error(error, reason);
     }
 }

@@ -1,4 +1,4 @@
-//! The texts that a schema refers to, found in the state.
+//! Resolves schema references against the state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,43 +7,43 @@ use schema::identity::Identity;
 use schema::{Format, Referenced};
 
 use crate::core::content::{Content, Reference, SchemaType};
+use crate::core::error::{ApiError, truncated};
 use crate::core::names::{Context, Subject, Version, VersionSelector};
-use crate::core::refusal::{Refusal, quoted};
 use crate::core::state::{Entry, State, Visibility};
 
-/// How deep references may go. Confluent's registry has no limit of its own and ends where its stack does.
+/// The maximum depth of nested references. Confluent's registry is limited only by its stack size.
 const MAX_DEPTH: usize = 100;
 
-/// How many texts one schema may lead to.
-const MAX_TEXTS: usize = 10_000;
+/// The maximum number of schemas that one schema may reference transitively.
+const MAX_REFERENCES: usize = 10_000;
 
-/// A text that a schema leads to.
+/// A schema that another schema references, directly or transitively.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct ResolvedReference {
     pub(super) name: Box<str>,
     pub(super) subject: Subject,
     pub(super) version: Version,
     pub(super) content: Arc<Content>,
 }
 
-impl Found {
+impl ResolvedReference {
     pub(super) fn identity(&self) -> Identity {
         self.content.identity()
     }
 
-    /// Refuses a schema of another type: its text may be understood by accident, and no client could use it.
-    pub(super) fn must_be(&self, format: Format) -> Result<(), Refusal> {
+    /// Rejects a reference to a schema of another type. Its text might parse by accident, but no client could use it.
+    pub(super) fn ensure_format(&self, format: Format) -> Result<(), ApiError> {
         let other = self.content.schema_type();
         if *other == SchemaType::Known(format) {
             return Ok(());
         }
-        Err(Refusal::InvalidSchema(format!(
+        Err(ApiError::InvalidSchema(format!(
             "Invalid schema of type {format}, details: the reference '{}' is to subject \"{}\", whose version {} is of type \
              {}: refer to a schema of type {format}",
-            quoted(&self.name),
+            truncated(&self.name),
             self.subject,
             self.version,
-            quoted(other.as_str()),
+            truncated(other.as_str()),
             format = format.as_str(),
         )))
     }
@@ -58,95 +58,88 @@ impl Found {
     }
 }
 
-/// Everything that `references` of a schema in `context` lead to, each after what it refers to itself.
-///
-/// # Errors
-///
-/// When something of it does not exist, or does not end.
-pub(super) fn closure(
+/// Resolves the `references` of a schema in `context` transitively. Each schema in the result follows its own
+/// dependencies. Fails if a referenced version does not exist, or if the references exceed the limit on depth or count.
+pub(super) fn resolve_all(
     state: &State,
     context: &Context,
     references: &[Reference],
     visibility: Visibility,
-) -> Result<Vec<Found>, Refusal> {
-    let mut search = Search { state, visibility, seen: BTreeSet::new(), found: Vec::new() };
-    search.follow(context, references, 0)?;
-    Ok(search.found)
+) -> Result<Vec<ResolvedReference>, ApiError> {
+    let mut resolver = Resolver { state, visibility, seen: BTreeSet::new(), found: Vec::new() };
+    resolver.follow(context, references, 0)?;
+    Ok(resolver.found)
 }
 
-/// The version that a reference of a schema in `context` means.
-///
-/// # Errors
-///
-/// In Confluent's words when there is none.
+/// Resolves one reference of a schema in `context`. Fails with Confluent's message if the version does not exist.
 pub(crate) fn resolve<'a>(
     state: &'a State,
     context: &Context,
     reference: &Reference,
     visibility: Visibility,
-) -> Result<(Subject, &'a Entry), Refusal> {
+) -> Result<(Subject, &'a Entry), ApiError> {
     let subject = reference.target(context)?;
     let found = match reference.selector()? {
         VersionSelector::Latest => state.versions(&subject, visibility).next_back(),
         VersionSelector::Exactly(version) => {
-            state.version(&subject, version).filter(|entry| visibility.shows(entry.deleted))
+            state.version(&subject, version).filter(|entry| visibility.includes(entry.deleted))
         }
     };
     found.map(|entry| (subject.clone(), entry)).ok_or_else(|| missing(state, &subject, reference))
 }
 
-fn missing(state: &State, subject: &Subject, reference: &Reference) -> Refusal {
+fn missing(state: &State, subject: &Subject, reference: &Reference) -> ApiError {
     let Reference { name, version, .. } = reference;
-    let why = if !state.has(subject, Visibility::All) {
+    let reason = if !state.has(subject, Visibility::All) {
         "the subject does not exist: register it first".to_owned()
     } else if !state.has(subject, Visibility::Live) {
         "the subject was deleted".to_owned()
     } else {
         let versions = state.versions(subject, Visibility::Live).map(|entry| entry.version.to_string());
         let deleted = Version::try_from(i64::from(*version)).ok().and_then(|version| state.version(subject, version));
-        let was = if deleted.is_some() { "this version was deleted; " } else { "" };
+        let deleted_note = if deleted.is_some() { "this version was deleted; " } else { "" };
         let mut live: Vec<_> = versions.collect();
         let first = live.len().saturating_sub(10);
         live.drain(..first);
-        format!("{was}its latest versions are {}", live.join(", "))
+        format!("{deleted_note}its latest versions are {}", live.join(", "))
     };
-    Refusal::InvalidSchema(format!(
+    ApiError::InvalidSchema(format!(
         "Invalid schema, details: No schema reference found for subject \"{subject}\" and version {version} \
-         (reference '{}': {why})",
-        quoted(name)
+         (reference '{}': {reason})",
+        truncated(name)
     ))
 }
 
-struct Search<'a> {
+struct Resolver<'a> {
     state: &'a State,
     visibility: Visibility,
     seen: BTreeSet<(Subject, Version, Box<str>)>,
-    found: Vec<Found>,
+    found: Vec<ResolvedReference>,
 }
 
-impl Search<'_> {
-    fn follow(&mut self, context: &Context, references: &[Reference], depth: usize) -> Result<(), Refusal> {
+impl Resolver<'_> {
+    fn follow(&mut self, context: &Context, references: &[Reference], depth: usize) -> Result<(), ApiError> {
         if depth > MAX_DEPTH {
-            return Err(too("deep", &format!("{MAX_DEPTH} levels")));
+            return Err(limit_exceeded("are nested too deeply", &format!("{MAX_DEPTH} levels")));
         }
         for reference in references {
             let (subject, entry) = resolve(self.state, context, reference, self.visibility)?;
-            // A cycle in a foreign log ends here.
+            // This also breaks reference cycles, which another registry may have written.
             if !self.seen.insert((subject.clone(), entry.version, reference.name.clone())) {
                 continue;
             }
-            if self.seen.len() > MAX_TEXTS {
-                return Err(too("many", &format!("{MAX_TEXTS} texts")));
+            if self.seen.len() > MAX_REFERENCES {
+                return Err(limit_exceeded("include too many schemas", &format!("{MAX_REFERENCES} schemas")));
             }
             let content = Arc::clone(&entry.content);
             self.follow(&subject.context(), content.references(), depth + 1)?;
             let version = entry.version;
-            self.found.push(Found { name: reference.name.clone(), subject, version, content });
+            self.found.push(ResolvedReference { name: reference.name.clone(), subject, version, content });
         }
         Ok(())
     }
 }
 
-fn too(what: &str, limit: &str) -> Refusal {
-    Refusal::InvalidSchema(format!("Invalid schema, details: its references lead too {what}: the limit is {limit}"))
+fn limit_exceeded(problem: &str, limit: &str) -> ApiError {
+    ApiError::InvalidSchema(format!("Invalid schema, details: its references {problem}: the limit is {limit}"))
 }

@@ -1,12 +1,12 @@
-//! Which version of a subject has this schema.
+//! Finds the version of a subject that has a given schema.
 
-use crate::core::answer::SchemaAnswer;
 use crate::core::config::Config;
-use crate::core::engine::{Candidate, Engine, Presentation};
+use crate::core::engine::{Candidate, Engine, OutputFormat};
+use crate::core::error::ApiError;
 use crate::core::names::{Scope, Subject};
 use crate::core::read::candidates;
-use crate::core::refusal::Refusal;
 use crate::core::request::SchemaRequest;
+use crate::core::response::SchemaResponse;
 use crate::core::state::{State, Visibility};
 
 /// `POST /subjects/{subject}`
@@ -14,36 +14,36 @@ use crate::core::state::{State, Visibility};
 pub(crate) struct Lookup {
     pub(crate) subject: Subject,
     pub(crate) request: SchemaRequest,
-    /// `normalize=true`; the subject's configuration may say so too.
+    /// The parameter `normalize`. The subject's configuration can also enable normalization.
     pub(crate) normalize: bool,
     pub(crate) visibility: Visibility,
-    pub(crate) presentation: Presentation,
+    pub(crate) output_format: OutputFormat,
 }
 
-/// The version of the subject that has this schema.
+/// Returns the version of the subject that has the request's schema.
 ///
 /// # Errors
 ///
-/// 40401 without such a subject, 40403 without such a version, which nothing at all never has; 42201 for what is not a
+/// 40401 if the subject does not exist; 40403 if no version matches or the request has no schema; 42201 for an invalid
 /// schema.
-pub(crate) fn look_up(state: &State, engine: &Engine, lookup: &Lookup) -> Result<SchemaAnswer, Refusal> {
-    let Lookup { subject, request, normalize, visibility, presentation } = lookup;
-    let mut refusal = Refusal::SubjectNotFound(subject.clone());
-    for one in candidates(state, subject) {
-        if state.versions(&one, *visibility).next().is_none() {
+pub(crate) fn look_up(state: &State, engine: &Engine, lookup: &Lookup) -> Result<SchemaResponse, ApiError> {
+    let Lookup { subject, request, normalize, visibility, output_format } = lookup;
+    let mut error = ApiError::SubjectNotFound(subject.clone());
+    for target in candidates(state, subject) {
+        if state.versions(&target, *visibility).next().is_none() {
             continue;
         }
         if request.text.is_none() {
-            return Err(Refusal::SchemaNotFound(None));
+            return Err(ApiError::SchemaNotFound(None));
         }
-        let config = Config::effective(state, &Scope::Subject(one.clone()));
+        let config = Config::effective(state, &Scope::Subject(target.clone()));
         let normalize = *normalize || config.normalize == Some(true);
-        let candidate = Candidate::as_it_is(state, engine, &one, request, normalize)?;
-        if let Some(entry) = engine.find(state, &one, &candidate, *visibility) {
-            let answer = SchemaAnswer::version(&one, entry);
-            return Ok(engine.present(state, &one.context(), &entry.content, presentation, answer));
+        let candidate = Candidate::lenient(state, engine, &target, request, normalize)?;
+        if let Some(entry) = engine.find(state, &target, &candidate, *visibility) {
+            let response = SchemaResponse::version(&target, entry);
+            return Ok(engine.present(state, &target.context(), &entry.content, output_format, response));
         }
-        refusal = Refusal::SchemaNotFound(None);
+        error = ApiError::SchemaNotFound(None);
     }
-    Err(refusal)
+    Err(error)
 }

@@ -1,4 +1,4 @@
-//! How a record changes the state. It does not parse schemas: a start with 100,000 of them must be short.
+//! Applies records to the state. Schemas are not parsed here, so that startup is fast even with 100,000 schemas.
 
 use std::sync::Arc;
 
@@ -9,32 +9,32 @@ use crate::core::mode::Mode;
 use crate::core::names::{Context, SchemaId, Scope, Subject, SubjectPrefix, Version, VersionSelector};
 use crate::core::record::{Position, Record, SchemaValue};
 
-/// Something that was wrong with a record, though it could be read.
+/// Why a well-formed record was not applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Oddity {
-    /// The record gives an id to a schema that another schema of the context has already; it was not applied. Another
-    /// registry wrote it: of ours, only the fenced leader gives ids.
+pub(crate) enum Conflict {
+    /// The record assigns an id that belongs to another schema of the context. Only another registry implementation can
+    /// write such a record: in this implementation, only the leader assigns ids, and earlier leaders are fenced.
     IdTaken { subject: Subject, version: Version, id: SchemaId },
 }
 
 impl State {
-    /// Applies the next record of the log, whose key was written as `key`.
-    pub(crate) fn apply(&mut self, key: &[u8], record: Record, at: Position) -> Option<Oddity> {
-        self.note_foreign_key(key, &record);
+    /// Applies the next record of the log. `key` is the record's key as it was serialized.
+    pub(crate) fn apply(&mut self, key: &[u8], record: Record, at: Position) -> Option<Conflict> {
+        self.track_foreign_key(key, &record);
         self.change(record, at)
     }
 
-    /// Applies records that a decision asks for before they are in the log, so that the next request can be decided.
+    /// Applies the records of a decision before they are committed, so that the next request in the batch sees them.
     ///
-    /// For a clone only: the state that answers requests knows what is in the log.
-    pub(crate) fn foresee(&mut self, records: &[Record]) {
+    /// Call this only on a clone. The state that serves requests must contain only committed records.
+    pub(crate) fn apply_speculatively(&mut self, records: &[Record]) {
         for record in records {
-            let oddity = self.change(record.clone(), Position::default());
-            debug_assert_eq!(oddity, None, "a decision does not give an id twice");
+            let conflict = self.change(record.clone(), Position::default());
+            debug_assert_eq!(conflict, None, "a decision never assigns an id twice");
         }
     }
 
-    fn change(&mut self, record: Record, at: Position) -> Option<Oddity> {
+    fn change(&mut self, record: Record, at: Position) -> Option<Conflict> {
         match record {
             Record::Schema { subject, version, value: Some(value) } => return self.put(subject, version, value, at),
             Record::Schema { subject, version, value: None } => self.remove(&subject, version),
@@ -43,23 +43,23 @@ impl State {
             Record::DeleteSubject { subject, up_to } => self.soft_delete(&subject, up_to),
             Record::ClearSubject { scope } => self.clear(&scope),
             Record::Context { context, exists } => self.declare(context, exists),
-            Record::HighestIds(ids) => ids.into_iter().for_each(|(context, id)| self.keep_id(context, id)),
+            Record::HighestIds(ids) => ids.into_iter().for_each(|(context, id)| self.record_highest_id(context, id)),
             Record::Noop | Record::Unknown => {}
         }
         None
     }
 
-    fn put(&mut self, subject: Subject, version: Version, value: SchemaValue, at: Position) -> Option<Oddity> {
+    fn put(&mut self, subject: Subject, version: Version, value: SchemaValue, at: Position) -> Option<Conflict> {
         let SchemaValue { id, content, deleted } = value;
         let context = subject.context();
-        let space = self.contexts.get_or_default_cow(context.clone());
-        space.highest_id = space.highest_id.max(Some(id));
+        let context_state = self.contexts.get_or_default_cow(context.clone());
+        context_state.highest_id = context_state.highest_id.max(Some(id));
         if self.is_taken(&context, id, &content, (&subject, version)) {
-            return Some(Oddity::IdTaken { subject, version, id });
+            return Some(Conflict::IdTaken { subject, version, id });
         }
         self.remove(&subject, version);
         let content = self.intern(&context, id, content);
-        self.refer(&subject, version, &content, true);
+        self.index_references(&subject, version, &content, true);
         self.index.add_use(context.clone(), id, subject.clone(), version);
         let entry = Entry { version, id, content, deleted, timestamp: at.timestamp };
         let versions = self.subjects.get_or_default_cow(subject);
@@ -73,14 +73,14 @@ impl State {
         None
     }
 
-    /// Whether another schema has the id. A version may change its own schema: nobody else can have used the id.
+    /// Whether the id belongs to another schema. A version may replace its own schema if no other version uses the id.
     fn is_taken(&self, context: &Context, id: SchemaId, content: &Content, own: (&Subject, Version)) -> bool {
         let Some(known) = self.schema(context, id) else { return false };
         **known != *content && self.index.uses(context, id).any(|one| one != own)
     }
 
-    /// The content under its id: the one that is there already, or `content`, in the text of another context if that
-    /// has the same.
+    /// Returns the shared content for this id, and inserts `content` if the id is new. An identical schema in another
+    /// context shares the same allocation.
     fn intern(&mut self, context: &Context, id: SchemaId, content: Arc<Content>) -> Arc<Content> {
         let key = (context.clone(), id);
         if let Some(known) = self.schemas.get(&key) {
@@ -108,7 +108,7 @@ impl State {
             self.subjects.remove_cow(subject);
             self.contexts.get_or_default_cow(context.clone()).subjects -= 1;
         }
-        self.refer(subject, version, &entry.content, false);
+        self.index_references(subject, version, &entry.content, false);
         self.index.remove_use(context.clone(), entry.id, subject.clone(), version);
         if self.index.uses(&context, entry.id).next().is_none() {
             self.index.remove_id(entry.content.identity(), context.clone(), entry.id);
@@ -117,11 +117,11 @@ impl State {
         }
     }
 
-    /// Notes what a version refers to, or forgets it.
-    fn refer(&mut self, subject: &Subject, version: Version, content: &Content, refers: bool) {
+    /// Adds the references of a version to the index if `refers` is true, and otherwise removes them.
+    fn index_references(&mut self, subject: &Subject, version: Version, content: &Content, refers: bool) {
         let context = subject.context();
         for reference in content.references() {
-            // What no request could have written refers to nothing that could be deleted.
+            // An invalid or unpinned reference, which no request could have stored, protects no version from deletion.
             let (Ok(target), Ok(VersionSelector::Exactly(of))) = (reference.target(&context), reference.selector())
             else {
                 continue;
@@ -167,10 +167,10 @@ impl State {
         self.contexts.get_or_default_cow(context).declared = exists;
     }
 
-    fn keep_id(&mut self, context: Context, id: SchemaId) {
-        let space = self.contexts.get_or_default_cow(context);
-        space.highest_id = space.highest_id.max(Some(id));
-        space.kept_id = space.kept_id.max(Some(id));
+    fn record_highest_id(&mut self, context: Context, id: SchemaId) {
+        let context_state = self.contexts.get_or_default_cow(context);
+        context_state.highest_id = context_state.highest_id.max(Some(id));
+        context_state.recorded_id = context_state.recorded_id.max(Some(id));
     }
 
     fn set_config(&mut self, scope: &Scope, config: Option<Arc<Config>>) {
@@ -197,8 +197,8 @@ impl State {
         };
     }
 
-    fn note_foreign_key(&mut self, key: &[u8], record: &Record) {
-        // Encoding a value would cost as much as reading it; the key does not depend on it.
+    fn track_foreign_key(&mut self, key: &[u8], record: &Record) {
+        // Serialize only the key: serializing the value would cost as much as parsing it.
         let Some(ours) = record.key() else { return };
         if ours == key {
             return;

@@ -1,66 +1,66 @@
-//! Media types: what bodies are read as, and as what they are answered.
+//! Content negotiation: checks the media type of a request, and selects the media type of its response.
 
 use hyper::HeaderMap;
 use hyper::header::{ACCEPT, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
 
-use super::fault::Fault;
+use super::error::HttpError;
 
-/// Confluent's own media types and their plain relative, the preferred first.
-const ANSWERS: [&str; 3] =
+/// The supported media types of responses, in order of preference.
+const RESPONSE_TYPES: [&str; 3] =
     ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json"];
 
-/// The media type of an answer.
+/// The media type of a response, as an index into [`RESPONSE_TYPES`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MediaType(usize);
 
 impl MediaType {
-    /// The best of ours that the client accepts; the first where it likes several alike.
-    pub(crate) fn accepted(headers: &HeaderMap) -> Result<Self, Fault> {
+    /// Selects the supported type with the highest quality in the `Accept` header. Ties go to the earlier type.
+    pub(crate) fn accepted(headers: &HeaderMap) -> Result<Self, HttpError> {
         let mut values = headers.get_all(ACCEPT).iter().peekable();
         if values.peek().is_none() {
             return Ok(Self::default());
         }
         let text: Vec<&str> = values.filter_map(|value| value.to_str().ok()).collect();
-        let best = (0..ANSWERS.len()).map(|index| (quality(&text, ANSWERS[index]), index));
-        // Of equals `max_by` takes the last, hence the reversal.
+        let best = (0..RESPONSE_TYPES.len()).map(|index| (quality(&text, RESPONSE_TYPES[index]), index));
+        // `max_by_key` returns the last of equal elements, hence the reversal.
         let (quality, index) = best.rev().max_by_key(|(quality, _)| *quality).unwrap_or_default();
-        if quality == 0 { Err(Fault::NotAcceptable) } else { Ok(Self(index)) }
+        if quality == 0 { Err(HttpError::NotAcceptable) } else { Ok(Self(index)) }
     }
 
-    /// Tells it from the others.
+    /// A number that identifies the media type, for the `ETag`.
     pub(crate) fn number(self) -> u8 {
         u8::try_from(self.0).unwrap_or(u8::MAX)
     }
 
-    /// As a header.
+    /// The value of the `Content-Type` header.
     pub(crate) fn header(self) -> HeaderValue {
-        HeaderValue::from_static(ANSWERS[self.0])
+        HeaderValue::from_static(RESPONSE_TYPES[self.0])
     }
 }
 
-/// Refuses bodies that do not say they are JSON.
+/// Rejects a body whose `Content-Type` is neither JSON nor `application/octet-stream`, or that has a content encoding.
 ///
-/// A body without a type is taken as bytes, as Jersey does, but not from a web page: what a browser sends to another
-/// origin without asking first is either typed otherwise or without a type.
-pub(crate) fn check_body(headers: &HeaderMap) -> Result<(), Fault> {
+/// As in Jersey, a body without a type is accepted as bytes, unless the request has an `Origin` header. This prevents
+/// cross-site request forgery: without a CORS preflight, a browser can send only an unsupported type or no type.
+pub(crate) fn check_body(headers: &HeaderMap) -> Result<(), HttpError> {
     if let Some(encoding) = headers.get(CONTENT_ENCODING).filter(|encoding| *encoding != "identity") {
-        return Err(Fault::UnsupportedEncoding(lossy(encoding)));
+        return Err(HttpError::UnsupportedEncoding(lossy(encoding)));
     }
     let Some(value) = headers.get(CONTENT_TYPE) else {
-        let from_a_page = headers.contains_key(ORIGIN);
-        return if from_a_page { Err(Fault::UnsupportedMediaType("(none)".to_owned())) } else { Ok(()) };
+        let from_browser = headers.contains_key(ORIGIN);
+        return if from_browser { Err(HttpError::UnsupportedMediaType("(none)".to_owned())) } else { Ok(()) };
     };
     let text = lossy(value);
     let name = text.split(';').next().unwrap_or_default().trim();
-    let read = ANSWERS.iter().chain(&["application/octet-stream"]).any(|known| known.eq_ignore_ascii_case(name));
-    if read { Ok(()) } else { Err(Fault::UnsupportedMediaType(text)) }
+    let read = RESPONSE_TYPES.iter().chain(&["application/octet-stream"]).any(|known| known.eq_ignore_ascii_case(name));
+    if read { Ok(()) } else { Err(HttpError::UnsupportedMediaType(text)) }
 }
 
 fn lossy(value: &HeaderValue) -> String {
     String::from_utf8_lossy(value.as_bytes()).into_owned()
 }
 
-/// How much a client wants a media type, in thousandths: what its most specific range for it says.
+/// The quality of a media type in thousandths, from the most specific matching range in the `Accept` header.
 fn quality(accept: &[&str], media_type: &str) -> u32 {
     let ranges = accept.iter().flat_map(|value| value.split(','));
     let matching = ranges.filter_map(|range| {
@@ -78,7 +78,7 @@ fn specificity(range: &str, media_type: &str) -> Option<u8> {
     }
     match range {
         "application/*" => Some(1),
-        // Java's own HTTP client sends a lone star as well.
+        // Java's built-in HTTP client also sends a single `*`.
         "*/*" | "*" => Some(0),
         _ => None,
     }
@@ -86,7 +86,7 @@ fn specificity(range: &str, media_type: &str) -> Option<u8> {
 
 fn thousandths(text: &str) -> u32 {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    // Java's own HTTP client writes `.2`.
+    // Java's built-in HTTP client omits the leading zero, as in `.2`.
     if !whole.is_empty() && whole != "0" {
         return if whole == "1" { 1000 } else { 0 };
     }
@@ -100,12 +100,12 @@ mod tests {
 
     fn accepted(text: &str) -> Option<&'static str> {
         let headers = HeaderMap::from_iter([(ACCEPT, text.parse().unwrap())]);
-        MediaType::accepted(&headers).ok().map(|media_type| ANSWERS[media_type.0])
+        MediaType::accepted(&headers).ok().map(|media_type| RESPONSE_TYPES[media_type.0])
     }
 
     #[test]
-    fn answers_in_the_type_that_the_client_likes_best() {
-        let [v1, unversioned, plain] = ANSWERS;
+    fn negotiation_selects_the_type_with_the_highest_quality() {
+        let [v1, unversioned, plain] = RESPONSE_TYPES;
         assert_eq!(accepted("*/*"), Some(v1));
         assert_eq!(accepted("application/json"), Some(plain));
         assert_eq!(accepted("application/vnd.schemaregistry+json, application/json; q=0.5"), Some(unversioned));
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_json_and_bytes() {
+    fn only_json_and_octet_stream_bodies_are_accepted() {
         let check = |text: &str| check_body(&HeaderMap::from_iter([(CONTENT_TYPE, text.parse().unwrap())])).is_ok();
         assert!(check("application/vnd.schemaregistry.v1+json") && check("Application/JSON; charset=utf-8"));
         assert!(check("application/octet-stream"));
@@ -126,9 +126,9 @@ mod tests {
     }
 
     #[test]
-    fn takes_an_untyped_body_from_everything_but_a_web_page() {
+    fn an_untyped_body_is_accepted_except_from_a_browser() {
         assert!(check_body(&HeaderMap::new()).is_ok());
-        let from_a_page = HeaderMap::from_iter([(ORIGIN, HeaderValue::from_static("http://example.org"))]);
-        assert!(check_body(&from_a_page).is_err());
+        let from_browser = HeaderMap::from_iter([(ORIGIN, HeaderValue::from_static("http://example.org"))]);
+        assert!(check_body(&from_browser).is_err());
     }
 }
