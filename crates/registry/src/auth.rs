@@ -377,8 +377,8 @@ mod tests {
     fn invalid_entries_are_reported_with_their_line() {
         let wrong = |text: &str| Users::load(&file(text).1).unwrap_err().to_string();
         let good = line("ann", "a", "");
-        for (text, line) in [("ann\n", 1), ("ann:secret\n", 1), (":x\n", 1), ("", 1)] {
-            assert!(!wrong(text).is_empty(), "{line}");
+        for (text, line) in [("ann\n", 1), ("\nann:secret\n", 2), (":x\n", 1), ("", 1)] {
+            assert!(wrong(text).contains(&format!(":{line}: ")), "{}", wrong(text));
         }
         assert_eq!(entries(&format!("{good}{good}")).unwrap_err().0, 2);
         assert_eq!(entries(&format!("{}:owner", good.trim_end())).unwrap_err().0, 1);
