@@ -1,8 +1,8 @@
 //! `access.acls`: every kind of Kafka ACL through lint, plan, apply, drift, `access` and import.
 
 use broker::{Cluster, Fault, Mishap, RequestFault};
-use topology_tests::acls;
-use topology_tests::owners::Team;
+use topology_tests::scenarios::acls;
+use topology_tests::team::Team;
 
 fn cluster() -> Cluster {
     let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");

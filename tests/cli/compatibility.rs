@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Four files come from the release's source instead; see [`examples`], [`manifest`], [`names`] and
-//! [`topology_tests::fields`].
+//! [`topology_tests::json_fields`].
 
 mod cluster;
 mod documents;

@@ -5,7 +5,7 @@ use std::process::{Child, Stdio};
 use std::{fs, thread};
 
 use broker::Cluster;
-use topology_tests::owners::Team;
+use topology_tests::team::Team;
 use topology_tests::{binary, poll, ports, project};
 
 const ORDERS: &str = "topics: { orders: { key: string, value: string, partitions: 2, retention: 1d } }\n";

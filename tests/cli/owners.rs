@@ -8,8 +8,9 @@ use broker::{Cluster, Fault, Mishap, RequestFault};
 use provision::Parallelism;
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use topology_tests::owners::{self, Team};
-use topology_tests::{binary, poll, project, renames};
+use topology_tests::scenarios::{ownership, renames};
+use topology_tests::team::Team;
+use topology_tests::{binary, poll, project};
 
 const NOTES: &str = "topics: { notes: { value: string } }\n";
 const LETTERS: &str = "topics: { letters: { value: string } }\n";
@@ -38,7 +39,7 @@ fn claim(servers: &str, value: &str) {
 
 #[test]
 fn what_manifests_make_is_imported_handed_over_and_destroyed() {
-    owners::come_and_go(&cluster().bootstrap_servers());
+    ownership::come_and_go(&cluster().bootstrap_servers());
 }
 
 #[test]

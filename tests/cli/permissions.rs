@@ -2,7 +2,7 @@
 
 use broker::{Cluster, Listener, Protocol};
 use provision::{Connection, Parallelism, Plan, Report};
-use topology_tests::permissions::{self, Listeners, Manifest, USERS, acls};
+use topology_tests::scenarios::permissions::{self, Listeners, Manifest, USERS, acls};
 use topology_tests::{binary, project};
 
 const OPEN: &[(&str, &str)] = &[("allow.everyone.if.no.acl.found", "true")];
@@ -154,5 +154,5 @@ fn lint_checks_internal_topics_against_the_platform() {
 
 #[test]
 fn teams_share_a_cluster() {
-    on_cluster(&[], topology_tests::teams::teams_share_a_cluster);
+    on_cluster(&[], topology_tests::scenarios::teams::teams_share_a_cluster);
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use broker::Cluster;
 use serde_json::Value;
 use tempfile::TempDir;
-use topology_tests::owners::Team;
+use topology_tests::team::Team;
 use topology_tests::{binary, project};
 
 use crate::folder::{committed, folder, git, write};

@@ -7,8 +7,8 @@ use provision::{Connection, Parallelism, Plan};
 use rdkafka::admin::ResourceSpecifier;
 use serde_json::Value;
 use topology_tests::binary;
-use topology_tests::owners::Team;
-use topology_tests::stakes::{self, ANCIENT, Operator};
+use topology_tests::scenarios::risks::{self, ANCIENT, Operator};
+use topology_tests::team::Team;
 
 const NOTES: &str = "topics: { notes: { value: string } }\n";
 const CARTS: &str = "topics: { carts: { value: string } }\n";
@@ -41,7 +41,7 @@ fn last_run(team: &Team<'_>) -> String {
 
 #[test]
 fn a_shorter_retention_takes_only_what_was_reviewed() {
-    stakes::a_shorter_retention_takes_only_what_was_reviewed(&cluster().1);
+    risks::a_shorter_retention_takes_only_what_was_reviewed(&cluster().1);
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_shorter_retention_stops_when_records_have_aged_since_the_review() {
 
 #[test]
 fn a_compressed_record_follows_a_rename() {
-    stakes::a_compressed_record_follows_a_rename(&cluster().1);
+    risks::a_compressed_record_follows_a_rename(&cluster().1);
 }
 
 #[test]

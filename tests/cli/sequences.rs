@@ -15,8 +15,8 @@ use rdkafka::error::KafkaError;
 use rdkafka::{Message as _, Offset, TopicPartitionList};
 use serde_json::Value;
 use topology_tests::binary;
-use topology_tests::owners::Team;
-use topology_tests::stakes::ANCIENT;
+use topology_tests::scenarios::risks::ANCIENT;
+use topology_tests::team::Team;
 
 /// The default number of seeds. At least one of these sequences deletes records.
 const SEEDS: u64 = 4;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use broker::Cluster;
-use topology_tests::owners::Team;
+use topology_tests::team::Team;
 use topology_tests::{binary, project};
 
 #[test]

@@ -4,8 +4,8 @@ use std::process::Stdio;
 
 use broker::{Cluster, Fault, Mishap, RequestFault};
 use rdkafka::admin::ResourceSpecifier::{Broker, Topic};
-use topology_tests::owners::Team;
-use topology_tests::stakes::{self, Operator, RATE, THROTTLED};
+use topology_tests::scenarios::risks::{self, Operator, RATE, THROTTLED};
+use topology_tests::team::Team;
 use topology_tests::{binary, poll, project};
 
 const ORDERS: &str = "topics: { orders: { value: string } }\n";
@@ -16,7 +16,7 @@ fn cluster(brokers: u16) -> Cluster {
 
 #[test]
 fn an_operators_throttle_survives_apply_and_a_reassignment() {
-    stakes::an_operators_throttle_survives(&cluster(3).bootstrap_servers());
+    risks::an_operators_throttle_survives(&cluster(3).bootstrap_servers());
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Users and quotas, from the manifest to the embedded cluster.
 
 use broker::{Cluster, Listener, Protocol};
-use topology_tests::{binary, project, users};
+use topology_tests::scenarios::users;
+use topology_tests::{binary, project};
 
 #[test]
 fn a_user_comes_gets_another_password_and_goes() {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use topology_tests::project::{edit, example};
-use topology_tests::{fields, poll};
+use topology_tests::{json_fields, poll};
 
 use crate::story::{Story, started};
 
@@ -36,7 +36,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
         let history: Value = serde_json::from_str(&history).expect("it is JSON");
         if history["events"][3].is_null() { Err(history.to_string()) } else { Ok(history) }
     });
-    fields::assert_released("history", &history);
+    json_fields::assert_released("history", &history);
     let events = history["events"].as_array().expect("it is a list");
     let story: Vec<String> = events
         .iter()
@@ -80,7 +80,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     edit(&folder.join("topology.yaml"), rules, &format!("{rules}    on_error: {{ then: dead_letter }}\n"));
     let differs = bank.run(&["aggregates", "verify", "account", "--format", "json"]).expect_code(1).stdout;
     let differs: Value = serde_json::from_str(&differs).expect("it is JSON");
-    fields::assert_released("aggregates verify", &differs);
+    json_fields::assert_released("aggregates verify", &differs);
     let of_eve = differs["differences"].as_array().and_then(|all| all.iter().find(|one| one["key"] == "eve"));
     let of_eve = of_eve.unwrap_or_else(|| panic!("{differs:#}"));
     assert_eq!(
@@ -160,7 +160,7 @@ fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Story, folder: 
     assert!(said.contains("nothing was changed; running the command again starts from the beginning"), "{said}");
     assert_eq!(kept(bank), Some(507));
     let report = replayed(bank, &["--restart"]);
-    fields::assert_released("replay", &report);
+    json_fields::assert_released("replay", &report);
     assert!(report["replaced"].as_u64() >= Some(2));
     let mended = poll::until("the ledger answers again", 60, || kept(bank).ok_or("not yet".to_owned()));
     assert_eq!(mended, 2 * 627 - 120);

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
-use topology_tests::{binary, owners, project, renames, stakes, users};
+use topology_tests::scenarios::{acls, ownership, renames, risks, users};
+use topology_tests::{binary, project};
 
 use crate::audit::{nothing_is_lost, python_finds_nothing_lost};
 use crate::console::the_console_shows_it;
@@ -100,9 +101,9 @@ topics:
 pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Story) {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     users::come_and_go(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
-    owners::come_and_go(&kafka.addresses()[0]);
-    topology_tests::acls::every_kind_is_applied_and_imported(&kafka.addresses()[0]);
+    ownership::come_and_go(&kafka.addresses()[0]);
+    acls::every_kind_is_applied_and_imported(&kafka.addresses()[0]);
     renames::records_and_positions_follow(&kafka.addresses()[0]);
-    stakes::a_shorter_retention_takes_only_what_was_reviewed(&kafka.addresses()[0]);
-    stakes::a_compressed_record_follows_a_rename(&kafka.addresses()[0]);
+    risks::a_shorter_retention_takes_only_what_was_reviewed(&kafka.addresses()[0]);
+    risks::a_compressed_record_follows_a_rename(&kafka.addresses()[0]);
 }

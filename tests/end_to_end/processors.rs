@@ -31,7 +31,7 @@ fn any_instance_tells_what_one_has_counted(story: &mut Story, word: &str) {
             if told.code == 0 { Ok(told.stdout) } else { Err(told.transcript()) }
         });
         let rows: Value = serde_json::from_str(&rows).expect("it is JSON");
-        topology_tests::fields::assert_released("query", &rows);
+        topology_tests::json_fields::assert_released("query", &rows);
         let count = rows["rows"][0]["value"].as_i64().expect("the word was counted");
         assert!(count >= last.max(1) && rows["more"] == false, "{rows:#} after {last}");
         last = count;

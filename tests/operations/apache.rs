@@ -54,7 +54,7 @@ fn records_and_positions_on_apache_kafka() {
     let controllers = &Console::start(&site, &[]).document("/api/system")["controllers"];
     assert!(controllers["voters"].as_array().is_some_and(|all| all.contains(&controllers["leader"])), "{controllers}");
     // This needs several brokers, and shares them to save a start.
-    topology_tests::stakes::an_operators_throttle_survives(&kafka.addresses()[0]);
+    topology_tests::scenarios::risks::an_operators_throttle_survives(&kafka.addresses()[0]);
 }
 
 /// Nothing moves while somebody is in the group, by either protocol of groups.

@@ -1,7 +1,7 @@
 //! `plan`, `apply` and `drift` with limited ACLs, on Apache Kafka.
 
 use topology_tests::kafka::{Kafka, SharedCluster};
-use topology_tests::permissions::{self, Listeners};
+use topology_tests::scenarios::permissions::{self, Listeners};
 
 fn listeners(kafka: &Kafka) -> Listeners<'_> {
     Listeners { admin: &kafka.addresses()[0], sasl: &kafka.sasl_addresses()[0] }
@@ -11,7 +11,7 @@ fn listeners(kafka: &Kafka) -> Listeners<'_> {
 fn limited_principals_on_apache_kafka() {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     permissions::the_documented_acls_suffice(listeners(&kafka));
-    topology_tests::teams::teams_share_a_cluster(listeners(&kafka));
+    topology_tests::scenarios::teams::teams_share_a_cluster(listeners(&kafka));
     permissions::unreadable_resources_are_not_reported_as_unchanged(listeners(&kafka));
     permissions::a_principal_does_not_lock_itself_out(listeners(&kafka));
 }

@@ -19,23 +19,18 @@
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
 
-pub mod acls;
 pub mod binary;
 pub mod browser;
 mod class_archive;
 pub mod deployed;
-pub mod fields;
 mod file_lock;
 pub mod jars;
+pub mod json_fields;
 pub mod kafka;
 pub mod late_requests;
-pub mod owners;
-pub mod permissions;
 pub mod poll;
 pub mod ports;
 pub mod project;
-pub mod renames;
-pub mod stakes;
-pub mod teams;
+pub mod scenarios;
+pub mod team;
 pub mod up;
-pub mod users;

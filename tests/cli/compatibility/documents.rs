@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use topology_tests::project::copy;
-use topology_tests::{binary, fields};
+use topology_tests::{binary, json_fields};
 
 use super::servers::{Cluster, Registry};
 use super::{assert_kept, evidence};
@@ -76,6 +76,6 @@ impl Told {
 
     /// Adds every field below a value with its type; null could be of any.
     pub(super) fn read(&mut self, place: &str, value: &Value) {
-        fields::collect(place, value, &mut self.0);
+        json_fields::collect(place, value, &mut self.0);
     }
 }

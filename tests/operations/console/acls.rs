@@ -11,8 +11,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Decodable as _, Encodable as _, HeaderVersion as _, Request, StrBytes};
 use serde_json::{Value, json};
-use topology_tests::owners::Team;
-use topology_tests::permissions::acls;
+use topology_tests::scenarios::permissions::acls;
+use topology_tests::team::Team;
 
 use super::Console;
 

@@ -9,8 +9,8 @@ use rdkafka::message::{Header, Headers as _, Message as _, OwnedHeaders, OwnedMe
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Offset, TopicPartitionList};
 
-use crate::owners::Team;
 use crate::poll;
+use crate::team::Team;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -21,10 +21,6 @@ pub const NEW: &str =
     "topics: { packets: { was: parcels, key: string, value: string, partitions: 3, retention: forever } }\n";
 
 /// Lets a manifest rename a topic with transactions, a tombstone, an empty partition and a group in its middle.
-///
-/// # Panics
-///
-/// If something is not as it should be.
 pub fn records_and_positions_follow(servers: &str) {
     let post = Team::new("post", servers, OLD);
     post.says(&["apply", "--yes"], 0, &[]);
@@ -52,10 +48,6 @@ pub fn records_and_positions_follow(servers: &str) {
 }
 
 /// Writes the old topic, with a transaction that is aborted, and lets the group `sorters` be behind that one.
-///
-/// # Panics
-///
-/// If the cluster refuses.
 pub fn fill(servers: &str) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", servers).set("transactional.id", "post");
@@ -79,10 +71,6 @@ pub fn fill(servers: &str) -> BaseProducer {
 }
 
 /// Asserts that both names have the same records, and that `sorters` has the same ones ahead in both.
-///
-/// # Panics
-///
-/// If not.
 pub fn is_copied(servers: &str) {
     for from in [Offset::Beginning, Offset::Stored] {
         let old = read(servers, "parcels", from);

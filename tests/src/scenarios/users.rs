@@ -29,10 +29,6 @@ struct Desk<'a> {
 }
 
 /// Lets a manifest have a user on a cluster: at `open` everybody may do everything, and at `sasl` clients log in.
-///
-/// # Panics
-///
-/// If something is not as it should be.
 pub fn come_and_go(open: &str, sasl: &str) {
     let folder = project::manifest(TOPICS);
     let mut desk = Desk { folder: folder.path(), open, sasl, said: String::new() };

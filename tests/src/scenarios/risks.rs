@@ -7,8 +7,8 @@ use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 
-use crate::owners::Team;
 use crate::poll;
+use crate::team::Team;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -25,10 +25,6 @@ pub struct Operator<'a>(pub &'a str);
 
 impl Operator<'_> {
     /// Replaces the dynamic settings of a topic or broker, and waits until they are reported.
-    ///
-    /// # Panics
-    ///
-    /// If the cluster refuses.
     pub fn set(&self, resource: ResourceSpecifier<'_>, key: &str, value: &str) {
         let (client, config) = (self.client(), AlterConfig::new(resource).set(key, value));
         let done = block_on(client.alter_configs([&config], &AdminOptions::new()));
@@ -37,10 +33,6 @@ impl Operator<'_> {
     }
 
     /// Waits until a dynamic setting has this value.
-    ///
-    /// # Panics
-    ///
-    /// If it keeps another.
     #[track_caller]
     pub fn comes_to_see(&self, resource: ResourceSpecifier<'_>, key: &str, expected: Option<&str>) {
         let client = self.client();
@@ -82,10 +74,6 @@ pub fn a_shorter_retention_takes_only_what_was_reviewed(servers: &str) {
 }
 
 /// A record that fits `max.message.bytes` only when compressed is copied by a rename, in its place among the others.
-///
-/// # Panics
-///
-/// If it is not.
 pub fn a_compressed_record_follows_a_rename(servers: &str) {
     let team = Team::new("scanner", servers, "topics: { images: { value: string } }\n");
     team.says(&["apply", "--yes"], 0, &[]);

@@ -30,7 +30,6 @@ pub struct Manifest<'a> {
     listeners: Listeners<'a>,
 }
 
-#[expect(clippy::missing_panics_doc, reason = "a failed expectation panics, as in any test")]
 impl<'a> Manifest<'a> {
     /// A manifest with these sections.
     pub fn new(name: &'a str, listeners: Listeners<'a>, sections: &str) -> Self {
@@ -92,10 +91,6 @@ pub fn acls(entries: &[&str]) -> String {
 }
 
 /// The ACLs that the manual lists suffice: `alice` plans, `bob` applies. Needs a cluster that denies by default.
-///
-/// # Panics
-///
-/// If they do not.
 pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
     let page = fs::read_to_string(binary::repository().join("docs/reference/permissions.md"))
         .expect("the manual has the page");
@@ -131,10 +126,6 @@ pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
 }
 
 /// What a principal may not read is listed and is no success. Needs a cluster that denies by default.
-///
-/// # Panics
-///
-/// If it passes as unchanged.
 pub fn unreadable_resources_are_not_reported_as_unchanged(listeners: Listeners<'_>) {
     let sections = "topics: { loans: { value: string, retention: 1d }, rates: { value: string } }\naccess:\n  \
                     grants: [{ principal: \"User:audit\", read: [loans] }]\n  \
@@ -172,10 +163,6 @@ pub fn unreadable_resources_are_not_reported_as_unchanged(listeners: Listeners<'
 }
 
 /// The principal that runs `destroy` can finish it, and keeps what it could not restore. Needs a cluster that denies by default.
-///
-/// # Panics
-///
-/// If it locks itself out.
 pub fn a_principal_does_not_lock_itself_out(listeners: Listeners<'_>) {
     let entries = [
         "principal: \"User:bob\", allow: all, cluster: true",
@@ -192,10 +179,6 @@ pub fn a_principal_does_not_lock_itself_out(listeners: Listeners<'_>) {
 }
 
 /// The first ACL on a resource is a risk, and so is the last. Needs `allow.everyone.if.no.acl.found=true`.
-///
-/// # Panics
-///
-/// If a plan does not say so.
 pub fn the_first_acl_closes_a_resource(listeners: Listeners<'_>) {
     let sections = |readers: &[&str]| {
         let grants: Vec<String> =
@@ -217,10 +200,6 @@ pub fn the_first_acl_closes_a_resource(listeners: Listeners<'_>) {
 }
 
 /// What the brokers would reject blocks the plan, and nothing is half applied.
-///
-/// # Panics
-///
-/// If the plan is accepted, or validating it changes the cluster.
 pub fn the_brokers_validate_the_plan(listeners: Listeners<'_>) {
     let topics = |config: &str| {
         format!("topics: {{ tickets: {{ value: string }}, archive: {{ value: string, config: {{ {config} }} }} }}\n")

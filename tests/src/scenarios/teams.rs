@@ -2,15 +2,11 @@
 
 use std::thread;
 
-use crate::permissions::{Listeners, Manifest, acls};
+use super::permissions::{Listeners, Manifest, acls};
 
 const TEAMS: [&str; 3] = ["sales", "billing", "shipping"];
 
 /// Needs a cluster that denies by default. The teams run as `bob`, who is no super user.
-///
-/// # Panics
-///
-/// If a run fails because of another, or a team can delete a topic that another reads.
 pub fn teams_share_a_cluster(listeners: Listeners<'_>) {
     let platform = Manifest::new(
         "platform",

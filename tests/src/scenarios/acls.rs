@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use crate::owners::Team;
+use crate::team::Team;
 
 /// Every resource type and pattern type, a host, a group principal and denials. No entry closes the cluster resource to the
 /// test's own client, which is a super user.
@@ -21,10 +21,6 @@ const ALLOWED: &str = r#"access:
 const DENIED: &str = "    - { principal: \"User:bi\", deny: read, topic: hr.salaries }\n";
 
 /// Applies, imports and removes ACLs that no grant can express.
-///
-/// # Panics
-///
-/// If something is not as it should be.
 pub fn every_kind_is_applied_and_imported(servers: &str) {
     let team = Team::new("people", servers, &format!("{ALLOWED}{DENIED}"));
     let planned = ["+ User:bi may not read topic hr.salaries", "+ User:bi may read group * from 10.0.0.7"];
