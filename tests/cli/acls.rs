@@ -23,8 +23,8 @@ fn nothing_is_allowed_while_its_denial_is_missing() {
     let team = Team::new("people", &servers, &format!("access: {{ acls: {acls} }}\n"));
     let refusal = RequestFault::api("CreateAcls", Mishap::Fail { error: "INVALID_REQUEST".into() }).times(1);
     cluster.inject(Fault::Requests(refusal)).expect("it is a fault");
-    team.says(&["apply", "--yes"], 3, &["not attempted: access/grant/User:bi may read topic hr.*"]);
-    team.says(&["plan"], 0, &["+ User:bi may read topic hr.*", "+ User:bi may not read topic hr.pay"]);
+    team.expect(&["apply", "--yes"], 3, &["not attempted: access/grant/User:bi may read topic hr.*"]);
+    team.expect(&["plan"], 0, &["+ User:bi may read topic hr.*", "+ User:bi may not read topic hr.pay"]);
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn lint_rejects_acls_that_are_ambiguous_and_warns_of_those_without_effect() {
     let services = "topics: { notes: { value: string } }\nproducers: { desk: { topics: [notes] } }\n";
     for (entry, code, said) in cases {
         let declared = format!("{services}access: {{ acls: [{{ {entry} }}] }}\n");
-        Team::new("people", "localhost:9092", &declared).says(&["lint"], code, &[said]);
+        Team::new("people", "localhost:9092", &declared).expect(&["lint"], code, &[said]);
     }
 }
 

@@ -97,7 +97,7 @@ topics: { orders: { key: string, value: string } }
     let mut up = Up::start(folder.path(), &[]);
     up.wait_for("there is nothing to launch", 0, 120);
     binary::run(folder.path(), &["plan", "--detailed-exitcode"]).expect_code(0);
-    up.end_well();
+    up.stop();
     let built = binary::run(folder.path(), &["build"]).expect_code(0);
     assert!(built.stderr.contains("the manifest has no services"), "{}", built.transcript());
 }

@@ -37,21 +37,21 @@ fn plan_verifies_an_external_topic() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let reader = Team::new("reports", &servers, READER);
-    reader.says(APPLY, 1, &["external topic `orders` does not exist"]);
+    reader.expect(APPLY, 1, &["external topic `orders` does not exist"]);
     let owner = Team::new("sales", &servers, ORDERS);
-    owner.says(APPLY, 0, &[]);
+    owner.expect(APPLY, 0, &[]);
     let expecting = |more: &str| reader.declare(&READER.replace("true,", &format!("true, {more},")));
     expecting("partitions: 3");
-    reader.says(&["plan"], 1, &["has 2 partitions, but is declared with 3"]);
+    reader.expect(&["plan"], 1, &["has 2 partitions, but is declared with 3"]);
     expecting("config: { max.message.bytes: 9000000 }");
-    reader.says(&["plan"], 1, &["but is declared with 9000000"]);
+    reader.expect(&["plan"], 1, &["but is declared with 9000000"]);
     expecting("cleanup: compact");
-    reader.says(APPLY, 0, &["is declared as compacted, but is not", "reports now depends on orders"]);
+    reader.expect(APPLY, 0, &["is declared as compacted, but is not", "reports now depends on orders"]);
     owner.declare(&ORDERS.replace("retention: 1d", "cleanup: compact"));
-    owner.says(APPLY, 0, &["also declared by manifest reports: orders"]);
-    reader.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    owner.expect(APPLY, 0, &["also declared by manifest reports: orders"]);
+    reader.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
     reader.declare(READER);
-    reader.says(&["plan"], 1, &["is compacted, but is not declared so"]);
+    reader.expect(&["plan"], 1, &["is compacted, but is not declared so"]);
 }
 
 #[test]
@@ -60,17 +60,17 @@ fn an_owner_is_told_who_depends_on_its_topic() {
     let servers = cluster.bootstrap_servers();
     let (owner, reader) = (Team::new("sales", &servers, ORDERS), Team::new("reports", &servers, READER));
     let other = Team::new("audit", &servers, READER);
-    owner.says(APPLY, 0, &[]);
-    owner.says(&["release", "--all", "--yes"], 0, &[]);
-    reader.says(APPLY, 0, &[]);
-    other.says(APPLY, 0, &[]);
-    reader.says(&["adopt", "--yes"], 0, &["No changes"]);
-    owner.says(&["adopt", "--yes"], 0, &["(none) -> sales"]);
-    owner.says(DESTROY, 1, &["also declared by `audit`, `reports`"]);
-    reader.says(DESTROY, 0, &["reports no longer depends on orders"]);
-    owner.says(DESTROY, 1, &["also declared by `audit`\n", "--declared-by audit"]);
-    owner.says(&["release", "orders", "--declared-by", "audit", "--yes"], 0, &["audit no longer depends"]);
-    owner.says(DESTROY, 0, &["- topic orders"]);
+    owner.expect(APPLY, 0, &[]);
+    owner.expect(&["release", "--all", "--yes"], 0, &[]);
+    reader.expect(APPLY, 0, &[]);
+    other.expect(APPLY, 0, &[]);
+    reader.expect(&["adopt", "--yes"], 0, &["No changes"]);
+    owner.expect(&["adopt", "--yes"], 0, &["(none) -> sales"]);
+    owner.expect(DESTROY, 1, &["also declared by `audit`, `reports`"]);
+    reader.expect(DESTROY, 0, &["reports no longer depends on orders"]);
+    owner.expect(DESTROY, 1, &["also declared by `audit`\n", "--declared-by audit"]);
+    owner.expect(&["release", "orders", "--declared-by", "audit", "--yes"], 0, &["audit no longer depends"]);
+    owner.expect(DESTROY, 0, &["- topic orders"]);
 }
 
 #[test]
@@ -78,16 +78,16 @@ fn a_declaration_protects_a_topic_while_it_has_no_owner() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let [owner, early, late] = ["sales", "audit", "reports"].map(|name| Team::new(name, &servers, ORDERS));
-    owner.says(APPLY, 0, &[]);
-    early.says(APPLY, 0, &[]);
-    owner.says(&["release", "--all", "--yes"], 0, &[]);
-    late.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
-    late.says(APPLY, 0, &[]);
-    owner.says(&["adopt", "--yes"], 0, &[]);
-    owner.says(DESTROY, 1, &["also declared by `audit`, `reports`"]);
-    early.says(DESTROY, 0, &[]);
-    owner.says(&["release", "orders", "--declared-by", "reports", "--yes"], 0, &["reports no longer depends"]);
-    owner.says(DESTROY, 0, &["- topic orders"]);
+    owner.expect(APPLY, 0, &[]);
+    early.expect(APPLY, 0, &[]);
+    owner.expect(&["release", "--all", "--yes"], 0, &[]);
+    late.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    late.expect(APPLY, 0, &[]);
+    owner.expect(&["adopt", "--yes"], 0, &[]);
+    owner.expect(DESTROY, 1, &["also declared by `audit`, `reports`"]);
+    early.expect(DESTROY, 0, &[]);
+    owner.expect(&["release", "orders", "--declared-by", "reports", "--yes"], 0, &["reports no longer depends"]);
+    owner.expect(DESTROY, 0, &["- topic orders"]);
 }
 
 #[test]
@@ -95,10 +95,10 @@ fn a_rename_names_the_readers_of_the_old_topic() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let owner = Team::new("sales", &servers, ORDERS);
-    owner.says(APPLY, 0, &[]);
-    Team::new("reports", &servers, READER).says(APPLY, 0, &[]);
+    owner.expect(APPLY, 0, &[]);
+    Team::new("reports", &servers, READER).expect(APPLY, 0, &[]);
     owner.declare(&ORDERS.replace("orders: {", "purchases: { was: orders,"));
-    owner.says(APPLY, 0, &["risk: Manifest `reports` still declares the old name `orders`"]);
+    owner.expect(APPLY, 0, &["risk: Manifest `reports` still declares the old name `orders`"]);
 }
 
 #[test]
@@ -106,12 +106,12 @@ fn a_namesake_cannot_undo_or_release() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let (team, namesake) = (Team::new("shop", &servers, ORDERS), Team::new("shop", &servers, ""));
-    team.says(APPLY, 0, &[]);
-    team.says(&["topic", "produce", "orders", "--key", "a", "one"], 0, &[]);
+    team.expect(APPLY, 0, &[]);
+    team.expect(&["topic", "produce", "orders", "--key", "a", "one"], 0, &[]);
     let undo = ["undo", &only_run(&team), "--yes", "--accept-loss", "orders"];
-    namesake.says(&undo, 1, &["appears to be named `shop` too"]);
-    namesake.says(&["release", "--all", "--yes"], 1, &["appears to be named `shop` too"]);
-    Team::new("shop", &servers, ORDERS).says(&undo, 0, &["- topic orders"]);
+    namesake.expect(&undo, 1, &["appears to be named `shop` too"]);
+    namesake.expect(&["release", "--all", "--yes"], 1, &["appears to be named `shop` too"]);
+    Team::new("shop", &servers, ORDERS).expect(&undo, 0, &["- topic orders"]);
 }
 
 #[test]
@@ -119,10 +119,10 @@ fn a_reader_keeps_the_record_of_its_namesake() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let owner = Team::new("sales", &servers, ORDERS);
-    owner.says(APPLY, 0, &[]);
-    Team::new("reports", &servers, READER).says(APPLY, 0, &["reports now depends on orders"]);
-    Team::new("reports", &servers, "").says(APPLY, 0, &[]);
-    owner.says(DESTROY, 1, &["also declared by `reports`"]);
+    owner.expect(APPLY, 0, &[]);
+    Team::new("reports", &servers, READER).expect(APPLY, 0, &["reports now depends on orders"]);
+    Team::new("reports", &servers, "").expect(APPLY, 0, &[]);
+    owner.expect(DESTROY, 1, &["also declared by `reports`"]);
 }
 
 #[test]
@@ -130,15 +130,15 @@ fn a_topic_that_becomes_external_is_released_and_never_deleted() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let team = Team::new("sales", &servers, ORDERS);
-    team.says(APPLY, 0, &[]);
+    team.expect(APPLY, 0, &[]);
     team.declare(READER);
-    team.says(&["undo", &only_run(&team), "--yes"], 0, &["it is declared as external"]);
-    team.says(&["drift"], 0, &["owns no resources"]);
-    team.says(&["plan", "--destroy"], 0, &["sales -> (none)", "0 to destroy"]);
-    team.says(&["apply", "--delete", "--yes"], 0, &["sales -> (none)", "0 to destroy"]);
-    team.says(DESTROY, 0, &["Nothing to destroy"]);
+    team.expect(&["undo", &only_run(&team), "--yes"], 0, &["it is declared as external"]);
+    team.expect(&["drift"], 0, &["owns no resources"]);
+    team.expect(&["plan", "--destroy"], 0, &["sales -> (none)", "0 to destroy"]);
+    team.expect(&["apply", "--delete", "--yes"], 0, &["sales -> (none)", "0 to destroy"]);
+    team.expect(DESTROY, 0, &["Nothing to destroy"]);
     team.declare(&ORDERS.replace("1d", "2d"));
-    team.says(&["plan"], 0, &["risk: This manifest does not own topic orders", "`external: true`"]);
+    team.expect(&["plan"], 0, &["risk: This manifest does not own topic orders", "`external: true`"]);
 }
 
 #[test]
@@ -146,13 +146,13 @@ fn an_omitted_setting_deletes_no_records_of_an_unowned_topic() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let other = Team::new("sales", &servers, &ORDERS.replace("1d", "forever"));
-    other.says(APPLY, 0, &[]);
-    other.says(&["release", "--all", "--yes"], 0, &[]);
+    other.expect(APPLY, 0, &[]);
+    other.expect(&["release", "--all", "--yes"], 0, &[]);
     let team = Team::new("reports", &servers, &ORDERS.replace(", retention: 1d", ""));
-    team.says(APPLY, 1, &["is not owned by this manifest", "`retention.ms` changes from -1 to", "adopt orders"]);
-    other.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
-    team.says(&["adopt", "--yes"], 0, &[]);
-    team.says(APPLY, 0, &["1 of 1 steps done"]);
+    team.expect(APPLY, 1, &["is not owned by this manifest", "`retention.ms` changes from -1 to", "adopt orders"]);
+    other.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    team.expect(&["adopt", "--yes"], 0, &[]);
+    team.expect(APPLY, 0, &["1 of 1 steps done"]);
 }
 
 #[test]
@@ -160,24 +160,24 @@ fn records_with_a_schema_id_are_not_read_as_strings() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let (owner, reader) = (Team::new("sales", &servers, ORDERS), Team::new("reports", &servers, READER));
-    owner.says(APPLY, 0, &[]);
+    owner.expect(APPLY, 0, &[]);
     fs::write(owner.folder().join("value"), b"\0\0\0\0\x07\x06Ada").expect("the directory is writable");
-    owner.says(&["topic", "produce", "orders", "--key", "a", "--file", "value"], 0, &[]);
-    reader.says(&["plan"], 1, &["the value of external topic `orders`", "start with a schema id", "1 problem"]);
+    owner.expect(&["topic", "produce", "orders", "--key", "a", "--file", "value"], 0, &[]);
+    reader.expect(&["plan"], 1, &["the value of external topic `orders`", "start with a schema id", "1 problem"]);
     reader.declare(&READER.replace("value: string", "value: bytes"));
-    reader.says(&["plan"], 0, &[]);
+    reader.expect(&["plan"], 0, &[]);
 }
 
 #[test]
 fn a_manifest_of_the_same_name_is_warned() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
-    Team::new("shop", &servers, &ORDERS.replace("topics: {", "topics: { carts: { value: string },")).says(
+    Team::new("shop", &servers, &ORDERS.replace("topics: {", "topics: { carts: { value: string },")).expect(
         APPLY,
         0,
         &[],
     );
-    Team::new("shop", &servers, &ORDERS.replace("1d", "2d")).says(&["plan"], 0, &["also named `shop` may own this"]);
+    Team::new("shop", &servers, &ORDERS.replace("1d", "2d")).expect(&["plan"], 0, &["also named `shop` may own this"]);
 }
 
 #[test]
@@ -188,10 +188,10 @@ fn six_teams_apply_at_once_to_a_new_cluster() {
         for name in ["a", "b", "c", "d", "e", "f"] {
             let team = Team::new(name, &servers, &ORDERS.replace("orders", &format!("{name}.orders")));
             scope.spawn(move || {
-                team.says(APPLY, 0, &["1 of 1 steps done"]);
-                team.says(&["release", "--all", "--yes"], 0, &["1 of 1 steps done"]);
-                team.says(&["adopt", "--yes"], 0, &["1 of 1 steps done"]);
-                team.says(DESTROY, 0, &["1 of 1 steps done"]);
+                team.expect(APPLY, 0, &["1 of 1 steps done"]);
+                team.expect(&["release", "--all", "--yes"], 0, &["1 of 1 steps done"]);
+                team.expect(&["adopt", "--yes"], 0, &["1 of 1 steps done"]);
+                team.expect(DESTROY, 0, &["1 of 1 steps done"]);
             });
         }
     });
@@ -222,8 +222,8 @@ fn a_plan_is_a_review_comment_of_limited_size() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let owner = Team::new("sales", &servers, ORDERS);
-    owner.says(APPLY, 0, &[]);
-    Team::new("reports", &servers, READER).says(APPLY, 0, &[]);
+    owner.expect(APPLY, 0, &[]);
+    Team::new("reports", &servers, READER).expect(APPLY, 0, &[]);
     owner.declare(&format!("{}consumers: {{ billing: {{ topics: [orders] }} }}\n", ORDERS.replace("1d", "1h")));
     let words = ["plan", "--format", "markdown", "--detailed-exitcode"];
     let comment = binary::run(owner.folder(), &words).expect_code(2).stdout;

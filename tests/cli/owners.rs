@@ -39,12 +39,12 @@ fn claim(servers: &str, value: &str) {
 
 #[test]
 fn what_manifests_make_is_imported_handed_over_and_destroyed() {
-    ownership::come_and_go(&cluster().bootstrap_servers());
+    ownership::resources_change_owners(&cluster().bootstrap_servers());
 }
 
 #[test]
 fn a_renamed_topic_gets_its_records_and_the_positions_of_groups() {
-    renames::records_and_positions_follow(&cluster().bootstrap_servers());
+    renames::records_and_offsets_are_copied(&cluster().bootstrap_servers());
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_copy_that_is_killed_between_records_and_their_note_doubles_nothing() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let post = Team::new("post", &servers, renames::OLD);
-    post.says(&["apply", "--yes"], 0, &[]);
+    post.expect(&["apply", "--yes"], 0, &[]);
     drop(renames::fill(&servers));
     post.declare(renames::NEW);
     // The note before the first batch passes, and what is noted after it never arrives.
@@ -68,8 +68,8 @@ fn a_copy_that_is_killed_between_records_and_their_note_doubles_nothing() {
     apply.kill().expect("it can be killed");
     apply.wait().expect("it has ended");
     cluster.lift_all().expect("faults can be lifted");
-    post.says(&["apply", "--yes"], 0, &["was interrupted", "topic/packets/records"]);
-    renames::is_copied(&servers);
+    post.expect(&["apply", "--yes"], 0, &["was interrupted", "topic/packets/records"]);
+    renames::assert_copied(&servers);
 }
 
 #[test]
@@ -77,9 +77,9 @@ fn a_topic_that_gets_a_record_after_it_was_planned_stays() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let desk = Team::new("desk", &servers, NOTES);
-    desk.says(&["apply", "--yes"], 0, &[]);
-    desk.says(&["plan", "--destroy", "--output", "empty.json"], 0, &["- topic notes"]);
-    desk.says(&["topic", "produce", "notes", "one"], 0, &[]);
+    desk.expect(&["apply", "--yes"], 0, &[]);
+    desk.expect(&["plan", "--destroy", "--output", "empty.json"], 0, &["- topic notes"]);
+    desk.expect(&["topic", "produce", "notes", "one"], 0, &[]);
     // As after a question that somebody has thought about: nobody plans again.
     let plan = std::fs::read_to_string(desk.folder().join("empty.json")).expect("it was saved");
     let plan = provision::Plan::from_json(&plan).expect("it is a plan");
@@ -88,7 +88,7 @@ fn a_topic_that_gets_a_record_after_it_was_planned_stays() {
     let report = runtime.block_on(provision::apply(&connection, &plan, Parallelism::default(), |_| {}));
     let said = report.expect("the cluster answers").to_text(false);
     assert!(said.contains("the topic was not deleted") && said.contains("it has 1 record"), "{said}");
-    desk.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    desk.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
 #[test]
@@ -96,17 +96,21 @@ fn nothing_goes_where_a_step_has_failed_or_a_group_is_hidden() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let desk = Team::new("desk", &servers, renames::OLD);
-    desk.says(&["apply", "--yes"], 0, &[]);
+    desk.expect(&["apply", "--yes"], 0, &[]);
     drop(renames::fill(&servers));
     desk.declare(LETTERS);
     let words = ["apply", "--yes", "--delete", "--accept-loss", "parcels"];
     // The validation passes, and the creation fails.
     meets(&cluster, RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1));
     meets(&cluster, fails("CreateTopics", "POLICY_VIOLATION"));
-    desk.says(&words, 3, &["not attempted: topic/parcels/delete: an earlier step failed"]);
+    desk.expect(&words, 3, &["not attempted: topic/parcels/delete: an earlier step failed"]);
     cluster.lift_all().expect("faults can be lifted");
     meets(&cluster, fails("OffsetFetch", "GROUP_AUTHORIZATION_FAILED"));
-    desk.says(&words, 0, &["Not deleted: parcels", "needs Describe on these groups: sorters", "topic/letters/create"]);
+    desk.expect(
+        &words,
+        0,
+        &["Not deleted: parcels", "needs Describe on these groups: sorters", "topic/letters/create"],
+    );
 }
 
 #[test]
@@ -114,21 +118,21 @@ fn a_claim_that_is_damaged_or_of_a_later_release_keeps_apply_from_changing_it() 
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let desk = Team::new("desk", &servers, NOTES);
-    desk.says(&["apply", "--yes"], 0, &[]);
+    desk.expect(&["apply", "--yes"], 0, &[]);
     desk.declare(&NOTES.replace("string", "string, partitions: 2"));
     claim(&servers, r#"{"format_version":2}"#);
-    desk.says(&["apply", "--yes"], 1, &["a newer version", "upgrade topology"]);
+    desk.expect(&["apply", "--yes"], 1, &["a newer version", "upgrade topology"]);
     claim(&servers, r#"{"format_version":1,"manif"#);
-    desk.says(&["apply", "--yes"], 1, &["whose ownership record cannot be read", "topology adopt"]);
-    desk.says(&["adopt", "--yes"], 0, &[]);
-    desk.says(&["apply", "--yes"], 0, &["1 of 1 steps done"]);
+    desk.expect(&["apply", "--yes"], 1, &["whose ownership record cannot be read", "topology adopt"]);
+    desk.expect(&["adopt", "--yes"], 0, &[]);
+    desk.expect(&["apply", "--yes"], 0, &["1 of 1 steps done"]);
 
     // A run was killed before it made `notes` with three partitions, and somebody else has made this one.
     let made = r#"{"format_version":1,"manifest":"desk","topic":{"partitions":3,"replication_factor":1,"config":{}}}"#;
     claim(&servers, made);
-    desk.says(&["plan", "--destroy"], 0, &["Nothing to destroy"]);
+    desk.expect(&["plan", "--destroy"], 0, &["Nothing to destroy"]);
     claim(&servers, &made.replace('3', "2"));
-    desk.says(&["plan", "--destroy"], 0, &["- topic notes"]);
+    desk.expect(&["plan", "--destroy"], 0, &["- topic notes"]);
 }
 
 /// An address at which every connection gets these bytes.
@@ -148,7 +152,7 @@ fn answering(answer: &'static str) -> String {
 #[test]
 fn an_address_that_is_not_kafka_is_named() {
     let address = answering("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n");
-    Team::new("desk", &address, NOTES).says(&["plan"], 3, &["does not speak Kafka", "bootstrap_servers"]);
+    Team::new("desk", &address, NOTES).expect(&["plan"], 3, &["does not speak Kafka", "bootstrap_servers"]);
 }
 
 #[test]
@@ -165,5 +169,5 @@ fn a_registry_that_forbids_is_named_and_the_rest_is_planned() {
         "registry: none",
         &format!("registry: {{ url: \"{registry}\" }}"),
     );
-    desk.says(&["plan"], 0, &said);
+    desk.expect(&["plan"], 0, &said);
 }

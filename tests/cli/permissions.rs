@@ -67,13 +67,13 @@ fn only_acls_that_the_manifest_created_are_deleted() {
         plan.claims.clear();
         assert!(applied(&plan, listeners).is_complete());
         let shop = Manifest::new("shop", listeners, &acls(&[&orders, &notes]));
-        shop.says("admin", "apply --yes", 0, &[]);
+        shop.expect("admin", "apply --yes", 0, &[]);
         shop.declare(&acls(&[&orders]));
         let expected =
             ["- User:bi may read topic notes", "keeps these ACLs:\n    User:bi may read group *", "1 of 1 steps"];
-        shop.says("admin", "apply --yes --delete", 0, &expected);
-        shop.says("admin", "destroy --yes", 0, &["1 of 1 steps done"]);
-        operator.says("admin", "plan --detailed-exitcode", 0, &["No changes"]);
+        shop.expect("admin", "apply --yes --delete", 0, &expected);
+        shop.expect("admin", "destroy --yes", 0, &["1 of 1 steps done"]);
+        operator.expect("admin", "plan --detailed-exitcode", 0, &["No changes"]);
     });
 }
 
@@ -82,17 +82,17 @@ fn an_acl_is_not_created_if_it_has_become_the_first_since_the_review() {
     on_cluster(OPEN, |listeners| {
         let read = |user: &str| acls(&[&format!("principal: \"User:{user}\", allow: read, topic: orders")]);
         let other = Manifest::new("other", listeners, &read("audit"));
-        other.says("admin", "apply --yes", 0, &[]);
+        other.expect("admin", "apply --yes", 0, &[]);
         let shop = Manifest::new("shop", listeners, &read("bi"));
-        shop.says("admin", "plan --output reviewed.json", 0, &["1 to add"]);
+        shop.expect("admin", "plan --output reviewed.json", 0, &["1 to add"]);
         let plan = planned(&shop);
-        other.says("admin", "destroy --yes", 0, &[]);
-        shop.says("admin", "apply reviewed.json", 1, &["stale"]);
+        other.expect("admin", "destroy --yes", 0, &[]);
+        shop.expect("admin", "apply reviewed.json", 1, &["stale"]);
 
         // As after a confirmation that took a while: nothing plans again.
         let said = applied(&plan, listeners).to_text(false);
         assert!(said.contains("the risk is greater") && said.contains("first ACL on topic `orders`"), "{said}");
-        shop.says("admin", "plan", 0, &["1 to add", "first ACL"]);
+        shop.expect("admin", "plan", 0, &["1 to add", "first ACL"]);
     });
 }
 
@@ -106,9 +106,9 @@ fn a_read_only_plan_says_that_it_could_not_check_state() {
             acls(&["principal: \"User:alice\", allow: [describe, describe_configs], topic: \"*\""])
         );
         let shop = Manifest::new("shop", listeners, &sections);
-        shop.says("admin", "apply --yes", 0, &[]);
-        shop.says("admin", "topic produce shop-sift-once-changelog --key a b", 0, &[]);
-        shop.says("alice", "plan", 0, &["needs Read on these topics: shop-sift-once-changelog"]);
+        shop.expect("admin", "apply --yes", 0, &[]);
+        shop.expect("admin", "topic produce shop-sift-once-changelog --key a b", 0, &[]);
+        shop.expect("alice", "plan", 0, &["needs Read on these topics: shop-sift-once-changelog"]);
     });
 }
 

@@ -185,7 +185,7 @@ fn one_build_runs_in_two_environments_on_one_cluster() {
     shared.expect("prod", "totals", &["all=70"]);
     let plan = shared.run("plan --env dev --detailed-exitcode");
     assert!(!plan.contains("rebuil"), "{plan}");
-    up.end_well();
+    up.stop();
     drop(prod);
 }
 
@@ -403,5 +403,5 @@ fn a_restart_leaves_the_instances_of_another_environment_running() {
         let stderr = shared.attempt(&reset).expect_code(0).stderr;
         assert_eq!(stderr.contains("Stopped billing"), is_stopped, "{stderr}");
     }
-    up.end_well();
+    up.stop();
 }

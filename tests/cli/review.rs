@@ -229,7 +229,7 @@ fn the_markdown_plan_shows_an_allowed_change_with_its_reason() {
     let team = Team::new("desk", &servers, declared);
     committed(team.folder());
     team.declare(&declared.replace("9d", "1h, allow: { topic::shorter-retention: it is unused }"));
-    team.says(&["plan", "--format", "markdown", "--against", "HEAD"], 0, &["from 9d to 1h; allowed: it is unused"]);
+    team.expect(&["plan", "--format", "markdown", "--against", "HEAD"], 0, &["from 9d to 1h; allowed: it is unused"]);
 }
 
 #[test]
@@ -242,7 +242,7 @@ fn plan_against_fails_like_lint_and_counts_services_and_principals_apart() {
     committed(team.folder());
     team.declare(&declared.replace("string", "long"));
     let parts = ["topic::format-changed", "Affected services (1)", "Affected principals ("];
-    team.says(&["plan", "--format", "markdown", "--against", "HEAD"], 1, &parts);
+    team.expect(&["plan", "--format", "markdown", "--against", "HEAD"], 1, &parts);
 }
 
 #[test]
@@ -268,5 +268,5 @@ fn a_plan_that_creates_acls_on_strimzi_says_that_they_do_not_last() {
         Team::new("desk", &servers, "access: { acls: [{ principal: \"User:audit\", allow: read, topic: notes }] }\n");
     assert!(!binary::run(team.folder(), &["plan"]).expect_code(0).stdout.contains("User Operator"));
     project::edit(&team.folder().join("topology.yaml"), "registry: none", "registry: none, profile: strimzi");
-    team.says(&["plan"], 0, &["User Operator deletes ACLs"]);
+    team.expect(&["plan"], 0, &["User Operator deletes ACLs"]);
 }

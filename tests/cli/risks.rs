@@ -41,19 +41,19 @@ fn last_run(team: &Team<'_>) -> String {
 
 #[test]
 fn a_shorter_retention_takes_only_what_was_reviewed() {
-    risks::a_shorter_retention_takes_only_what_was_reviewed(&cluster().1);
+    risks::a_shorter_retention_deletes_only_reviewed_records(&cluster().1);
 }
 
 #[test]
 fn a_shorter_retention_stops_when_records_have_aged_since_the_review() {
     let (_cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: forever"));
-    team.says(&["apply", "--yes"], 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
     team.declare(&ledger("retention: 1s"));
-    team.says(&["plan", "--output", "empty.json"], 0, &["-1 -> 1000"]);
-    team.says(&["topic", "produce", "ledger", "--key", "a", "one", "two"], 0, &[]);
-    team.comes_to_say(&["plan"], "Beyond the new retention now: about 2 records");
-    team.says(
+    team.expect(&["plan", "--output", "empty.json"], 0, &["-1 -> 1000"]);
+    team.expect(&["topic", "produce", "ledger", "--key", "a", "one", "two"], 0, &[]);
+    team.wait_for(&["plan"], "Beyond the new retention now: about 2 records");
+    team.expect(
         &["apply", "empty.json"],
         3,
         &["about 2 records are now beyond the new retention, and the reviewed plan counted 0"],
@@ -69,75 +69,79 @@ fn a_compressed_record_follows_a_rename() {
 fn a_reviewed_deletion_does_not_take_later_records() {
     let (cluster, servers) = cluster();
     let team = Team::new("desk", &servers, NOTES);
-    team.says(&["apply", "--yes"], 0, &[]);
-    team.says(&[&["topic", "produce", "notes", "one"], &ANCIENT[..]].concat(), 0, &[]);
-    team.says(&["plan", "--destroy", "--accept-loss", "notes", "--output", "one.json"], 0, &["it has 1 record"]);
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.expect(&[&["topic", "produce", "notes", "one"], &ANCIENT[..]].concat(), 0, &[]);
+    team.expect(&["plan", "--destroy", "--accept-loss", "notes", "--output", "one.json"], 0, &["it has 1 record"]);
     // Retention keeps the count level, although the record is another one.
     cluster.clean().expect("the logs can be cleaned");
-    team.says(&["topic", "produce", "notes", "two"], 0, &[]);
-    team.says(&["apply", "one.json"], 3, &["the topic was not deleted", "records were produced to it after the plan"]);
-    team.says(&["topic", "produce", "notes", "three"], 0, &[]);
-    team.says(&["apply", "one.json"], 1, &["it has about 2 records, and the plan counted 1"]);
+    team.expect(&["topic", "produce", "notes", "two"], 0, &[]);
+    team.expect(
+        &["apply", "one.json"],
+        3,
+        &["the topic was not deleted", "records were produced to it after the plan"],
+    );
+    team.expect(&["topic", "produce", "notes", "three"], 0, &[]);
+    team.expect(&["apply", "one.json"], 1, &["it has about 2 records, and the plan counted 1"]);
 
     // Earlier releases saved the count alone.
     let path = team.folder().join("one.json");
     let mut plan: Value = serde_json::from_str(&fs::read_to_string(&path).expect("it was saved")).expect("it is JSON");
     plan.as_object_mut().expect("it is an object").retain(|field, _| field != "stakes" && field != "target");
     fs::write(path, plan.to_string()).expect("the folder is writable");
-    team.says(&["apply", "one.json"], 1, &["the plan counted 1"]);
-    team.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    team.expect(&["apply", "one.json"], 1, &["the plan counted 1"]);
+    team.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
 #[test]
 fn a_harmless_change_stops_once_the_topic_has_changed_under_it() {
     let (_cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: 1d"));
-    team.says(&["apply", "--yes"], 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
     team.declare(&ledger("retention: 2d"));
-    team.says(&["plan", "--output", "longer.json"], 0, &[]);
+    team.expect(&["plan", "--output", "longer.json"], 0, &[]);
     Operator(&servers).set(ResourceSpecifier::Topic("ledger"), "retention.ms", "-1");
     let said = run_unplanned(&team, &servers, "longer.json");
     assert!(
         said.contains("the risk is greater than the reviewed plan showed: `retention.ms` changes from -1 to 172800000"),
         "{said}"
     );
-    Operator(&servers).comes_to_see(ResourceSpecifier::Topic("ledger"), "retention.ms", Some("-1"));
+    Operator(&servers).wait_for(ResourceSpecifier::Topic("ledger"), "retention.ms", Some("-1"));
 }
 
 #[test]
 fn undo_has_the_risks_of_the_same_change_in_a_plan() {
     let (_cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: 1d, config: { max.message.bytes: 1000 }"));
-    team.says(&["apply", "--yes"], 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
     let user = "access: { users: { audit: { password: \"${AUDIT_PASSWORD}\" } } }\n";
     team.declare(&(ledger("retention: forever") + user));
-    team.says(&["apply", "--yes"], 0, &[]);
-    team.says(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.expect(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
     let risks =
         ["cannot be recovered", "now: about 2 records", "Larger batches", "can no longer authenticate as `audit`"];
-    team.says(&["undo", &last_run(&team), "--yes", "--format", "json"], 0, &risks);
+    team.expect(&["undo", &last_run(&team), "--yes", "--format", "json"], 0, &risks);
 }
 
 #[test]
 fn a_rename_to_a_shorter_retention_says_so_and_spares_the_only_copy() {
     let (cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: forever"));
-    team.says(&["apply", "--yes"], 0, &[]);
-    team.says(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.expect(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
     let books = |settings: &str| format!("topics: {{ books: {{ key: string, value: string, {settings} }} }}\n");
     team.declare(&books("was: ledger, retention: forever, config: { retention.bytes: 1 }"));
-    team.says(&["plan"], 0, &["differ from those of `ledger`. Records beyond the new `retention.bytes`"]);
+    team.expect(&["plan"], 0, &["differ from those of `ledger`. Records beyond the new `retention.bytes`"]);
     team.declare(&books("was: ledger"));
-    team.says(&["apply", "--yes"], 0, &["Records beyond the new `retention.ms`", "now: about 2 records"]);
+    team.expect(&["apply", "--yes"], 0, &["Records beyond the new `retention.ms`", "now: about 2 records"]);
     let delete = ["plan", "--delete", "--accept-loss", "ledger", "--output", "delete.json"];
-    team.says(&delete, 0, &["Topic books may lack records", "This can be the only copy"]);
+    team.expect(&delete, 0, &["Topic books may lack records", "This can be the only copy"]);
 
     cluster.clean().expect("the logs can be cleaned");
     let said = run_unplanned(&team, &servers, "delete.json");
     assert!(said.contains("the topic was not deleted") && said.contains("`books` lacks some of its records"), "{said}");
-    team.says(&delete, 1, &["topic `ledger` has the only copy of about 2 records"]);
+    team.expect(&delete, 1, &["topic `ledger` has the only copy of about 2 records"]);
     team.declare(&books("partitions: 1"));
-    team.says(&["apply", "--yes", "--delete", "--accept-loss", "ledger"], 0, &["- topic ledger"]);
+    team.expect(&["apply", "--yes", "--delete", "--accept-loss", "ledger"], 0, &["- topic ledger"]);
 }
 
 #[test]
@@ -145,13 +149,13 @@ fn what_another_manifest_declares_is_handed_to_it() {
     let (_cluster, servers) = cluster();
     let shared = format!("{NOTES}access: {{ users: {{ audit: {{ password: \"${{AUDIT_PASSWORD}}\" }} }} }}\n");
     let (sales, billing) = (Team::new("sales", &servers, &shared), Team::new("billing", &servers, &shared));
-    sales.says(&["apply", "--yes"], 0, &[]);
-    billing.says(&["apply", "--yes"], 0, &["No changes"]);
+    sales.expect(&["apply", "--yes"], 0, &[]);
+    billing.expect(&["apply", "--yes"], 0, &["No changes"]);
     sales.declare(CARTS);
-    sales.says(&["plan", "--delete", "--output", "go.json"], 0, &["~ topic notes", "~ user audit", "0 to destroy"]);
-    sales.says(&["apply", "go.json"], 0, &["sales -> billing", "manifest `billing` still needs it"]);
-    billing.says(&["drift", "--detailed-exitcode"], 0, &["No drift: 2 of 2"]);
-    billing.says(&["destroy", "--yes"], 0, &["- topic notes", "- user audit"]);
+    sales.expect(&["plan", "--delete", "--output", "go.json"], 0, &["~ topic notes", "~ user audit", "0 to destroy"]);
+    sales.expect(&["apply", "go.json"], 0, &["sales -> billing", "manifest `billing` still needs it"]);
+    billing.expect(&["drift", "--detailed-exitcode"], 0, &["No drift: 2 of 2"]);
+    billing.expect(&["destroy", "--yes"], 0, &["- topic notes", "- user audit"]);
 }
 
 #[test]
@@ -159,20 +163,20 @@ fn a_topic_is_protected_for_the_manifest_that_inherits_it() {
     let (_cluster, servers) = cluster();
     let sales = Team::new("sales", &servers, &ledger("partitions: 1"));
     let billing = Team::new("billing", &servers, &ledger("protected: true"));
-    sales.says(&["apply", "--yes"], 0, &[]);
-    billing.says(&["apply", "--yes"], 0, &["No changes"]);
-    sales.says(&["destroy", "--yes"], 0, &["sales -> billing"]);
+    sales.expect(&["apply", "--yes"], 0, &[]);
+    billing.expect(&["apply", "--yes"], 0, &["No changes"]);
+    sales.expect(&["destroy", "--yes"], 0, &["sales -> billing"]);
     billing.declare(CARTS);
-    billing.says(&["apply", "--yes", "--delete"], 1, &["`ledger` cannot be deleted: it is protected"]);
+    billing.expect(&["apply", "--yes", "--delete"], 1, &["`ledger` cannot be deleted: it is protected"]);
 }
 
 #[test]
 fn destroy_respects_a_protection_that_was_not_applied_yet() {
     let (_cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("partitions: 1"));
-    team.says(&["apply", "--yes"], 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
     team.declare(&ledger("protected: true"));
-    team.says(&["destroy", "--yes"], 1, &["`ledger` cannot be deleted: it is protected"]);
+    team.expect(&["destroy", "--yes"], 1, &["`ledger` cannot be deleted: it is protected"]);
 }
 
 #[test]
@@ -185,16 +189,16 @@ fn what_the_manifest_does_not_own_survives_undo_and_destroy() {
         "{NOTES}access:\n  grants: [{{ principal: \"User:bi\", read: [notes] }}]\n  quotas: [{{ user: bi, consumer_byte_rate: 1MiB }}]\n"
     );
     let (slow, other) = (Team::new("slow", &servers, &sections), Team::new("other", &servers, &sections));
-    slow.says(&["plan", "--output", "add.json"], 0, &["3 to add"]);
-    other.says(&["apply", "--yes"], 0, &[]);
+    slow.expect(&["plan", "--output", "add.json"], 0, &["3 to add"]);
+    other.expect(&["apply", "--yes"], 0, &[]);
     let run = last_run(&other);
-    other.says(&["release", "--all", "--yes"], 0, &[]);
-    other.says(&["undo", &run, "--yes"], 0, &["quota of user bi: this manifest does not own it", "Nothing to undo"]);
+    other.expect(&["release", "--all", "--yes"], 0, &[]);
+    other.expect(&["undo", &run, "--yes"], 0, &["quota of user bi: this manifest does not own it", "Nothing to undo"]);
 
     // The library runs a plan as it is, as `apply` does after its question.
     run_unplanned(&slow, &servers, "add.json");
-    slow.says(&["destroy", "--yes"], 0, &[]);
-    slow.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    slow.expect(&["destroy", "--yes"], 0, &[]);
+    slow.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
 #[test]
@@ -202,17 +206,17 @@ fn manifests_that_share_a_name_do_not_delete_each_others_topics() {
     let (_cluster, servers) = cluster();
     let (pay, crm) = (Team::new("kafka", &servers, NOTES), Team::new("kafka", &servers, CARTS));
     let refusal = "another manifest appears to be named `kafka` too";
-    pay.says(&["apply", "--yes"], 0, &[]);
-    crm.says(&["apply", "--yes", "--delete"], 1, &[refusal, "topic notes"]);
-    crm.says(&["apply", "--yes"], 0, &["it does not own: topic notes"]);
-    crm.says(&["destroy", "--yes"], 1, &[refusal]);
-    pay.says(&["apply", "--yes", "--delete"], 1, &[refusal, "topic carts"]);
-    crm.says(&["adopt", "--from", "kafka", "--yes"], 0, &["topic/notes/manifest"]);
+    pay.expect(&["apply", "--yes"], 0, &[]);
+    crm.expect(&["apply", "--yes", "--delete"], 1, &[refusal, "topic notes"]);
+    crm.expect(&["apply", "--yes"], 0, &["it does not own: topic notes"]);
+    crm.expect(&["destroy", "--yes"], 1, &[refusal]);
+    pay.expect(&["apply", "--yes", "--delete"], 1, &[refusal, "topic carts"]);
+    crm.expect(&["adopt", "--from", "kafka", "--yes"], 0, &["topic/notes/manifest"]);
 
     // Another checkout of a manifest is recognised by the topics that it declares.
     let checkout = Team::new("kafka", &servers, CARTS);
-    checkout.says(&["apply", "--yes", "--delete"], 0, &["- topic notes"]);
-    checkout.says(&["destroy", "--yes"], 0, &["- topic carts"]);
+    checkout.expect(&["apply", "--yes", "--delete"], 0, &["- topic notes"]);
+    checkout.expect(&["destroy", "--yes"], 0, &["- topic carts"]);
 }
 
 #[test]
@@ -220,8 +224,8 @@ fn no_manifest_manages_the_topic_of_the_ownership_records() {
     let (_cluster, servers) = cluster();
     let topics = "topics: { notes: { value: string }, __topology_claims: { value: bytes, retention: 1h } }\n";
     let team = Team::new("books", &servers, topics);
-    team.says(&["apply", "--yes"], 0, &["Plan: 1 to add, 0 to change"]);
-    team.says(&["plan"], 0, &["No changes"]);
-    team.says(&["adopt", "--yes"], 0, &["No changes"]);
-    team.says(&["destroy", "--yes"], 0, &["1 to destroy"]);
+    team.expect(&["apply", "--yes"], 0, &["Plan: 1 to add, 0 to change"]);
+    team.expect(&["plan"], 0, &["No changes"]);
+    team.expect(&["adopt", "--yes"], 0, &["No changes"]);
+    team.expect(&["destroy", "--yes"], 0, &["1 to destroy"]);
 }

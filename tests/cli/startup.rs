@@ -73,6 +73,6 @@ fn the_foreground_shows_the_error_of_a_crash_loop_once() {
     let mut up = Up::start(folder.path(), &[]);
     up.wait_for("reader is in a crash loop", 0, 120);
     up.wait_for("not every service is ready", 0, 120);
-    up.end_well();
+    up.stop();
     assert_eq!(up.text().matches("no such table").count(), 1, "{}", up.text());
 }

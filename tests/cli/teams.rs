@@ -42,15 +42,15 @@ consumers: {{ map: {{ topics: [locations], on_error: {{ then: dead_letter }}, {c
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let servers = cluster.bootstrap_servers();
     let team = Team::new("privacy", &servers, &manifest("", ""));
-    team.says(&["lint"], 0, &["privacy-map-dead-letters", "`retention: 30d`"]);
-    team.says(&["apply", "--yes"], 0, &[]);
+    team.expect(&["lint"], 0, &["privacy-map-dead-letters", "`retention: 30d`"]);
+    team.expect(&["apply", "--yes"], 0, &[]);
     team.declare(&manifest("internal: true", ""));
-    team.says(&["plan"], 1, &["privacy-map-dead-letters"]);
+    team.expect(&["plan"], 1, &["privacy-map-dead-letters"]);
     team.declare(&manifest("internal: true", SHORT));
-    team.says(&["lint"], 0, &["no findings"]);
-    team.says(&["plan"], 0, &["privacy-map-dead-letters", "retention.ms"]);
-    team.says(&["apply", "--yes"], 0, &[]);
-    team.comes_to_say(&["plan"], "No changes");
+    team.expect(&["lint"], 0, &["no findings"]);
+    team.expect(&["plan"], 0, &["privacy-map-dead-letters", "retention.ms"]);
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.wait_for(&["plan"], "No changes");
     let local = project::manifest(&format!("topology: privacy\nversion: 1\n{}", manifest("", SHORT)));
     for format in ["kubernetes", "compose"] {
         let exported = binary::run(local.path(), &["export", format]).expect_code(0).stdout;

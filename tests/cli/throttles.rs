@@ -24,8 +24,8 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     let cluster = cluster(2);
     let servers = cluster.bootstrap_servers();
     let (team, operator) = (Team::new("shop", &servers, ORDERS), Operator(&servers));
-    team.says(&["apply", "--yes"], 0, &[]);
-    team.says(&["topic", "reassign", "orders", "--brokers", "1", "--yes"], 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.expect(&["topic", "reassign", "orders", "--brokers", "1", "--yes"], 0, &[]);
     operator.set(Broker(1), RATE, "7000");
     // After an error the run would remove the throttle itself, so the request has to hang until the kill.
     let fault = RequestFault::api("AlterPartitionReassignments", Mishap::Delay { millis: 600_000 });
@@ -41,13 +41,13 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     run.kill().expect("it can be killed");
     run.wait().expect("it has ended");
     cluster.lift_all().expect("faults can be lifted");
-    operator.comes_to_see(Broker(1), RATE, Some("50000000"));
+    operator.wait_for(Broker(1), RATE, Some("50000000"));
 
-    team.says(&["apply", "--yes"], 0, &["throttle", "-> (none)"]);
-    operator.comes_to_see(Topic("orders"), THROTTLED, None);
-    operator.comes_to_see(Broker(1), RATE, Some("7000"));
-    operator.comes_to_see(Broker(2), RATE, None);
-    team.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    team.expect(&["apply", "--yes"], 0, &["throttle", "-> (none)"]);
+    operator.wait_for(Topic("orders"), THROTTLED, None);
+    operator.wait_for(Broker(1), RATE, Some("7000"));
+    operator.wait_for(Broker(2), RATE, None);
+    team.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
 #[test]
@@ -57,11 +57,11 @@ fn a_dead_broker_is_emptied_with_a_throttle() {
     let team =
         Team::new("shop", &servers, "topics: { orders: { value: string, partitions: 4, replication_factor: 2 } }\n");
     project::edit(&team.folder().join("topology.yaml"), "brokers: 1", "brokers: 4");
-    team.says(&["apply", "--yes"], 0, &[]);
+    team.expect(&["apply", "--yes"], 0, &[]);
     cluster.inject(Fault::BrokerStopped { broker: 4 }).expect("it is a fault");
-    team.says(&["topic", "reassign", "orders", "--brokers", "1,2,3", "--throttle", "50MB", "--yes"], 0, &["1 of 1"]);
+    team.expect(&["topic", "reassign", "orders", "--brokers", "1,2,3", "--throttle", "50MB", "--yes"], 0, &["1 of 1"]);
     let operator = Operator(&servers);
-    operator.comes_to_see(Topic("orders"), THROTTLED, None);
-    (1..=3).for_each(|id| operator.comes_to_see(Broker(id), RATE, None));
-    team.says(&["apply", "--yes"], 0, &["No changes"]);
+    operator.wait_for(Topic("orders"), THROTTLED, None);
+    (1..=3).for_each(|id| operator.wait_for(Broker(id), RATE, None));
+    team.expect(&["apply", "--yes"], 0, &["No changes"]);
 }

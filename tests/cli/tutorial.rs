@@ -35,7 +35,7 @@ fn the_tutorial_compiles_and_runs() {
         }
     }
     let mut up = session.up.expect("the tutorial runs the system");
-    assert_eq!(up.wait_end(60), 0, "{}", up.text());
+    assert_eq!(up.wait_exit(60), 0, "{}", up.text());
 }
 
 /// The reader's terminals.

@@ -31,7 +31,7 @@ fn a_cluster_remembers_what_up_has_made_and_has_the_users() {
     let left = binary::run(folder.path(), &["plan"]).expect_code(0).stdout;
     assert!(left.contains("topic notes") && left.contains("user analyst"), "{left}");
     assert!(!format!("{}{}", up.text(), again.transcript()).contains("first-of-them"));
-    up.end_well();
+    up.stop();
 }
 
 #[test]

@@ -14,7 +14,10 @@ fn a_user_comes_gets_another_password_and_goes() {
         .config("super.users", "User:ANONYMOUS")
         .start()
         .expect("a cluster starts");
-    users::come_and_go(&cluster.bootstrap_servers(), &cluster.bootstrap_servers_of("SASL_PLAINTEXT"));
+    users::a_user_is_created_changed_and_deleted(
+        &cluster.bootstrap_servers(),
+        &cluster.bootstrap_servers_of("SASL_PLAINTEXT"),
+    );
 }
 
 #[test]

@@ -107,7 +107,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     );
     send(&mut bank, r#"{"Withdraw": {"amount": 12}}"#, &[]).expect_code(0);
     bank.run(&["dlq", "replay", "account"]).expect_code(2);
-    bank.take_up().end_well();
+    bank.take_up().stop();
 }
 
 /// `rules` is a line of the aggregate's declaration.

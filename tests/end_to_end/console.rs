@@ -157,22 +157,22 @@ fn are_sound(browser: &mut Browser, console: &str, pages: &[&str], more: fn(&mut
         let found = [violations(browser, "light"), more(browser)].concat();
         wrong.extend(found.iter().map(|found| format!("{page}: {found}")));
     }
-    wrong.append(&mut browser.complaints);
+    wrong.append(&mut browser.errors);
     wrong.extend(browser.requests.iter().filter(|address| !is_own(console, address)).cloned());
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
     let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
-    browser.ask("Emulation.setEmulatedMedia", &features);
+    browser.call("Emulation.setEmulatedMedia", &features);
     browser.evaluate(VIOLATIONS).as_array().into_iter().flatten().map(|found| format!("{scheme}: {found}")).collect()
 }
 
 fn on_a_phone(browser: &mut Browser) -> Vec<String> {
     let phone = json!({ "width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true });
-    browser.ask("Emulation.setDeviceMetricsOverride", &phone);
+    browser.call("Emulation.setDeviceMetricsOverride", &phone);
     let width = browser.evaluate("document.documentElement.scrollWidth");
-    browser.ask("Emulation.clearDeviceMetricsOverride", &json!({}));
+    browser.call("Emulation.clearDeviceMetricsOverride", &json!({}));
     (width != 360).then(|| format!("{width} wide on a phone with 360")).into_iter().collect()
 }
 
@@ -182,8 +182,8 @@ fn is_own(console: &str, address: &str) -> bool {
 
 fn the_search_opens_with_a_slash(browser: &mut Browser, console: &str) {
     browser.open(console);
-    browser.ask("Input.dispatchKeyEvent", &json!({ "type": "keyDown", "key": "/", "text": "/" }));
-    browser.ask("Input.insertText", &json!({ "text": "billi" }));
+    browser.call("Input.dispatchKeyEvent", &json!({ "type": "keyDown", "key": "/", "text": "/" }));
+    browser.call("Input.insertText", &json!({ "text": "billi" }));
     click(browser, "#suggestions a[href='/services/billing']");
     browser.wait_until(
         "document.querySelector('h1').innerText === 'billing' && !!document.querySelector('time-chart')?.shadowRoot?.querySelector('canvas')",
@@ -193,7 +193,7 @@ fn the_search_opens_with_a_slash(browser: &mut Browser, console: &str) {
 fn the_graph_fits_and_zooms(browser: &mut Browser, console: &str) {
     let overflows = "(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)(document.querySelector('.picture'))";
     let laptop = json!({ "width": 1280, "height": 800, "deviceScaleFactor": 1, "mobile": false });
-    browser.ask("Emulation.setDeviceMetricsOverride", &laptop);
+    browser.call("Emulation.setDeviceMetricsOverride", &laptop);
     browser.open(&format!("{console}/graph"));
     assert_eq!(browser.evaluate(overflows), false);
     click(browser, "[data-zoom='+']");
@@ -210,7 +210,7 @@ fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Brow
     browser.open(console);
     click(browser, "#search input");
     browser.evaluate("document.querySelector('#search input').focus()");
-    browser.ask("Input.insertText", &json!({ "text": order }));
+    browser.call("Input.insertText", &json!({ "text": order }));
     click(browser, "#suggestions a[href^='/follow']");
     browser.wait_until(
         "['orders', 'payments'].every((topic) => [...document.querySelectorAll('.record summary')].some((line) => line.innerText.includes(topic)))",
@@ -255,7 +255,7 @@ fn a_tail_survives_a_pause_and_reports_an_interruption(browser: &mut Browser, co
 }
 
 fn works_without_its_script(browser: &mut Browser, console: &str) {
-    browser.ask("Emulation.setScriptExecutionDisabled", &json!({ "value": true }));
+    browser.call("Emulation.setScriptExecutionDisabled", &json!({ "value": true }));
     browser.open(&format!("{console}/graph"));
     browser.wait_until("document.querySelectorAll('.picture [data-node]').length > 5");
     browser.evaluate("document.querySelector('nav a[href=\"/topics\"]').click()");

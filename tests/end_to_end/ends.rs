@@ -14,7 +14,7 @@ pub(crate) fn ctrl_c_leaves_no_process_and_keeps_the_data(story: &mut Story) {
     let mut up = story.take_up();
     let shop = story.shop();
     let running = processes(&status(&shop));
-    up.end_well();
+    up.stop();
     all_gone(&running);
     assert!(up.text().contains("Waiting for"), "it says whom it waits for:\n{}", up.text());
     assert!(shop.join(".topology/local/cluster").exists(), "the data stays");
@@ -30,7 +30,7 @@ pub(crate) fn up_continues_where_it_was(story: &mut Story) {
     story.put_up(up);
     nothing_is_lost(story);
     let mut up = story.take_up();
-    up.end_well();
+    up.stop();
     let all = invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log stays"));
     let again: Vec<&String> = all[seen.len()..].iter().filter(|order| seen.contains(order)).collect();
     assert!(all.len() > seen.len(), "payments are handled again after the restart");
@@ -42,14 +42,14 @@ pub(crate) fn orphans_of_a_killed_supervisor_are_ended(story: &mut Story) {
     let mut up = story.take_up();
     let running = processes(&status(&shop));
     up.signal(Signal::KILL);
-    assert_eq!(up.wait_end(10), -1);
+    assert_eq!(up.wait_exit(10), -1);
     let mut again = started(&shop, &[]);
     all_gone(&running);
     assert!(again.text().contains("left behind by a killed `up`"), "{}", again.text());
 
     let running = processes(&status(&shop));
     again.signal(Signal::KILL);
-    assert_eq!(again.wait_end(10), -1);
+    assert_eq!(again.wait_exit(10), -1);
     binary::run(&shop, &["down"]).expect_code(0);
     all_gone(&running);
 }
@@ -70,7 +70,7 @@ pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(story: &mut Story) {
         let seen = up.wait_for(phase, 0, COLD);
         let running = processes(&status(&shop));
         up.interrupt();
-        let code = up.wait_end(60);
+        let code = up.wait_exit(60);
         // Whoever is interrupted at work says so with 3; whoever has begun to serve stops in order.
         assert!([0, 3].contains(&code), "{phase} (line {seen}): {code}\n{}", up.text());
         all_gone(&running);
@@ -87,7 +87,7 @@ pub(crate) fn a_new_project_runs_without_java(_: &mut Story) {
     let path = programs.path().to_string_lossy();
     let mut up = Up::start_with(&shop, &[], &[("PATH", &*path), ("JAVA_HOME", "")]);
     up.wait_for("in another terminal shows more", 0, COLD);
-    up.end_well();
+    up.stop();
 }
 
 /// The orders that `billing` has written an invoice for, in order.

@@ -57,7 +57,7 @@ pub(crate) fn services_read_older_records(story: &mut Story) {
     goes_through(parcels, &["older", "1"]);
     goes_through(parcels, &["same", "2"]);
     let mut up = parcels.take_up();
-    up.end_well();
+    up.stop();
 }
 
 pub(crate) fn records_of_every_format_pass_apache_kafka(_: &mut Story) {
@@ -65,7 +65,7 @@ pub(crate) fn records_of_every_format_pass_apache_kafka(_: &mut Story) {
     let mut parcels = Story::of(folder.clone(), started(&folder, &["--env", "kafka"]));
     goes_through(&mut parcels, &["first"]);
     let mut up = parcels.take_up();
-    up.end_well();
+    up.stop();
     binary::run(&folder, &["down", "--purge", "--env", "kafka"]).expect_code(0);
 }
 

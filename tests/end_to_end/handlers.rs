@@ -41,7 +41,7 @@ pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Story) 
     }
     let most = steps.iter().map(|step| step.others).max();
     assert!((2..16).contains(&most.unwrap_or_default()), "they are done side by side: {most:?}");
-    handlers.take_up().end_well();
+    handlers.take_up().stop();
 }
 
 /// The numbers that `batches` was given, each time together.

@@ -25,7 +25,7 @@ pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Story) {
     orders_flow_again(&mut story, before);
     python_finds_nothing_lost(&mut story);
     let mut up = story.take_up();
-    up.end_well();
+    up.stop();
     binary::run(&shop, &["down", "--purge", "--env", "kafka"]).expect_code(0);
 }
 
@@ -54,7 +54,7 @@ pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Story) {
     let mut story = Story::of(shop.clone(), up);
     the_console_shows_it(&mut story, "broker");
     access_and_replicas_come_and_go(&shop);
-    story.take_up().end_well();
+    story.take_up().stop();
     binary::run(&shop, &["down", "--purge", "--env", "legacy"]).expect_code(0);
 }
 
@@ -100,10 +100,10 @@ topics:
 
 pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Story) {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
-    users::come_and_go(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
-    ownership::come_and_go(&kafka.addresses()[0]);
+    users::a_user_is_created_changed_and_deleted(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
+    ownership::resources_change_owners(&kafka.addresses()[0]);
     acls::every_kind_is_applied_and_imported(&kafka.addresses()[0]);
-    renames::records_and_positions_follow(&kafka.addresses()[0]);
-    risks::a_shorter_retention_takes_only_what_was_reviewed(&kafka.addresses()[0]);
+    renames::records_and_offsets_are_copied(&kafka.addresses()[0]);
+    risks::a_shorter_retention_deletes_only_reviewed_records(&kafka.addresses()[0]);
     risks::a_compressed_record_follows_a_rename(&kafka.addresses()[0]);
 }

@@ -15,5 +15,5 @@ pub(crate) fn an_application_produces_through_a_generated_client(_: &mut Story) 
     assert_eq!(response.status(), 201);
     let tail = binary::run(&folder, &["topic", "tail", "reviews", "--from", "earliest", "--until-end"]);
     assert!(tail.expect_code(0).stdout.contains("Boils fast."));
-    up.end_well();
+    up.stop();
 }

@@ -45,7 +45,7 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Story) {
     let positions = warehouse.run(&["offsets", "show", "till"]).expect_code(0).stdout;
     assert!(positions.contains("sales") && !positions.contains("articles"), "{positions}");
     a_load_is_told_although_nothing_comes_after_it(&mut warehouse);
-    warehouse.take_up().end_well();
+    warehouse.take_up().stop();
 }
 
 /// Its time is that of its value, and passes for a process that has not seen any record.

@@ -1,6 +1,6 @@
-//! A real browser: Chromium without a window, driven as its developer tools drive it.
+//! Drives headless Chromium through the Chrome developer tools protocol.
 //!
-//! It speaks through pipes, so that there is no port to find, and it reaches nothing but this machine.
+//! The protocol runs over pipes, so no port is needed. The browser can reach only `127.0.0.1`.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -12,19 +12,19 @@ use tempfile::TempDir;
 
 use crate::poll;
 
-/// The program; Debian has it in the package of the same name.
+/// The executable, from the Debian package of the same name.
 const PROGRAM: &str = "chromium";
 
-/// The variable that says where the packages of `tests/peers/node` are.
+/// The variable that names the directory in which the packages of `tests/peers/node` are installed.
 const PACKAGES: &str = "TOPOLOGY_TEST_NODE";
 
-/// Gives Chromium its pipes where it looks for them: as the files 3 and 4.
+/// A shell script that passes the pipes as file descriptors 3 and 4, where Chromium expects them.
 const PIPES: &str = "exec \"$0\" \"$@\" 3<&0 4>&1 >/dev/null";
 
 /// The timeout of each request, which allows for other tests that run at the same time.
-const PATIENCE: Duration = Duration::from_secs(90);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// A browser with one page. It ends with this value.
+/// A browser with one page. It is killed when it is dropped.
 #[derive(Debug)]
 pub struct Browser {
     process: Child,
@@ -32,18 +32,14 @@ pub struct Browser {
     messages: Receiver<Value>,
     session: Value,
     sent: u64,
-    /// The addresses of everything that pages have asked for.
+    /// The URLs that pages have requested.
     pub requests: Vec<String>,
-    /// What pages have complained about.
-    pub complaints: Vec<String>,
+    /// The exceptions, console messages and log entries of all pages.
+    pub errors: Vec<String>,
     _profile: TempDir,
 }
 
-/// A file of the packages of `tests/peers/node`, as a program for [`Browser::evaluate`].
-///
-/// # Panics
-///
-/// If they are not installed.
+/// Reads a file of an installed package of `tests/peers/node`, as a script for [`Browser::evaluate`].
 pub fn package(file: &str) -> String {
     let packages = std::env::var(PACKAGES).expect(
         "TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test interop` sets it",
@@ -53,13 +49,9 @@ pub fn package(file: &str) -> String {
 }
 
 impl Browser {
-    /// Starts it with an empty page.
-    ///
-    /// # Panics
-    ///
-    /// If it cannot be started.
+    /// Starts the browser with an empty page.
     pub fn start() -> Self {
-        let profile = tempfile::tempdir().expect("a temporary folder can be made");
+        let profile = tempfile::tempdir().expect("a temporary directory can be created");
         let mut command = Command::new("sh");
         command.args(["-c", PIPES, PROGRAM, "--headless", "--no-sandbox", "--remote-debugging-pipe", "--no-first-run"]);
         command.args([
@@ -73,88 +65,65 @@ impl Browser {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut process = command.spawn().expect("the shell starts");
         let commands = process.stdin.take().expect("stdin is piped");
-        let answers = BufReader::new(process.stdout.take().expect("stdout is piped"));
+        let output = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let (sender, messages) = channel();
         std::thread::spawn(move || {
-            for message in answers.split(0).map_while(Result::ok) {
+            for message in output.split(0).map_while(Result::ok) {
                 let message = serde_json::from_slice(&message).expect("Chromium writes JSON");
                 if sender.send(message).is_err() {
                     break;
                 }
             }
         });
-        let (requests, complaints) = (Vec::new(), Vec::new());
-        let mut browser = Self {
-            process,
-            commands,
-            messages,
-            session: Value::Null,
-            sent: 0,
-            requests,
-            complaints,
-            _profile: profile,
-        };
-        let page = browser.ask("Target.createTarget", &json!({ "url": "about:blank" }))["targetId"].clone();
-        let attached = browser.ask("Target.attachToTarget", &json!({ "targetId": page, "flatten": true }));
+        let (requests, errors) = (Vec::new(), Vec::new());
+        let mut browser =
+            Self { process, commands, messages, session: Value::Null, sent: 0, requests, errors, _profile: profile };
+        let page = browser.call("Target.createTarget", &json!({ "url": "about:blank" }))["targetId"].clone();
+        let attached = browser.call("Target.attachToTarget", &json!({ "targetId": page, "flatten": true }));
         browser.session = attached["sessionId"].clone();
         for domain in ["Page", "Runtime", "Log", "Network"] {
-            browser.ask(&format!("{domain}.enable"), &json!({}));
+            browser.call(&format!("{domain}.enable"), &json!({}));
         }
         browser
     }
 
-    /// Shows a page, whole.
-    ///
-    /// # Panics
-    ///
-    /// If it does not come.
+    /// Navigates to a URL, and waits until the page has loaded.
     #[track_caller]
     pub fn open(&mut self, address: &str) {
-        let answer = self.ask("Page.navigate", &json!({ "url": address }));
-        assert!(answer["errorText"].is_null(), "{address}: {answer}");
+        let response = self.call("Page.navigate", &json!({ "url": address }));
+        assert!(response["errorText"].is_null(), "{address}: {response}");
         self.wait_until("true");
     }
 
-    /// Waits until the page is whole and an expression holds in it; a click may be about to replace it.
-    ///
-    /// # Panics
-    ///
-    /// If it does not.
+    /// Waits until the page has loaded and `expression` is true in it. It polls, because a click may be about to
+    /// replace the page.
     #[track_caller]
     pub fn wait_until(&mut self, expression: &str) {
-        let wanted = json!({ "expression": format!("document.readyState === 'complete' && ({expression})") });
-        poll::until(expression, PATIENCE.as_secs(), || {
-            let answer = self.answer("Runtime.evaluate", &wanted);
-            if answer["result"]["result"]["value"] == true { Ok(()) } else { Err(answer.to_string()) }
+        let parameters = json!({ "expression": format!("document.readyState === 'complete' && ({expression})") });
+        poll::until(expression, REQUEST_TIMEOUT.as_secs(), || {
+            let response = self.send("Runtime.evaluate", &parameters);
+            if response["result"]["result"]["value"] == true { Ok(()) } else { Err(response.to_string()) }
         });
     }
 
-    /// What an expression of JavaScript is in the page, once it is known.
-    ///
-    /// # Panics
-    ///
-    /// If it throws.
+    /// Evaluates a JavaScript expression in the page, and awaits the result if it is a promise. Panics if it throws.
     #[track_caller]
     pub fn evaluate(&mut self, expression: &str) -> Value {
-        let wanted = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
-        let answer = self.ask("Runtime.evaluate", &wanted);
-        assert!(answer["exceptionDetails"].is_null(), "{answer:#}");
-        answer["result"]["value"].clone()
+        let parameters = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
+        let response = self.call("Runtime.evaluate", &parameters);
+        assert!(response["exceptionDetails"].is_null(), "{response:#}");
+        response["result"]["value"].clone()
     }
 
-    /// Asks for something by its name in the protocol, and gives what it answers.
-    ///
-    /// # Panics
-    ///
-    /// If there is no answer, or an error.
+    /// Calls a method of the protocol, and returns its result. Panics on an error or a timeout.
     #[track_caller]
-    pub fn ask(&mut self, method: &str, parameters: &Value) -> Value {
-        let mut answer = self.answer(method, parameters);
-        assert!(answer["error"].is_null(), "{method}: {answer:#}");
-        answer["result"].take()
+    pub fn call(&mut self, method: &str, parameters: &Value) -> Value {
+        let mut response = self.send(method, parameters);
+        assert!(response["error"].is_null(), "{method}: {response:#}");
+        response["result"].take()
     }
 
-    fn answer(&mut self, method: &str, parameters: &Value) -> Value {
+    fn send(&mut self, method: &str, parameters: &Value) -> Value {
         self.sent += 1;
         let mut message = json!({ "id": self.sent, "method": method, "params": parameters });
         if !self.session.is_null() {
@@ -162,27 +131,27 @@ impl Browser {
         }
         self.commands.write_all(format!("{message}\0").as_bytes()).expect("Chromium runs");
         let sent = self.sent;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let message = self.messages.recv_timeout(left).unwrap_or_else(|error| panic!("{method}: {error}"));
-            self.note(&message);
+            self.record_event(&message);
             if message["id"] == sent {
                 return message;
             }
         }
     }
 
-    /// Remembers what a page loads, and what it says is wrong.
-    fn note(&mut self, message: &Value) {
-        let told = &message["params"];
+    /// Records the requests and errors that an event reports.
+    fn record_event(&mut self, message: &Value) {
+        let parameters = &message["params"];
         match message["method"].as_str().unwrap_or_default() {
             "Network.requestWillBeSent" => {
-                self.requests.push(told["request"]["url"].as_str().unwrap_or_default().to_owned());
+                self.requests.push(parameters["request"]["url"].as_str().unwrap_or_default().to_owned());
             }
-            "Runtime.exceptionThrown" => self.complaints.push(told["exceptionDetails"].to_string()),
-            "Runtime.consoleAPICalled" => self.complaints.push(told["args"].to_string()),
-            "Log.entryAdded" => self.complaints.push(told["entry"].to_string()),
+            "Runtime.exceptionThrown" => self.errors.push(parameters["exceptionDetails"].to_string()),
+            "Runtime.consoleAPICalled" => self.errors.push(parameters["args"].to_string()),
+            "Log.entryAdded" => self.errors.push(parameters["entry"].to_string()),
             _ => {}
         }
     }

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::{binary, poll, ports};
 
-/// What an export says about one process.
+/// The configuration of one process in an export.
 #[derive(Clone, Debug, Default)]
 pub struct Specification {
     /// The arguments of the entrypoint.
@@ -23,7 +23,7 @@ pub struct Specification {
     pub directories: BTreeMap<String, Vec<(String, String)>>,
 }
 
-/// A process that is killed when it is dropped.
+/// A local process with its own directory, port and log file. It is killed when it is dropped.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
@@ -67,9 +67,9 @@ impl Specification {
             let volume = items(&pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"]);
             (text(&mount["mountPath"]).to_owned(), volume.map(files).unwrap_or_default())
         });
-        let words = items(&container["command"]).iter().skip(1).chain(items(&container["args"]));
+        let arguments = items(&container["command"]).iter().skip(1).chain(items(&container["args"]));
         Self {
-            arguments: words.map(|word| text(word).to_owned()).collect(),
+            arguments: arguments.map(|word| text(word).to_owned()).collect(),
             variables: items(&container["env"]).iter().map(variable).collect(),
             directories: mounts.collect(),
         }
@@ -77,9 +77,7 @@ impl Specification {
 
     /// Starts the entrypoint in a working directory. `hosts` replaces the addresses of the deployment with local ones.
     ///
-    /// # Panics
-    ///
-    /// If it does not start, or is given an address that `hosts` does not make local.
+    /// Panics if a variable has an address that is not local after the replacement.
     pub fn start(&self, program: &Path, directory: &Path, hosts: &[(&str, &str)]) -> Process {
         let (root, [port]) = (tempfile::tempdir().expect("a temporary directory can be created"), ports::free());
         let local = |value: &str| match value {
@@ -90,9 +88,9 @@ impl Specification {
         };
         for (directory, files) in &self.directories {
             let directory = PathBuf::from(local(directory));
-            fs::create_dir_all(&directory).expect("it is writable");
+            fs::create_dir_all(&directory).expect("the directory is writable");
             for (name, content) in files {
-                fs::write(directory.join(name), content).expect("it is writable");
+                fs::write(directory.join(name), content).expect("the directory is writable");
             }
         }
         let mut command = Command::new(program);
@@ -109,10 +107,6 @@ impl Specification {
 
 impl Process {
     /// Starts a server that is not part of an export.
-    ///
-    /// # Panics
-    ///
-    /// If it does not start.
     pub fn spawn(command: &mut Command, port: u16) -> Self {
         Self::spawn_in(command, tempfile::tempdir().expect("a temporary directory can be created"), port)
     }
@@ -120,15 +114,21 @@ impl Process {
     /// Starts a schema registry, and waits until it is ready.
     pub fn registry(servers: &str) -> Self {
         let address = ports::free_address();
-        let words = ["registry", "serve", "--bootstrap-servers", servers, "--listen", &address.to_string()];
-        let registry = Self::spawn(binary::command().args(words), address.port());
+        let arguments = ["registry", "serve", "--bootstrap-servers", servers, "--listen", &address.to_string()];
+        let registry = Self::spawn(binary::command().args(arguments), address.port());
         registry.wait_for("/health/ready", "", |_| true);
         registry
     }
 
     fn spawn_in(command: &mut Command, root: TempDir, port: u16) -> Self {
-        let log = || File::options().create(true).append(true).open(root.path().join("log")).expect("it is writable");
-        Self { child: command.stdin(Stdio::null()).stdout(log()).stderr(log()).spawn().expect("it starts"), root, port }
+        let log = || {
+            File::options().create(true).append(true).open(root.path().join("log")).expect("the directory is writable")
+        };
+        Self {
+            child: command.stdin(Stdio::null()).stdout(log()).stderr(log()).spawn().expect("the process starts"),
+            root,
+            port,
+        }
     }
 
     /// Its `host:port`.
@@ -147,11 +147,7 @@ impl Process {
             .success()
     }
 
-    /// Requests a path with a bearer token.
-    ///
-    /// # Errors
-    ///
-    /// Unless the response is a success.
+    /// Requests a path with a bearer token. Any status other than a success is an error.
     pub fn get(&self, path: &str, token: &str) -> Result<String, ureq::Error> {
         let request = ureq::get(format!("http://{}{path}", self.address()));
         request.header("Authorization", format!("Bearer {token}")).call()?.body_mut().read_to_string()

@@ -9,7 +9,7 @@ use crate::binary;
 /// The fields of the commands that need running services, as the source of `d97618be` writes them.
 const RELEASED: &str = "tests/fixtures/released/d97618be/aggregates.txt";
 
-/// Adds a line to `fields` for every field below `value`, with its type. A null has no type, and is left out.
+/// Adds a line to `fields` for every field below `value`, with its type. A null has no type, and is skipped.
 pub fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
     let kind = match value {
         Value::Null => return,
@@ -24,11 +24,7 @@ pub fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
     fields.insert(format!("{path}: {kind}"));
 }
 
-/// Asserts that the output of `command` has every field that was released for it.
-///
-/// # Panics
-///
-/// If one is missing or has another type.
+/// Asserts that the output of `command` has every field that was released for it, with the same type.
 #[track_caller]
 pub fn assert_released(command: &str, document: &Value) {
     let released = std::fs::read_to_string(binary::repository().join(RELEASED)).expect("the list can be read");

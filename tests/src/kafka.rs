@@ -1,7 +1,7 @@
-//! Apache Kafka 4.3.1: its jars, and one or three combined nodes that end with the value that holds them.
+//! Downloads Apache Kafka 4.3.1, and runs one or three nodes that are both broker and controller.
 //!
-//! A node takes 15 to 20 CPU seconds to start, so a test that needs no special settings and stops no node uses [`Kafka::shared`]
-//! or [`Kafka::shared_exclusively`].
+//! A node takes 15 to 20 CPU seconds to start, so a test that needs no special settings and stops no node uses
+//! [`Kafka::shared`] or [`Kafka::shared_exclusively`].
 
 mod shared;
 
@@ -22,14 +22,14 @@ use crate::{class_archive, file_lock, jars, poll, ports};
 
 /// The version that the embedded cluster is compared with.
 const VERSION: &str = "4.3.1";
-/// The newest version that `up` knows.
+/// The newest version that `up` supports.
 const NEWEST: &str = "4.4.0";
 /// Any 16 bytes, in URL-safe base64.
 const CLUSTER_ID: &str = "ZGlmZmVyZW50aWFsLS0tMQ";
 /// How many seconds the nodes may take to form a cluster.
-const PATIENCE: u64 = 90;
+const START_TIMEOUT_SECONDS: u64 = 90;
 
-/// What the embedded cluster has to be given to be like this one.
+/// The broker settings of Apache Kafka. The embedded cluster needs the same ones to be comparable.
 pub const SETTINGS: &[(&str, &str)] = &[
     ("allow.everyone.if.no.acl.found", "true"),
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -50,7 +50,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("transaction.state.log.replication.factor", "3"),
 ];
 
-/// The listener besides `PLAINTEXT` at which clients say who they are: what both clusters are given for it.
+/// The settings of the SASL listener, which both clusters have besides `PLAINTEXT`.
 pub const SASL: &[(&str, &str)] = &[
     (
         "listener.name.sasl.plain.sasl.jaas.config",
@@ -68,7 +68,7 @@ pub const SASL: &[(&str, &str)] = &[
     ("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"),
 ];
 
-/// What only keeps the Java processes small.
+/// Settings that only reduce the memory and the threads of the JVMs.
 const SMALL: &[(&str, &str)] = &[
     ("background.threads", "2"),
     ("log.cleaner.dedupe.buffer.size", "2097152"),
@@ -76,7 +76,7 @@ const SMALL: &[(&str, &str)] = &[
     ("num.network.threads", "2"),
 ];
 
-/// What one node cannot have more of.
+/// Overrides for a cluster of one node, which can hold only one replica.
 const SINGLE: &[(&str, &str)] = &[
     ("default.replication.factor", "1"),
     ("min.insync.replicas", "1"),
@@ -87,7 +87,7 @@ const SINGLE: &[(&str, &str)] = &[
     ("transaction.state.log.replication.factor", "1"),
 ];
 
-/// A running cluster.
+/// A running cluster. Its nodes are killed when it is dropped, unless it is shared.
 #[derive(Debug)]
 pub struct Kafka {
     addresses: Vec<String>,
@@ -108,44 +108,28 @@ struct Nodes {
 }
 
 impl Kafka {
-    /// Starts three nodes and waits until they are one cluster.
-    ///
-    /// # Panics
-    ///
-    /// If Kafka cannot be had or does not start.
+    /// Starts three nodes, and waits until they have formed a cluster.
     pub fn start() -> Self {
         Self::start_with(&[])
     }
 
-    /// Starts three nodes with more settings, and waits until they are one cluster.
-    ///
-    /// # Panics
-    ///
-    /// If Kafka cannot be had or does not start.
+    /// Like [`start`](Self::start), with additional broker settings.
     pub fn start_with(settings: &[(&str, &str)]) -> Self {
         Self::start_nodes(distribution().clone(), 3, settings)
     }
 
-    /// Starts one node with more settings, and waits until it answers.
-    ///
-    /// # Panics
-    ///
-    /// If Kafka cannot be had or does not start.
+    /// Starts one node with additional broker settings, and waits until it responds.
     pub fn single(settings: &[(&str, &str)]) -> Self {
         Self::start_nodes(distribution().clone(), 1, &[SINGLE, settings].concat())
     }
 
     /// Like [`single`](Self::single), with the newest version.
-    ///
-    /// # Panics
-    ///
-    /// If Kafka cannot be fetched or does not start.
     pub fn newest(settings: &[(&str, &str)]) -> Self {
         Self::start_nodes(find(NEWEST), 1, &[SINGLE, settings].concat())
     }
 
     fn start_nodes(distribution: Distribution, count: usize, settings: &[(&str, &str)]) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let ports = ports::free::<9>();
         let (clients, rest) = ports.split_at(3);
         let (sasl, controllers) = rest.split_at(3);
@@ -155,9 +139,9 @@ impl Kafka {
             .map(|index| {
                 let path = folder.path().join(format!("{}.properties", index + 1));
                 let ports = [clients[index], sasl[index], controllers[index]];
-                let place = place(index + 1, ports, &voters.join(","), folder.path());
+                let properties = properties(index + 1, ports, &voters.join(","), folder.path());
                 let more: String = settings.iter().map(|(key, value)| format!("{key}={value}\n")).collect();
-                fs::write(&path, place + &more).expect("a temporary folder is writable");
+                fs::write(&path, properties + &more).expect("the temporary directory is writable");
                 path
             })
             .collect();
@@ -176,15 +160,13 @@ impl Kafka {
         kafka
     }
 
-    /// Kills a node, counted from 0, as `kill -9` does, and starts it again. The others go on meanwhile.
+    /// Kills the node with this zero-based index with SIGKILL, and restarts it. The other nodes keep running.
     ///
-    /// # Panics
-    ///
-    /// If the node does not run, or the cluster is shared.
+    /// Panics if the cluster is shared.
     pub fn kill(&mut self, index: usize) {
         let nodes = self.nodes.as_mut().expect("a test kills only the nodes of its own cluster");
         nodes.processes[index].kill().expect("the node can be killed");
-        nodes.processes[index].wait().expect("the node ends");
+        nodes.processes[index].wait().expect("the node exits");
         nodes.processes[index] = node(&nodes.distribution, &nodes.configs[index]);
     }
 
@@ -193,7 +175,7 @@ impl Kafka {
         &self.addresses
     }
 
-    /// The brokers' addresses for clients that say who they are with SASL, in the order of their ids.
+    /// The addresses of the brokers' SASL listeners, in the order of their ids.
     pub fn sasl_addresses(&self) -> &[String] {
         &self.sasl_addresses
     }
@@ -203,16 +185,12 @@ impl Kafka {
         self.nodes.iter().flat_map(|nodes| &nodes.processes).map(Child::id).collect()
     }
 
-    /// Waits until every broker answers and knows all of them.
-    ///
-    /// # Panics
-    ///
-    /// If that takes too long.
+    /// Waits until every broker responds with metadata that lists all brokers.
     pub fn wait(&self) {
         for address in &self.addresses {
             let client: BaseConsumer =
-                ClientConfig::new().set("bootstrap.servers", address).create().expect("a client can be made");
-            poll::until(&format!("Apache Kafka at {address}"), PATIENCE, || {
+                ClientConfig::new().set("bootstrap.servers", address).create().expect("a client can be created");
+            poll::until(&format!("Apache Kafka at {address}"), START_TIMEOUT_SECONDS, || {
                 match client.fetch_metadata(None, Duration::from_secs(1)) {
                     Ok(metadata) if metadata.brokers().len() == self.addresses.len() => Ok(()),
                     Ok(metadata) => Err(format!("{} brokers", metadata.brokers().len())),
@@ -226,7 +204,7 @@ impl Kafka {
 impl Drop for Nodes {
     fn drop(&mut self) {
         for node in &mut self.processes {
-            // Nothing of it is kept, so nothing needs to be closed in order.
+            // The data is discarded, so a clean shutdown is unnecessary.
             drop(node.kill());
             drop(node.wait());
         }
@@ -234,11 +212,7 @@ impl Drop for Nodes {
     }
 }
 
-/// Kafka's jars and a Java: of `KAFKA_HOME`, the cache, or Maven. Looked for once.
-///
-/// # Panics
-///
-/// If there is none to be had.
+/// Kafka's jars and a JVM, from `KAFKA_HOME`, the cache or Maven. The result is cached for this process.
 pub fn distribution() -> &'static Distribution {
     static FOUND: OnceLock<Distribution> = OnceLock::new();
     FOUND.get_or_init(|| find(VERSION))
@@ -253,8 +227,8 @@ pub fn class_archive_option() -> Option<String> {
 
 fn find(version: &str) -> Distribution {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.expect("a runtime can be made");
-    let version = version.parse().expect("it is a version");
+    let runtime = runtime.expect("a runtime can be created");
+    let version = version.parse().expect("the version is valid");
     let run = RunId::new().expect("a run has an id");
     // A download replaces the cached directory, which another process may have just started to use.
     let _lock = file_lock::acquire(jars::MAVEN_LOCK);
@@ -262,13 +236,13 @@ fn find(version: &str) -> Distribution {
     found.unwrap_or_else(|error| panic!("Apache Kafka {version} is needed: {error}"))
 }
 
-/// Java with Kafka on its class path, and everything that it says in `log`.
+/// A `java` command with Kafka on its class path, which writes its output to `log`.
 fn java(distribution: &Distribution, log: &Path) -> Command {
-    let out = File::create(log).expect("a temporary folder is writable");
+    let out = File::create(log).expect("the temporary directory is writable");
     let mut command = Command::new(&distribution.java.program);
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path()]);
     command.args(class_archive::option(distribution, &log.with_extension("classes")));
-    command.stdin(Stdio::null()).stderr(out.try_clone().expect("a file can be shared")).stdout(out);
+    command.stdin(Stdio::null()).stderr(out.try_clone().expect("the file handle can be cloned")).stdout(out);
     command
 }
 
@@ -284,7 +258,7 @@ fn node(distribution: &Distribution, config: &Path) -> Child {
         .expect("java starts")
 }
 
-fn place(id: usize, [client, sasl, controller]: [u16; 3], voters: &str, folder: &Path) -> String {
+fn properties(id: usize, [client, sasl, controller]: [u16; 3], voters: &str, folder: &Path) -> String {
     let listeners =
         format!("PLAINTEXT://127.0.0.1:{client},SASL://127.0.0.1:{sasl},CONTROLLER://127.0.0.1:{controller}");
     let own = [

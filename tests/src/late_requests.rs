@@ -60,13 +60,9 @@ struct HeldRequest {
 
 impl Proxy {
     /// Starts a proxy for a cluster of one broker, which advertises the address `broker`.
-    ///
-    /// # Panics
-    ///
-    /// If no port is free.
     pub fn start(broker: &str) -> Self {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port is free");
-        let (address, broker) = (listener.local_addr().expect("it is bound"), broker.to_owned());
+        let (address, broker) = (listener.local_addr().expect("the listener is bound"), broker.to_owned());
         let proxy =
             Self(Arc::new(Shared { address, broker, is_closed: AtomicBool::new(false), state: Mutex::default() }));
         let shared = Arc::clone(&proxy.0);
@@ -97,11 +93,9 @@ impl Proxy {
         self.0.state().error_codes.len()
     }
 
-    /// Waits until `count` requests in all were delivered late. `log` returns the output of the clients.
+    /// Waits until a total of `count` requests were delivered late. `log` returns the output of the clients.
     ///
-    /// # Panics
-    ///
-    /// If the broker has accepted one of them, or if a minute passes without the next one.
+    /// Panics if the broker has accepted one of them, or if a minute passes without the next one.
     #[track_caller]
     pub fn expect_refused(&self, count: usize, log: impl Fn() -> String) {
         for number in 1..=count {

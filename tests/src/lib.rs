@@ -15,9 +15,10 @@
 //! * [`teams`]: teams that apply concurrently and read each other's topics, on any cluster.
 //! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
 //! * [`stakes`]: steps that can delete records or replace a throttle, on any cluster.
-//! * [`fields`]: the fields of JSON documents, compared with released ones.
+//! * [`json_fields`]: the fields of JSON documents, compared with released ones.
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
+#![expect(clippy::missing_panics_doc, reason = "any failure panics, as in a test")]
 
 pub mod binary;
 pub mod browser;

@@ -1,4 +1,4 @@
-//! Waiting for a condition with a deadline.
+//! Waits for a condition, with a deadline.
 
 use std::time::{Duration, Instant};
 
@@ -6,20 +6,16 @@ use std::time::{Duration, Instant};
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
 const MAX_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Waits until `probe` gives a value.
-///
-/// # Panics
-///
-/// After `seconds`, with `what` and what the last look said.
+/// Calls `probe` until it returns a value. After `seconds`, panics with the description `what` and the last error.
 #[track_caller]
 pub fn until<T>(what: &str, seconds: u64, mut probe: impl FnMut() -> Result<T, String>) -> T {
-    let began = Instant::now();
-    let deadline = began + Duration::from_secs(seconds);
+    let start = Instant::now();
+    let deadline = start + Duration::from_secs(seconds);
     loop {
         match probe() {
             Ok(value) => return value,
-            Err(last) if Instant::now() >= deadline => panic!("{what}: not after {seconds} s; last look: {last}"),
-            Err(_) => std::thread::sleep((began.elapsed() / 8).clamp(MIN_INTERVAL, MAX_INTERVAL)),
+            Err(last) if Instant::now() >= deadline => panic!("{what}: not after {seconds} s; last error: {last}"),
+            Err(_) => std::thread::sleep((start.elapsed() / 8).clamp(MIN_INTERVAL, MAX_INTERVAL)),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Copies of projects that a test may change.
+//! Creates copies of projects that a test may change.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -21,43 +21,28 @@ pub enum RuntimeFeatures {
     Own,
 }
 
-/// A fresh copy of `examples/shop` at `target/<name>`.
-///
-/// # Panics
-///
-/// If the disk refuses.
+/// Creates a fresh copy of `examples/shop` at `target/<name>`.
 pub fn shop(name: &str) -> PathBuf {
     example("shop", name)
 }
 
-/// A fresh copy of an example at `target/<name>`, which is as deep below the repository as the original, so that its
-/// relative paths hold.
-///
-/// # Panics
-///
-/// If the disk refuses.
+/// Creates a fresh copy of an example at `target/<name>`. The copy is at the same depth in the repository as the
+/// original, so its relative paths still resolve.
 pub fn example(example: &str, name: &str) -> PathBuf {
     fresh(&repository().join("examples").join(example), name)
 }
 
-/// A fresh copy of a project of `tests/fixtures` at `target/<name>`. What is generated is not there yet.
-///
-/// # Panics
-///
-/// If the disk refuses.
+/// Creates a fresh copy of a project in `tests/fixtures` at `target/<name>`. It has no generated code yet.
 pub fn fixture(fixture: &str, name: &str) -> PathBuf {
     fresh(&repository().join("tests/fixtures").join(fixture), name)
 }
 
-/// Makes the workspace in `folder` use the third-party crates that the build of the tests has compiled.
+/// Makes the workspace in `folder` reuse the third-party crates that were compiled for the tests.
 ///
 /// It gets the repository's lock file, and a copy of `tests/features` as the member `services/test-features`.
-///
-/// # Panics
-///
-/// If the disk refuses.
 pub fn share_dependencies(folder: &Path, runtime: RuntimeFeatures) {
-    let manifest = fs::read_to_string(repository().join("tests/features/Cargo.toml")).expect("it is committed");
+    let manifest =
+        fs::read_to_string(repository().join("tests/features/Cargo.toml")).expect("the manifest is in the repository");
     let is_kept = |line: &&str| {
         let is_runtime = RUNTIME_CRATES.iter().any(|name| line.starts_with(name));
         !line.contains("path = \"../../") || is_runtime && runtime == RuntimeFeatures::Shared
@@ -65,41 +50,35 @@ pub fn share_dependencies(folder: &Path, runtime: RuntimeFeatures) {
     let manifest = manifest.lines().filter(is_kept).collect::<Vec<_>>().join("\n");
     let manifest = manifest.replace("\"../..", &format!("\"{}", repository().display()));
     let member = folder.join("services/test-features");
-    fs::create_dir_all(&member).expect("the folder is writable");
-    fs::write(member.join("Cargo.toml"), manifest).expect("the folder is writable");
-    fs::copy(repository().join("Cargo.lock"), folder.join("Cargo.lock")).expect("the folder is writable");
+    fs::create_dir_all(&member).expect("the directory is writable");
+    fs::write(member.join("Cargo.toml"), manifest).expect("the directory is writable");
+    fs::copy(repository().join("Cargo.lock"), folder.join("Cargo.lock")).expect("the directory is writable");
 }
 
-/// Calls `make` once for each run of `cargo xtask test`, or else once for each process. Returns the folder that it returned.
-///
-/// # Panics
-///
-/// If the disk refuses.
-pub fn once(name: &str, make: impl FnOnce() -> PathBuf) -> PathBuf {
+/// Calls `create` once for each run of `cargo xtask test`, or else once for each process. Later calls return the
+/// directory of the first.
+pub fn once(name: &str, create: impl FnOnce() -> PathBuf) -> PathBuf {
     let _lock = file_lock::acquire(name);
     let run = std::env::var("TOPOLOGY_TEST_RUN").unwrap_or_else(|_| std::process::id().to_string());
     let record = Path::new(&target()).join(format!("{name}.made"));
     if let Some(folder) = fs::read_to_string(&record).unwrap_or_default().strip_prefix(&format!("{run}\n")) {
         return folder.into();
     }
-    let folder = make();
+    let folder = create();
     fs::write(record, format!("{run}\n{}", folder.display())).expect("the target directory is writable");
     folder
 }
 
-/// Excludes other tests from building until it is dropped, for projects whose executables have the same names.
+/// Keeps other tests from building until the lock is dropped. This is for projects whose executables have the same
+/// names.
 pub fn build_lock() -> File {
     file_lock::acquire("project-build")
 }
 
-/// Gives a project the versions of public crates that the examples have, and changes nothing else.
-///
-/// # Panics
-///
-/// If the disk refuses.
+/// Pins a project's third-party crates to the versions that the examples use, and changes nothing else.
 pub fn lock(folder: &Path) {
     let versions = repository().join("examples/shop/Cargo.lock");
-    fs::copy(versions, folder.join("Cargo.lock")).expect("the folder is writable");
+    fs::copy(versions, folder.join("Cargo.lock")).expect("the directory is writable");
 }
 
 fn fresh(project: &Path, name: &str) -> PathBuf {
@@ -112,22 +91,14 @@ fn fresh(project: &Path, name: &str) -> PathBuf {
     folder
 }
 
-/// A folder with one manifest, for tests that only read.
-///
-/// # Panics
-///
-/// If the disk refuses.
+/// Creates a temporary directory that contains only this manifest.
 pub fn manifest(text: &str) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    fs::write(folder.path().join("topology.yaml"), text).expect("a temporary folder is writable");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
+    fs::write(folder.path().join("topology.yaml"), text).expect("the temporary directory is writable");
     folder
 }
 
-/// Replaces `old`, which must be there, in a file.
-///
-/// # Panics
-///
-/// If `old` is not in the file, or the disk refuses.
+/// Replaces the first occurrence of `old` in a file. Panics if there is none.
 #[track_caller]
 pub fn edit(file: &Path, old: &str, new: &str) {
     let text = fs::read_to_string(file).expect("the file can be read");
@@ -135,15 +106,11 @@ pub fn edit(file: &Path, old: &str, new: &str) {
     fs::write(file, text.replacen(old, new, 1)).expect("the file can be written");
 }
 
-/// Copies a folder without what builds and runs leave in it.
-///
-/// # Panics
-///
-/// If the disk refuses.
+/// Copies a directory recursively, without `target` and `.topology`.
 pub fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).expect("a folder can be made");
-    for entry in fs::read_dir(from).expect("the folder can be listed") {
-        let entry = entry.expect("the folder can be listed");
+    fs::create_dir_all(to).expect("the directory can be created");
+    for entry in fs::read_dir(from).expect("the directory can be listed") {
+        let entry = entry.expect("the directory can be listed");
         let name = entry.file_name();
         if name == "target" || name == ".topology" {
             continue;

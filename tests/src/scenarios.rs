@@ -9,7 +9,6 @@
 //! * [`risks`]: steps that can delete records or replace a throttle.
 //! * [`teams`]: teams apply concurrently and read each other's topics.
 //! * [`users`]: a SCRAM user is created, changed and deleted.
-#![expect(clippy::missing_panics_doc, reason = "a failed assertion panics, as in any test")]
 
 pub mod acls;
 pub mod ownership;

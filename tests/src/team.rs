@@ -7,7 +7,7 @@ use tempfile::TempDir;
 use crate::binary::{self, Outcome};
 use crate::{poll, project};
 
-/// A manifest of one broker's cluster.
+/// A manifest in a temporary directory, for an external cluster with one broker.
 #[derive(Debug)]
 pub struct Team<'a> {
     folder: TempDir,
@@ -16,18 +16,14 @@ pub struct Team<'a> {
 }
 
 impl<'a> Team<'a> {
-    /// A manifest of this name that declares these sections.
+    /// Creates a manifest with this name and these sections.
     pub fn new(name: &'a str, servers: &'a str, declared: &str) -> Self {
         let team = Self { folder: project::manifest(""), name, servers };
         team.declare(declared);
         team
     }
 
-    /// Declares these sections and no others.
-    ///
-    /// # Panics
-    ///
-    /// If the manifest cannot be written.
+    /// Replaces the sections of the manifest.
     pub fn declare(&self, declared: &str) {
         let Self { name, servers, .. } = self;
         let cluster = format!("{{ provider: external, bootstrap_servers: [\"{servers}\"], brokers: 1 }}");
@@ -35,36 +31,33 @@ impl<'a> Team<'a> {
             "topology: {name}\nversion: 1\nenvironments: {{ one: {{ cluster: {cluster}, registry: none }} }}\n\
              defaults: {{ topics: {{ replication_factor: 1 }} }}\n{declared}"
         );
-        fs::write(self.folder().join("topology.yaml"), text).expect("a temporary folder is writable");
+        fs::write(self.folder().join("topology.yaml"), text).expect("the temporary directory is writable");
     }
 
-    /// Where it is.
+    /// The directory of the manifest.
     pub fn folder(&self) -> &std::path::Path {
         self.folder.path()
     }
 
-    /// Runs it, and asserts that it ends with this code and says all of this.
-    ///
-    /// # Panics
-    ///
-    /// If it does not.
+    /// Runs a command, and asserts its exit code and that its output contains each of `expected`.
     #[track_caller]
-    pub fn says(&self, words: &[&str], code: i32, expected: &[&str]) {
-        let said = self.run(words).expect_code(code).transcript();
+    pub fn expect(&self, arguments: &[&str], code: i32, expected: &[&str]) {
+        let output = self.run(arguments).expect_code(code).transcript();
         for text in expected {
-            assert!(said.contains(text), "{text:?} is missing: {said}");
+            assert!(output.contains(text), "{text:?} is missing: {output}");
         }
     }
 
-    /// The same for what brokers learn a moment after the controller.
-    pub fn comes_to_say(&self, words: &[&str], expected: &str) {
+    /// Repeats a command until its output contains `expected`, because brokers learn of a change shortly after the
+    /// controller.
+    pub fn wait_for(&self, arguments: &[&str], expected: &str) {
         poll::until(expected, 20, || {
-            let said = self.run(words).transcript();
-            if said.contains(expected) { Ok(()) } else { Err(said) }
+            let output = self.run(arguments).transcript();
+            if output.contains(expected) { Ok(()) } else { Err(output) }
         });
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        binary::run_with(self.folder(), words, &[("AUDIT_PASSWORD", "of the audit")])
+    fn run(&self, arguments: &[&str]) -> Outcome {
+        binary::run_with(self.folder(), arguments, &[("AUDIT_PASSWORD", "of the audit")])
     }
 }

@@ -55,7 +55,7 @@ fn a_released_project_compiles_and_runs_with_the_services_that_people_wrote_for_
     let mut told = Told::default();
     told.read("status", &status);
     assert_kept("status.txt", &told.0);
-    up.end_well();
+    up.stop();
     if is_recording() {
         fs::remove_dir_all(depot.join(".topology/local/logs")).expect("the folder is writable");
         for owned in ["services", "schemas", "topology.yaml", "Cargo.toml", "Cargo.lock", ".gitignore"] {

@@ -63,7 +63,7 @@ fn the_acl_page_decides_as_the_authorizer_does() {
     let (admin, sasl) = (cluster.bootstrap_servers(), cluster.bootstrap_servers_of("SASL_PLAINTEXT"));
     let topics = TOPICS.map(|topic| format!("{topic}: {{ value: string }}")).join(", ");
     let other = Team::new("other", &admin, &format!("topics: {{ {topics} }}\n{}", acls(&ACLS)));
-    other.says(&["apply", "--yes"], 0, &[]);
+    other.expect(&["apply", "--yes"], 0, &[]);
     let shop = "topics: { payments: { value: string } }\nconsumers: { billing: { topics: [payments] } }\naccess: {}\n";
     let shop = Team::new("shop", &admin, shop);
     let console = Console::start_in(shop.folder(), &[], &[]);

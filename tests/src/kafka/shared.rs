@@ -1,7 +1,8 @@
 //! Clusters that the program `shared-kafka` runs for many test processes.
 //!
-//! Tests with a prefix of their own use a cluster at the same time. The others have names such as `orders` compiled into their
-//! services or recorded in their snapshots; they take turns, and each starts without the topics of the one before.
+//! Tests with their own topic prefix use a cluster concurrently. Other tests have names such as `orders` compiled into
+//! their services or recorded in their snapshots. They run one at a time, and the topics of the previous test are
+//! deleted first.
 
 use std::time::Duration;
 use std::{env, fs};
@@ -14,7 +15,7 @@ use rdkafka::metadata::MetadataTopic;
 use rdkafka::producer::{BaseProducer, Producer as _};
 use rdkafka::topic_partition_list::TopicPartitionList;
 
-use super::{Kafka, NEWEST, PATIENCE, distribution, find};
+use super::{Kafka, NEWEST, START_TIMEOUT_SECONDS, distribution, find};
 use crate::{class_archive, file_lock, jars, poll};
 
 /// The topic prefixes of the tests that use [`Kafka::shared`]. `_` covers Kafka's internal topics and the logs of registries.
@@ -59,13 +60,9 @@ impl SharedCluster {
 }
 
 impl Kafka {
-    /// Connects to a shared cluster, or starts one like it if its variable is not set.
+    /// Connects to a shared cluster, or starts an equivalent cluster if its variable is not set.
     ///
     /// The test must apply no manifest, and its topics must have one of the `RESERVED_PREFIXES`.
-    ///
-    /// # Panics
-    ///
-    /// If the variable is malformed, or Kafka does not start.
     pub fn shared(cluster: SharedCluster) -> Self {
         let Ok(value) = env::var(cluster.variable()) else { return cluster.start() };
         let (plain, sasl) = value.split_once(';').expect("the variable has the value that `shared-kafka` printed");
@@ -86,11 +83,8 @@ impl Kafka {
         Self { _lock: Some(lock), ..kafka }
     }
 
-    /// Deletes all topics without a reserved prefix, and the ownership records. Kafka deletes their committed offsets too.
-    ///
-    /// # Panics
-    ///
-    /// If the cluster does not delete them in time.
+    /// Deletes all topics without a reserved prefix, and the ownership records. Kafka deletes their committed offsets
+    /// too.
     pub fn delete_unreserved_topics(&self) {
         let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be created");
         let options = AdminOptions::new().operation_timeout(Some(REQUEST_TIMEOUT));
@@ -98,7 +92,7 @@ impl Kafka {
         let is_unreserved = |topic: &&str| {
             topic.starts_with(OWNERSHIP_PREFIX) || !RESERVED_PREFIXES.iter().any(|prefix| topic.starts_with(prefix))
         };
-        poll::until("the topics are deleted", PATIENCE, || {
+        poll::until("the topics are deleted", START_TIMEOUT_SECONDS, || {
             let metadata = admin.inner().fetch_metadata(None, REQUEST_TIMEOUT).map_err(|error| error.to_string())?;
             let topics: Vec<&str> = metadata.topics().iter().map(MetadataTopic::name).filter(is_unreserved).collect();
             if topics.is_empty() {
@@ -112,13 +106,13 @@ impl Kafka {
 
     /// Makes the brokers create their internal topics, and load the classes that write logs and coordinate clients.
     fn start_coordinators(&self) {
-        let (mut config, timeout) = (self.client(), Duration::from_secs(PATIENCE));
+        let (mut config, timeout) = (self.client(), Duration::from_secs(START_TIMEOUT_SECONDS));
         let producer: BaseProducer =
             config.set("transactional.id", "warm-up").create().expect("a client can be created");
         producer.init_transactions(timeout).expect("the transaction coordinator starts");
         let consumer: BaseConsumer =
             self.client().set("group.id", "warm-up").create().expect("a client can be created");
-        poll::until("the group coordinator starts", PATIENCE, || {
+        poll::until("the group coordinator starts", START_TIMEOUT_SECONDS, || {
             let mut partitions = TopicPartitionList::new();
             partitions.add_partition("__transaction_state", 0);
             consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(|error| error.to_string())

@@ -1,12 +1,12 @@
-//! The story of a manifest with every kind of ACL: it is applied, imported again and reduced. It holds on every cluster with
-//! an authorizer, the embedded one and Apache Kafka.
+//! Applies a manifest with every kind of ACL, imports the ACLs again, and removes them. Needs a cluster with an
+//! authorizer.
 
 use std::fs;
 
 use crate::team::Team;
 
-/// Every resource type and pattern type, a host, a group principal and denials. No entry closes the cluster resource to the
-/// test's own client, which is a super user.
+/// Every resource type and pattern type, hosts and a group principal. No entry locks the test's own client out of the
+/// cluster resource, because that client is a super user.
 const ALLOWED: &str = r#"access:
   acls:
     - { principal: "User:bi", allow: [read, describe_configs], topic: "hr.*" }
@@ -24,15 +24,15 @@ const DENIED: &str = "    - { principal: \"User:bi\", deny: read, topic: hr.sala
 pub fn every_kind_is_applied_and_imported(servers: &str) {
     let team = Team::new("people", servers, &format!("{ALLOWED}{DENIED}"));
     let planned = ["+ User:bi may not read topic hr.salaries", "+ User:bi may read group * from 10.0.0.7"];
-    team.says(&["plan"], 0, &planned);
-    team.says(&["apply", "--yes"], 0, &["12 of 12 steps done"]);
-    team.comes_to_say(&["drift"], "No drift: 12 of 12");
-    team.says(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes"]);
-    team.says(&["access", "who-can", "read", "hr.salaries"], 0, &["User:bi    denied", "an ACL denies it"]);
-    team.says(&["access", "why", "User:bi"], 0, &["not read topic hr.salaries", "read group * from 10.0.0.8"]);
+    team.expect(&["plan"], 0, &planned);
+    team.expect(&["apply", "--yes"], 0, &["12 of 12 steps done"]);
+    team.wait_for(&["drift"], "No drift: 12 of 12");
+    team.expect(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes"]);
+    team.expect(&["access", "who-can", "read", "hr.salaries"], 0, &["User:bi    denied", "an ACL denies it"]);
+    team.expect(&["access", "why", "User:bi"], 0, &["not read topic hr.salaries", "read group * from 10.0.0.8"]);
 
-    team.says(&["import", "found"], 0, &["the plan is empty"]);
-    let found = fs::read_to_string(team.folder().join("found/topology.yaml")).expect("it was imported");
+    team.expect(&["import", "found"], 0, &["the plan is empty"]);
+    let found = fs::read_to_string(team.folder().join("found/topology.yaml")).expect("`import` has written a manifest");
     let entries = [
         DENIED,
         r#"{ principal: "User:bi", allow: read, group: "odd*", pattern: literal }"#,
@@ -46,9 +46,9 @@ pub fn every_kind_is_applied_and_imported(servers: &str) {
 
     // Only the manifest that created a denial removes it, and only with `--delete`.
     let other = Team::new("other", servers, ALLOWED);
-    other.says(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes"]);
+    other.expect(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes"]);
     team.declare(ALLOWED);
-    team.says(&["plan", "--detailed-exitcode"], 0, &["Removed from the manifest", "may not read topic hr.salaries"]);
-    team.says(&["apply", "--yes", "--delete"], 0, &["- User:bi may not read topic hr.salaries", "1 of 1 steps done"]);
-    team.says(&["destroy", "--yes"], 0, &["11 of 11 steps done"]);
+    team.expect(&["plan", "--detailed-exitcode"], 0, &["Removed from the manifest", "may not read topic hr.salaries"]);
+    team.expect(&["apply", "--yes", "--delete"], 0, &["- User:bi may not read topic hr.salaries", "1 of 1 steps done"]);
+    team.expect(&["destroy", "--yes"], 0, &["11 of 11 steps done"]);
 }
