@@ -1,26 +1,16 @@
 //! Provisioning on a cluster that teams share: external topics, concurrent runs, addresses from variables, and plans as comments.
 
-use std::net::TcpStream;
-use std::process::{Child, Stdio};
 use std::{fs, thread};
 
 use broker::Cluster;
+use topology_tests::registry::Registry;
 use topology_tests::team::Team;
-use topology_tests::{binary, poll, ports, project};
+use topology_tests::{binary, project};
 
 const ORDERS: &str = "topics: { orders: { key: string, value: string, partitions: 2, retention: 1d } }\n";
 const READER: &str = "topics: { orders: { external: true, key: string, value: string } }\n";
 const APPLY: &[&str] = &["apply", "--yes"];
 const DESTROY: &[&str] = &["destroy", "--yes"];
-
-/// A registry process, which stops when this is dropped.
-struct Registry(Child);
-
-impl Drop for Registry {
-    fn drop(&mut self) {
-        drop(self.0.kill().and_then(|()| self.0.wait()));
-    }
-}
 
 fn cluster() -> Cluster {
     Cluster::builder().brokers(1).start().expect("a cluster starts")
@@ -244,12 +234,8 @@ fn a_plan_is_a_review_comment_of_limited_size() {
 fn schemas_of_external_topics_are_checked_and_never_registered() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
-    let address = ports::free_address().to_string();
-    let mut command = binary::command();
-    command.args(["registry", "serve", "--bootstrap-servers", &servers, "--listen", &address]).stderr(Stdio::null());
-    let _registry = Registry(command.spawn().expect("the binary starts"));
-    poll::until("the registry listens", 60, || TcpStream::connect(&address).map_err(|error| error.to_string()));
-    let url = format!("http://{address}");
+    let registry = Registry::spawn(&servers, &[]);
+    registry.wait_listening();
     let folder = project::manifest("");
     let says = |(name, rest): (&str, &str), fields: &str, code, expected: &str| {
         let schema = format!(r#"{{"type":"record","name":"Order","fields":[{fields}]}}"#);
@@ -257,7 +243,7 @@ fn schemas_of_external_topics_are_checked_and_never_registered() {
             format!("topology: {name}\nversion: 1\ndefaults: {{ topics: {{ replication_factor: 1 }} }}\n{rest}");
         fs::write(folder.path().join("order.avsc"), schema).expect("the folder is writable");
         fs::write(folder.path().join("topology.yaml"), manifest).expect("the folder is writable");
-        let words = ["apply", "--delete", "--yes", "--bootstrap-servers", &servers, "--registry-url", &url];
+        let words = ["apply", "--delete", "--yes", "--bootstrap-servers", &servers, "--registry-url", &registry.url];
         let said = binary::run(folder.path(), &words).expect_code(code).transcript();
         assert!(said.contains(expected), "{said}");
     };

@@ -8,6 +8,7 @@ use broker::{Cluster, Fault, Mishap, RequestFault};
 use provision::Parallelism;
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use topology_tests::mock_server::{MockServer, Response};
 use topology_tests::scenarios::{ownership, renames};
 use topology_tests::team::Team;
 use topology_tests::{binary, poll, project};
@@ -135,7 +136,7 @@ fn a_claim_that_is_damaged_or_of_a_later_release_keeps_apply_from_changing_it() 
     desk.expect(&["plan", "--destroy"], 0, &["- topic notes"]);
 }
 
-/// An address at which every connection gets these bytes.
+/// Starts a server that sends these bytes on every connection without reading a request, and returns its address.
 fn answering(answer: &'static str) -> String {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port is free");
     let address = listener.local_addr().expect("it is bound").to_string();
@@ -162,7 +163,7 @@ fn a_registry_that_forbids_is_named_and_the_rest_is_planned() {
     let desk = Team::new("desk", &servers, "schemas: { note: note.avsc }\ntopics: { notes: { value: note } }\n");
     let schema = r#"{"type":"record","name":"Note","fields":[{"name":"text","type":"string"}]}"#;
     std::fs::write(desk.folder().join("note.avsc"), schema).expect("a temporary folder is writable");
-    let registry = format!("http://{}", answering("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n"));
+    let registry = MockServer::start(|_| Some(Response::new(403, ""))).url;
     let said = ["+ topic notes", "Subjects not compared", "needs read access to them", "notes-value"];
     project::edit(
         &desk.folder().join("topology.yaml"),

@@ -3,18 +3,16 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Command;
 
 use broker::Cluster;
 use kafka_protocol::messages::{ListGroupsRequest, ListTransactionsRequest, MetadataRequest};
 use serde_json::Value;
 use topology_tests::binary::{self, Outcome};
+use topology_tests::process::ChildGuard;
+use topology_tests::registry::Registry;
 use topology_tests::up::Up;
-use topology_tests::{poll, ports, project};
-
-#[path = "../services/wire.rs"]
-#[expect(dead_code, reason = "only some of its functions are needed here")]
-mod wire;
+use topology_tests::{latin1_header, poll, project, protocol};
 
 /// A project and the cluster of all its environments.
 struct Shared<'p> {
@@ -22,16 +20,6 @@ struct Shared<'p> {
     servers: String,
     registry: String,
     _cluster: Cluster,
-}
-
-/// A process that ends with the test.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        self.0.kill().ok();
-        self.0.wait().ok();
-    }
 }
 
 impl<'p> Shared<'p> {
@@ -56,19 +44,19 @@ impl<'p> Shared<'p> {
     }
 
     fn topics(&self) -> BTreeSet<String> {
-        let topics = wire::ask(&self.servers, 9, &MetadataRequest::default().with_topics(None)).topics;
+        let topics = protocol::request(&self.servers, 9, &MetadataRequest::default().with_topics(None)).topics;
         let names = topics.into_iter().filter_map(|topic| Some(topic.name?.to_string()));
         names.filter(|name| !name.starts_with('_')).collect()
     }
 
     fn groups(&self) -> BTreeSet<String> {
-        let groups = wire::ask(&self.servers, 3, &ListGroupsRequest::default()).groups;
+        let groups = protocol::request(&self.servers, 3, &ListGroupsRequest::default()).groups;
         groups.into_iter().map(|group| group.group_id.to_string()).collect()
     }
 
     /// Without that of the registry, and up to the service's name, because the rest is the host and the instance.
     fn transactional_ids(&self) -> BTreeSet<String> {
-        let states = wire::ask(&self.servers, 0, &ListTransactionsRequest::default()).transaction_states;
+        let states = protocol::request(&self.servers, 0, &ListTransactionsRequest::default()).transaction_states;
         let ids = states.into_iter().map(|state| state.transactional_id.to_string());
         let ids = ids.filter(|id| id != "_schemas-writer");
         ids.map(|id| id.split_inclusive("tally-").next().unwrap_or_default().to_owned()).collect()
@@ -110,10 +98,8 @@ fn in_both(names: &[&str]) -> BTreeSet<String> {
 fn one_build_runs_in_two_environments_on_one_cluster() {
     let folder = project::fixture("prefixes", "it-prefixes");
     let mut shared = Shared::new(&folder);
-    let address = ports::free_address().to_string();
-    let serve = ["registry", "serve", "--bootstrap-servers", &shared.servers, "--listen", &address];
-    let _registry = Running(binary::command().args(serve).spawn().expect("the binary starts"));
-    shared.registry = format!("http://{address}");
+    let registry = Registry::spawn(&shared.servers, &[]);
+    shared.registry.clone_from(&registry.url);
     poll::until("the registry answers", 60, || shared.subjects());
     let rates = project::manifest(
         "topology: rates\nversion: 1\ntopics: { rates: { key: string, value: long, cleanup: compact, replication_factor: 1 } }",
@@ -137,7 +123,7 @@ fn one_build_runs_in_two_environments_on_one_cluster() {
         service.env("TOPOLOGY_SCHEMA_REGISTRY_URL", &shared.registry).env("TOPOLOGY_MAX_PRODUCER_DELAY", "2s");
         service.env("TOPOLOGY_STATE_DIR", ".topology/dev/state").env("TOPOLOGY_SETTING_SHOP", "mall");
         service.stderr(File::create(folder.join(format!("{name}.log"))).expect("the folder is writable"));
-        Running(service.spawn().expect("the service starts"))
+        ChildGuard::spawn(&mut service)
     });
     shared.expect("prod", "visits", &["prod=1", "mall=1"]);
     for (environment, pieces) in [("dev", 1), ("prod", 7)] {
@@ -148,7 +134,7 @@ fn one_build_runs_in_two_environments_on_one_cluster() {
     // The visit from the outbox has advanced the watermark across the repartition topic.
     shared.expect("dev", "minutes", &["DEV=1"]);
     shared.expect("prod", "minutes", &["PROD=1"]);
-    wire::write(&shared.servers, "dev.sales", "not a sale");
+    latin1_header::write(&shared.servers, "dev.sales", "not a sale");
     let dead_letters = |environment| {
         let topic = format!("topic tail tills-tally-dead-letters --env {environment} --until-end --format json");
         shared.run(&topic).lines().count()

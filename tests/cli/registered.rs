@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
-use std::thread;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use topology_tests::mock_server::{MockServer, Response};
 
 use crate::transcript;
 
@@ -20,10 +18,8 @@ producers: { checkout: { topics: [orders] } }
 consumers: { billing: { topics: [orders] } }
 ";
 
-/// A registry that has these versions of `orders-value`; its URL.
+/// Starts a mock registry that has these versions of `orders-value`, and returns its URL.
 fn registry(versions: &[Value]) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
-    let url = format!("http://{}", listener.local_addr().expect("it is bound"));
     let mut answers = BTreeMap::from([
         ("GET /subjects".to_owned(), json!(["orders-value"])),
         ("GET /config".to_owned(), json!({"compatibilityLevel": "BACKWARD"})),
@@ -39,38 +35,13 @@ fn registry(versions: &[Value]) -> String {
         answers.insert("GET /subjects/orders-value/versions/latest".to_owned(), version.clone());
         answers.insert(format!("GET /subjects/orders-value/versions/{number}"), version);
     }
-    thread::spawn(move || {
-        for stream in listener.incoming().map_while(Result::ok) {
-            answer(stream, &answers);
-        }
+    let server = MockServer::start(move |request| {
+        Some(match answers.get(&request.route()) {
+            Some(answer) => Response::new(200, answer.to_string()),
+            None => Response::new(404, json!({"error_code": 40403, "message": "not found"}).to_string()),
+        })
     });
-    url
-}
-
-/// Answers one request; what is not in the script is not there.
-fn answer(mut stream: TcpStream, answers: &BTreeMap<String, Value>) -> Option<()> {
-    let mut reader = BufReader::new(stream.try_clone().ok()?);
-    let mut first = String::new();
-    reader.read_line(&mut first).ok()?;
-    let mut length = 0;
-    loop {
-        let mut line = String::new();
-        reader.read_line(&mut line).ok()?;
-        if line.trim().is_empty() {
-            break;
-        }
-        length = line
-            .to_lowercase()
-            .strip_prefix("content-length:")
-            .map_or(length, |text| text.trim().parse().expect("it is a length"));
-    }
-    reader.read_exact(&mut vec![0; length]).ok()?;
-    let request = first.split(['?', ' ']).take(2).collect::<Vec<_>>().join(" ");
-    let (status, body) = match answers.get(&request) {
-        Some(answer) => ("200 OK", answer.to_string()),
-        None => ("404 Not Found", json!({"error_code": 40403, "message": "not found"}).to_string()),
-    };
-    write!(stream, "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len()).ok()
+    server.url
 }
 
 fn project() -> TempDir {

@@ -2,12 +2,10 @@
 
 mod trouble;
 
-use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
-
 use serde_json::json;
 use topology_tests::browser::{Browser, package};
-use topology_tests::{binary, poll};
+use topology_tests::console::Console;
+use topology_tests::poll;
 
 pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
 use crate::audit::nothing_is_lost;
@@ -92,7 +90,7 @@ pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
 
 /// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
 pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
-    let (console, mut browser) = (Standalone::start(bank), Browser::start());
+    let (console, mut browser) = (Console::start(&bank.shop(), &[], &[]), Browser::start());
     let entity = "/services/account?tab=events&id=eve";
     let pages = [&COMMON_PAGES[..], &["/topics/account-events", "/services/account", entity]].concat();
     are_sound(&mut browser, &console.address, &pages, |_| Vec::new());
@@ -103,29 +101,6 @@ pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
     browser.open(&format!("{}/groups/bank-wages.outbox", console.address));
     wait_for_text(&mut browser, "Empty");
     assert_eq!(browser.evaluate("document.querySelector('.heading .badge').innerText"), "Unknown");
-}
-
-/// `topology console` for a running system.
-struct Standalone {
-    process: Child,
-    address: String,
-}
-
-impl Standalone {
-    fn start(story: &mut Story) -> Self {
-        let mut command = binary::command();
-        command.args(["console", "--port", "0"]).current_dir(story.shop()).stdout(Stdio::piped());
-        let mut process = command.stderr(Stdio::null()).spawn().expect("the binary starts");
-        let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
-        Self { address: lines.next().and_then(Result::ok).expect("it prints its address"), process }
-    }
-}
-
-impl Drop for Standalone {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
-    }
 }
 
 /// Clicks the first element that matches a selector, once there is one.

@@ -11,6 +11,7 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::deployed::{Process, Specification, items, text};
+use topology_tests::registry::Registry;
 use topology_tests::{binary, poll};
 
 use crate::story::Story;
@@ -21,7 +22,7 @@ const TOKEN: &str = "0123456789abcdef0123456789abcdef";
 
 /// An empty cluster and registry.
 struct Infrastructure {
-    registry: Process,
+    registry: Registry,
     cluster: broker::Cluster,
     shop: PathBuf,
     /// The working directory of the console's image.
@@ -129,7 +130,9 @@ impl Infrastructure {
         assert!(copied.is_ok_and(|status| status.success()), "{script}");
         let cluster = broker::Cluster::builder().brokers(3).config("auto.create.topics.enable", "false");
         let cluster = cluster.start().expect("a cluster starts");
-        Self { registry: Process::registry(&cluster.bootstrap_servers()), cluster, shop, project }
+        let registry = Registry::spawn(&cluster.bootstrap_servers(), &[]);
+        registry.wait_for("/health/ready", 90);
+        Self { registry, cluster, shop, project }
     }
 
     /// Creates a topic from its name, partition count and replication factor, followed by `key=value` configs.
@@ -151,7 +154,7 @@ impl Infrastructure {
             "console" => binary::path(),
             _ => Path::new(&binary::target()).join("debug").join(name),
         };
-        let hosts = [(brokers, &*self.cluster.bootstrap_servers()), (registry, &*self.registry.address())];
+        let hosts = [(brokers, &*self.cluster.bootstrap_servers()), (registry, &*self.registry.address.to_string())];
         specification.start(&program, self.project.path(), &hosts)
     }
 
@@ -180,8 +183,8 @@ impl Infrastructure {
     }
 
     fn topology(&self, words: &[&str]) -> String {
-        let (servers, url) = (self.cluster.bootstrap_servers(), format!("http://{}", self.registry.address()));
-        let words = [words, &["--bootstrap-servers", &servers, "--registry-url", &url]].concat();
+        let servers = self.cluster.bootstrap_servers();
+        let words = [words, &["--bootstrap-servers", &servers, "--registry-url", &self.registry.url]].concat();
         binary::run(&self.shop, &words).expect_code(0).stdout
     }
 

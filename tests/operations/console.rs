@@ -9,11 +9,10 @@ mod graph;
 mod schemas;
 mod trouble;
 
-use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
-
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::Value;
+use topology_tests::console;
+use topology_tests::process::ChildGuard;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
@@ -22,7 +21,7 @@ use crate::site::Site;
 
 /// A console of a site, on a port of its own.
 pub(crate) struct Console {
-    process: Child,
+    process: ChildGuard,
     address: String,
 }
 
@@ -36,12 +35,7 @@ impl Console {
     }
 
     fn start_in(folder: &std::path::Path, words: &[&str], variables: &[(&str, &str)]) -> Self {
-        let mut command = binary::command();
-        command.args(["console", "--port", "0"]).args(words).current_dir(folder);
-        command.envs(variables.iter().copied());
-        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary starts");
-        let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
-        let address = lines.next().and_then(Result::ok).expect("it prints its address");
+        let console::Console { address, process } = console::Console::start(folder, words, variables);
         assert!(address.starts_with("http") && address.contains("://127.0.0.1:"), "{address}");
         Self { process, address }
     }
@@ -88,13 +82,6 @@ impl Console {
             let is_told = groups.any(|group| group["group"] == "shop-billing" && group["verdict"] == verdict);
             if is_told { Ok(system) } else { Err(format!("{:#}", system["groups"])) }
         })
-    }
-}
-
-impl Drop for Console {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
     }
 }
 
@@ -227,8 +214,8 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
         assert!(status == 403 && why.contains("--allow-writes"), "{status} {why}");
     }
     assert_eq!(console.get("/", Some("example.com")).0, 403);
-    kill_process(Pid::from_child(&console.process), Signal::INT).expect("it runs");
-    assert_eq!(console.process.wait().expect("it ends").code(), Some(0));
+    console.process.signal(Signal::INT);
+    assert_eq!(console.process.wait().code(), Some(0));
 }
 
 /// A page that shows itself anew has what was written since, the newest first.

@@ -13,5 +13,3 @@ mod replay;
 mod site;
 mod state;
 mod topic;
-#[path = "../services/wire.rs"]
-mod wire;

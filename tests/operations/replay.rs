@@ -1,9 +1,9 @@
 //! `replay`: up to the end by moving the service back, a range by its retry topic.
 
 use serde_json::{Value, json};
+use topology_tests::latin1_header;
 
 use crate::site::Site;
-use crate::wire;
 
 #[test]
 fn a_service_goes_back_and_never_ahead() {
@@ -54,10 +54,10 @@ fn a_range_of_several_topics_is_copied_whole_however_soon_one_of_them_ends() {
 #[test]
 fn a_header_whose_name_is_no_text_keeps_its_bytes() {
     let site = Site::start();
-    wire::write(&site.servers, "orders", "odd");
+    latin1_header::write(&site.servers, "orders", "odd");
     site.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
     site.run(&["replay", "billing", "--from", "earliest", "--to", "latest"]).expect_code(0);
-    assert!((0..2).any(|partition| wire::holds_the_name(&site.servers, "shop-billing-retry", partition)));
+    assert!((0..2).any(|partition| latin1_header::is_in_partition(&site.servers, "shop-billing-retry", partition)));
     let copies = site.lines(&["topic", "tail", "shop-billing-retry", "--until-end"]);
     let headers = &copies[0]["headers"];
     assert_eq!((headers.get("caf\u{FFFD}"), headers.get("trace")), (Some(&Value::Null), Some(&json!("1"))));

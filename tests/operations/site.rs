@@ -2,18 +2,17 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 
 use insta::internals::SettingsBindDropGuard;
 use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
+use topology_tests::cluster::Cluster;
 use topology_tests::kafka::Kafka;
-use topology_tests::poll;
-use topology_tests::ports::free_address;
 use topology_tests::project::edit;
+use topology_tests::registry::Registry;
 
 /// The manifest of most claims.
 const MANIFEST: &str = r"
@@ -52,10 +51,11 @@ const VISIT: &str = r#"{ "$schema": "http://json-schema.org/draft-07/schema#", "
 
 /// The project, its cluster and its registry.
 pub(crate) struct Site {
+    /// `None` on Apache Kafka. The processes are declared first, so that they are killed before the directory is deleted.
+    _cluster: Option<Cluster>,
+    pub(crate) registry: Registry,
     pub(crate) folder: TempDir,
     pub(crate) servers: String,
-    pub(crate) registry: String,
-    processes: Vec<Child>,
     /// Takes times out of snapshots.
     _filters: SettingsBindDropGuard,
 }
@@ -64,12 +64,9 @@ impl Site {
     /// On the embedded cluster. Everything runs, and topics and schemas are applied.
     pub(crate) fn start() -> Self {
         let folder = project(MANIFEST);
-        let cluster = free_address();
-        let data = folder.path().join("data").to_string_lossy().into_owned();
-        let ports = cluster.port().to_string();
-        let process = spawn(&["cluster", "serve", "--ephemeral", "--ports", &ports, "--data", &data]);
-        listens(cluster);
-        Self::applied(folder, vec![process], (&cluster.to_string(), &cluster.to_string()))
+        let cluster = Cluster::in_memory(&folder.path().join("data"));
+        let servers = cluster.servers.clone();
+        Self::applied(folder, Some(cluster), (&servers, &servers))
     }
 
     /// The same on Apache Kafka, where clients log in.
@@ -78,23 +75,17 @@ impl Site {
             .replace("{ provider: embedded, brokers: 1 }", EXTERNAL)
             .replace("replication_factor: 1", "replication_factor: 3");
         let servers = kafka.sasl_addresses().join(",");
-        Self::applied(project(&manifest), Vec::new(), (&kafka.addresses().join(","), &servers))
+        Self::applied(project(&manifest), None, (&kafka.addresses().join(","), &servers))
     }
 
     /// Starts the registry and applies the manifest. The registry and the commands reach the cluster at addresses of their own.
-    fn applied(folder: TempDir, mut processes: Vec<Child>, (plain, servers): (&str, &str)) -> Self {
-        let registry = free_address();
-        processes.push(spawn(&["registry", "serve", "--bootstrap-servers", plain, "--listen", &registry.to_string()]));
+    fn applied(folder: TempDir, cluster: Option<Cluster>, (plain, servers): (&str, &str)) -> Self {
+        let registry = Registry::spawn(plain, &[]);
         let mut filters = insta::Settings::clone_current();
         filters.add_filter(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "[TIME]");
-        let site = Self {
-            folder,
-            servers: servers.to_owned(),
-            registry: format!("http://{registry}"),
-            processes,
-            _filters: filters.bind_to_scope(),
-        };
-        listens(registry);
+        let servers = servers.to_owned();
+        let site = Self { _cluster: cluster, registry, folder, servers, _filters: filters.bind_to_scope() };
+        site.registry.wait_listening();
         site.run(&["apply", "--yes"]).expect_code(0);
         site
     }
@@ -105,13 +96,6 @@ impl Site {
             edit(&self.path().join("topology.yaml"), old, new);
         }
         self.run(&["apply", "--yes"]).expect_code(0);
-    }
-
-    /// Ends the registry.
-    pub(crate) fn stop_registry(&mut self) {
-        let mut registry = self.processes.pop().expect("it was started last");
-        drop(registry.kill());
-        drop(registry.wait());
     }
 
     /// Where a service is in each partition that it reads.
@@ -151,18 +135,9 @@ impl Site {
     pub(crate) fn variables(&self) -> [(&str, &str); 3] {
         [
             ("TOPOLOGY_BOOTSTRAP_SERVERS", &self.servers),
-            ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry),
+            ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry.url),
             ("SHOP_PASSWORD", "alice-secret"),
         ]
-    }
-}
-
-impl Drop for Site {
-    fn drop(&mut self) {
-        for process in &mut self.processes {
-            drop(process.kill());
-            drop(process.wait());
-        }
     }
 }
 
@@ -197,12 +172,4 @@ fn project(manifest: &str) -> TempDir {
         fs::write(folder.path().join(name), text).expect("the folder is writable");
     }
     folder
-}
-
-fn spawn(words: &[&str]) -> Child {
-    binary::command().args(words).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary starts")
-}
-
-fn listens(address: SocketAddr) {
-    poll::until("the server listens", 60, || TcpStream::connect(address).map(drop).map_err(|error| error.to_string()));
 }

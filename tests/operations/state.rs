@@ -101,7 +101,7 @@ fn the_first_change_of_a_key_schema_pins_its_id_for_good() {
     let site = Site::start();
     site.redeclare(&[("consumers:\n", COUNTER)]);
     let latest = |subject: &str| -> Option<Value> {
-        let mut answer = ureq::get(format!("{}/subjects/{subject}/versions/latest", site.registry)).call().ok()?;
+        let mut answer = ureq::get(format!("{}/subjects/{subject}/versions/latest", site.registry.url)).call().ok()?;
         serde_json::from_str(&answer.body_mut().read_to_string().ok()?).ok()
     };
     let id = || latest(&format!("{REPARTITION}-key")).expect("the key has a subject")["id"].clone();

@@ -7,9 +7,10 @@ use std::path::Path;
 
 use tempfile::TempDir;
 use topology_tests::kafka::{Kafka, SharedCluster};
+use topology_tests::registry::Registry;
 
 use crate::clients::{Guard, Place};
-use crate::fleet::{Cluster, Registry};
+use crate::fixtures::{spawn_registry, wait_ready_over_tls};
 use crate::secured::serves_behind_a_login;
 use crate::{clients, converter, crash, security};
 
@@ -18,14 +19,13 @@ struct Guarded {
     place: Place,
     // In this order: a registry ends before its cluster.
     _registry: Registry,
-    _cluster: Cluster,
     _kafka: Kafka,
     _folder: TempDir,
 }
 
 impl Guarded {
     fn start(kafka: Kafka, topic: &str) -> Self {
-        let cluster = Cluster::at(kafka.addresses().join(","));
+        let servers = kafka.addresses().join(",");
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let file = |name: &str| folder.path().join(name);
         let (authority, certificate, key) = (file("ca.crt"), file("tls.crt"), file("tls.key"));
@@ -35,19 +35,19 @@ impl Guarded {
         let text = |path: &Path| path.to_str().expect("the path is text").to_owned();
         let flags =
             ["--topic", topic, "--auth", &text(&users), "--tls-cert", &text(&certificate), "--tls-key", &text(&key)];
-        let registry = Registry::launch(&cluster, &flags);
-        registry.wait_encrypted(&authority);
-        let url = registry.url("/contexts/.team").replacen("http:", "https:", 1);
+        let registry = spawn_registry(&servers, &flags);
+        wait_ready_over_tls(&registry, &authority);
+        let url = registry.endpoint("/contexts/.team").replacen("http:", "https:", 1);
         let guard = Guard { user: "ann".to_owned(), password: "nna".to_owned(), authority };
-        let place = Place { servers: cluster.servers.clone(), url, guard: Some(guard) };
-        Self { place, _registry: registry, _cluster: cluster, _kafka: kafka, _folder: folder }
+        let place = Place { servers, url, guard: Some(guard) };
+        Self { place, _registry: registry, _kafka: kafka, _folder: folder }
     }
 }
 
 #[test]
 fn killed_leaders_lose_nothing_and_fork_no_id() {
     let kafka = Kafka::shared(SharedCluster::Single);
-    crash::survive(&Cluster::at(kafka.addresses().join(",")), 5);
+    crash::survive(&kafka.addresses().join(","), 5);
     serves_behind_a_login(&kafka);
 }
 

@@ -11,13 +11,13 @@ use topology_tests::binary::{self, Outcome};
 use topology_tests::poll;
 
 use crate::client::Ask;
-use crate::server::Registry;
+use crate::fixtures::Standalone;
 
 const GLOBAL: &str = ":.__GLOBAL:";
 
 #[test]
 fn what_is_exported_and_imported_is_the_same_registry() {
-    let (source, target, home) = (filled(), Registry::start(&[]), home());
+    let (source, target, home) = (filled(), Standalone::start(&[]), home());
     export(&source, &home, "source");
 
     let dry = import(&target, &home, "source", &["--dry-run"]).expect_code(0);
@@ -30,7 +30,7 @@ fn what_is_exported_and_imported_is_the_same_registry() {
     export(&target, &home, "target");
     assert_eq!(files(&home, "target"), files(&home, "source"));
     let list = "/schemas?subjectPrefix=:*:&deleted=true";
-    let told = |registry: &Registry| {
+    let told = |registry: &Standalone| {
         let versions = registry.get(list).json();
         let versions = versions.as_array().expect("it is a list").iter().cloned().map(|mut version| {
             // When a record was written is the target's own.
@@ -53,7 +53,7 @@ fn what_is_exported_and_imported_is_the_same_registry() {
     for registry in [&source, &target] {
         put(registry, "PUT", "/mode", r#"{"mode":"READWRITE"}"#);
     }
-    let next = |registry: &Registry| registry.post("/subjects/next/versions", &schema("Next")).json()["id"].clone();
+    let next = |registry: &Standalone| registry.post("/subjects/next/versions", &schema("Next")).json()["id"].clone();
     assert_eq!(next(&target), next(&source), "ids go on where they did");
     put(&target, "PUT", "/mode", r#"{"mode":"READONLY"}"#);
 
@@ -63,7 +63,7 @@ fn what_is_exported_and_imported_is_the_same_registry() {
 
 #[test]
 fn an_import_that_was_broken_off_goes_on() {
-    let (source, target, home) = (Registry::start(&[]), Registry::start(&[]), home());
+    let (source, target, home) = (Standalone::start(&[]), Standalone::start(&[]), home());
     put(&source, "PUT", "/config", r#"{"compatibility":"NONE"}"#);
     for number in 1..=VERSIONS {
         put(&source, "POST", "/subjects/long/versions", &schema(&format!("V{number}")));
@@ -77,7 +77,7 @@ fn an_import_that_was_broken_off_goes_on() {
 
     // The versions of a subject are written one after another, so that there is a middle.
     let mut command = binary::command();
-    command.args(["registry", "import", "source", "--yes", "--registry-url", &url(&target)]).current_dir(home.path());
+    command.args(["registry", "import", "source", "--yes", "--registry-url", target.url()]).current_dir(home.path());
     let mut importing = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary starts");
     poll::until("some versions are imported", 60, || match count(&target) {
         found if found >= 3 => Ok(()),
@@ -97,7 +97,7 @@ fn an_import_that_was_broken_off_goes_on() {
 
 #[test]
 fn an_import_that_contradicts_what_is_there_writes_nothing() {
-    let (source, target, home) = (filled(), Registry::start(&[]), home());
+    let (source, target, home) = (filled(), Standalone::start(&[]), home());
     export(&source, &home, "source");
     put(&target, "POST", "/subjects/mine/versions", &schema("Mine"));
     put(&target, "POST", "/subjects/orders-value/versions", &schema("Other"));
@@ -120,8 +120,8 @@ const VERSIONS: usize = 120;
 
 /// Subjects in two contexts in all three formats, with references, deleted versions, settings and what is kept beside
 /// schemas.
-fn filled() -> Registry {
-    let registry = Registry::start(&[]);
+fn filled() -> Standalone {
+    let registry = Standalone::start(&[]);
     let of = |schema: &str, kind: &str, name: &str, subject: &str| {
         let reference = json!([{ "name": name, "subject": subject, "version": 1 }]);
         json!({ "schema": schema, "schemaType": kind, "references": reference }).to_string()
@@ -174,12 +174,12 @@ fn schema(name: &str) -> String {
 }
 
 #[track_caller]
-fn put(registry: &Registry, method: &str, path: &str, body: &str) {
+fn put(registry: &Standalone, method: &str, path: &str, body: &str) {
     let answer = Ask::new(method, path).json(body).of(registry.address);
     assert_eq!(answer.status, 200, "{method} {path}: {}", answer.body);
 }
 
-fn count(registry: &Registry) -> usize {
+fn count(registry: &Standalone) -> usize {
     let versions = registry.get("/subjects/long/versions");
     if versions.status == 200 { versions.json().as_array().map_or(0, Vec::len) } else { 0 }
 }
@@ -188,19 +188,14 @@ fn home() -> TempDir {
     tempfile::tempdir().expect("a temporary folder can be made")
 }
 
-fn url(registry: &Registry) -> String {
-    format!("http://{}", registry.address)
-}
-
 #[track_caller]
-fn export(registry: &Registry, home: &TempDir, folder: &str) {
-    let words = ["registry", "export", folder, "--registry-url", &url(registry)];
+fn export(registry: &Standalone, home: &TempDir, folder: &str) {
+    let words = ["registry", "export", folder, "--registry-url", registry.url()];
     binary::run(home.path(), &words).expect_code(0);
 }
 
-fn import(registry: &Registry, home: &TempDir, folder: &str, more: &[&str]) -> Outcome {
-    let url = url(registry);
-    let words = ["registry", "import", folder, "--registry-url", &url];
+fn import(registry: &Standalone, home: &TempDir, folder: &str, more: &[&str]) -> Outcome {
+    let words = ["registry", "import", folder, "--registry-url", registry.url()];
     binary::run(home.path(), &[&words, more].concat())
 }
 

@@ -5,9 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use serde_json::Value;
-
-/// The media type that Confluent's clients send.
-pub(crate) const REGISTRY_JSON: &str = "application/vnd.schemaregistry.v1+json";
+use topology_tests::registry::MEDIA_TYPE;
 
 /// A request.
 #[derive(Clone, Debug)]
@@ -33,7 +31,7 @@ impl Ask {
 
     /// With a body of the registry's media type.
     pub(crate) fn json(self, body: impl Into<Vec<u8>>) -> Self {
-        self.header("Content-Type", REGISTRY_JSON).body(body)
+        self.header("Content-Type", MEDIA_TYPE).body(body)
     }
 
     pub(crate) fn body(self, body: impl Into<Vec<u8>>) -> Self {

@@ -7,9 +7,11 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use topology_tests::binary;
+use topology_tests::cluster::Cluster;
+use topology_tests::registry::Registry;
 
 use crate::converter;
-use crate::fleet::{Cluster, Registry};
+use crate::fixtures::start_registry;
 
 /// Where a client finds the cluster and the registry.
 pub(crate) struct Place {
@@ -29,33 +31,33 @@ pub(crate) struct Guard {
 #[test]
 fn pythons_serialisers_and_registry_client_work_in_all_three_formats() {
     let cluster = Cluster::start();
-    let registry = Registry::start(&cluster, &[]);
+    let registry = start_registry(&cluster.servers, &[]);
     python(&open(&cluster, &registry));
 }
 
 #[test]
 fn a_topic_that_validates_takes_what_its_subject_has_and_nothing_else() {
     let cluster = Cluster::start();
-    let registry = Registry::start(&cluster, &[]);
+    let registry = start_registry(&cluster.servers, &[]);
     insta::assert_snapshot!(said_by_python(&open(&cluster, &registry), "held"));
 }
 
 #[test]
 fn nodes_registry_clients_register_encode_and_decode() {
     let cluster = Cluster::start();
-    let registry = Registry::start(&cluster, &[]);
+    let registry = start_registry(&cluster.servers, &[]);
     node(&open(&cluster, &registry));
 }
 
 #[test]
 fn rusts_converter_registers_encodes_and_decodes() {
     let cluster = Cluster::start();
-    let registry = Registry::start(&cluster, &[]);
+    let registry = start_registry(&cluster.servers, &[]);
     converter::run(&open(&cluster, &registry));
 }
 
 fn open(cluster: &Cluster, registry: &Registry) -> Place {
-    Place { servers: cluster.servers.clone(), url: registry.url(""), guard: None }
+    Place { servers: cluster.servers.clone(), url: registry.url.clone(), guard: None }
 }
 
 pub(crate) fn python(place: &Place) {

@@ -9,9 +9,11 @@ use std::thread;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use topology_tests::cluster::Cluster;
 use topology_tests::poll;
+use topology_tests::registry::{Registry, request};
 
-use crate::fleet::{Cluster, Registry, ask, record};
+use crate::fixtures::{record, start_registry};
 
 const CLIENTS: usize = 4;
 const SUBJECTS: usize = 3;
@@ -25,14 +27,14 @@ pub(crate) type Told = Vec<(String, String, u64)>;
 #[test]
 fn killed_leaders_lose_nothing_and_fork_no_id() {
     let kills = std::env::var("TOPOLOGY_REGISTRY_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
-    survive(&Cluster::start(), kills);
+    survive(&Cluster::start().servers, kills);
 }
 
 #[expect(clippy::print_stdout, reason = "the figures are what the long form is run for")]
-pub(crate) fn survive(cluster: &Cluster, kills: usize) {
-    let mut registries: Vec<Registry> = (0..3).map(|_| Registry::start(cluster, &[])).collect();
-    let urls: Vec<String> = registries.iter().map(|registry| registry.url("")).collect();
-    registries[0].ask("PUT", "/config", Some(&json!({ "compatibility": "NONE" })));
+pub(crate) fn survive(servers: &str, kills: usize) {
+    let mut registries: Vec<Registry> = (0..3).map(|_| start_registry(servers, &[])).collect();
+    let urls: Vec<String> = registries.iter().map(|registry| registry.url.clone()).collect();
+    registries[0].send("PUT", "/config", Some(&json!({ "compatibility": "NONE" })));
     let (stop, count) = (AtomicBool::new(false), AtomicUsize::new(0));
     let told: Told = thread::scope(|scope| {
         let clients: Vec<_> = (0..CLIENTS)
@@ -52,13 +54,12 @@ pub(crate) fn survive(cluster: &Cluster, kills: usize) {
             // The moment of the kill is what is tried: each comes elsewhere in what the leader does.
             thread::sleep(Duration::from_micros(u64::try_from(kill * 377 % 2900).expect("it is small")));
             let leader = leader(&registries).unwrap_or(kill % 3);
-            registries[leader].kill();
-            registries[leader].again();
+            registries[leader].restart();
         }
         stop.store(true, Ordering::Relaxed);
         clients.into_iter().flat_map(|client| client.join().expect("a client comes through")).collect()
     });
-    registries.iter().for_each(Registry::wait);
+    registries.iter().for_each(Registry::wait_ready);
     let last = registries[1].register("last", &record("Last"));
     let views: Vec<Value> = registries.iter().map(|registry| view(registry, last)).collect();
     assert!(views.iter().all(|view| *view == views[0]), "the registries differ");
@@ -69,7 +70,7 @@ pub(crate) fn survive(cluster: &Cluster, kills: usize) {
 /// The registry that says in its log that it leads and said nothing else since.
 fn leader(registries: &[Registry]) -> Option<usize> {
     let last = |registry: &Registry| {
-        let said = registry.said();
+        let said = registry.log();
         let leads = said.rfind("this registry is now the leader")?;
         (said.rfind("this registry is now a follower").is_none_or(|follows| follows < leads)).then_some(())
     };
@@ -91,7 +92,7 @@ fn register(client: usize, urls: &[String], stop: &AtomicBool, count: &AtomicUsi
             let mut last = String::new();
             for url in std::iter::once(url).chain(others) {
                 let body = json!({ "schema": schema });
-                match ask("POST", &format!("{url}/subjects/{subject}/versions"), Some(&body)) {
+                match request("POST", &format!("{url}/subjects/{subject}/versions"), Some(&body)) {
                     Ok((200, answer)) => return Ok(answer["id"].as_u64().expect("an id is a number")),
                     other => last = format!("{other:?}"),
                 }
@@ -107,7 +108,7 @@ fn register(client: usize, urls: &[String], stop: &AtomicBool, count: &AtomicUsi
 /// Everything that a registry knows, once it knows the schema that was registered last.
 pub(crate) fn view(registry: &Registry, last: u64) -> Value {
     poll::until("the registry has read the log", 20, || {
-        match ask("GET", &registry.url(&format!("/schemas/ids/{last}")), None) {
+        match request("GET", &registry.endpoint(&format!("/schemas/ids/{last}")), None) {
             Ok((200, _)) => Ok(()),
             other => Err(format!("{other:?}")),
         }

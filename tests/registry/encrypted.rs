@@ -1,8 +1,10 @@
 //! Registries that reach each other over TLS, with certificates of an authority that no system knows.
 
 use serde_json::{Value, json};
+use topology_tests::cluster::Cluster;
+use topology_tests::registry::Registry;
 
-use crate::fleet::{Cluster, Registry, record};
+use crate::fixtures::{record, spawn_registry, wait_ready_over_tls};
 use crate::security;
 
 #[test]
@@ -13,12 +15,12 @@ fn registries_with_certificates_of_a_private_authority_reach_each_other_when_the
     let [ca, cert, key] = [&authority, &certificate, &key].map(|path| path.to_str().expect("the path is text"));
     let encrypted = ["--tls-cert", cert, "--tls-key", key];
     let start = |flags: &[&str]| {
-        let registry = Registry::launch(&cluster, &[&encrypted[..], flags].concat());
-        registry.wait_encrypted(&authority);
+        let registry = spawn_registry(&cluster.servers, &[&encrypted[..], flags].concat());
+        wait_ready_over_tls(&registry, &authority);
         registry
     };
     let register = |registry: &Registry| -> (u16, Value) {
-        let url = registry.url("/subjects/a/versions").replacen("http:", "https:", 1);
+        let url = registry.endpoint("/subjects/a/versions").replacen("http:", "https:", 1);
         let client = security::trusting(&authority).expect("the certificate was made here");
         let request = client.post(url).header("content-type", "application/json");
         let mut answer = request.send(json!({ "schema": record("A") }).to_string()).expect("the registry answers");
@@ -31,8 +33,8 @@ fn registries_with_certificates_of_a_private_authority_reach_each_other_when_the
     let message = answer["message"].as_str().unwrap_or_default();
     assert_eq!((status, &answer["error_code"]), (500, &json!(50004)), "{answer}");
     assert!(message.contains("CA certificate with --tls-ca"), "{message}");
-    assert!(stranger.said().contains("CA certificate with --tls-ca"), "{}", stranger.said());
+    assert!(stranger.log().contains("CA certificate with --tls-ca"), "{}", stranger.log());
     let friend = start(&["--follow", "--tls-ca", ca]);
     let (status, answer) = register(&friend);
-    assert_eq!((status, &answer["id"]), (200, &json!(1)), "{answer}\n{}", friend.said());
+    assert_eq!((status, &answer["id"]), (200, &json!(1)), "{answer}\n{}", friend.log());
 }

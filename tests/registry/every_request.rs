@@ -10,10 +10,10 @@ use provision::desired::{DesiredSubject, Subject};
 use provision::{Connection, Desired};
 use serde_json::{Value, json};
 
-use crate::between::{Between, Mishap};
 use crate::client::Ask;
 use crate::every_call::{apply, connection, desired, finish, plan};
-use crate::server::shared;
+use crate::fault_proxy::{FaultEffect, FaultProxy};
+use crate::fixtures::shared;
 
 /// What a registry has of each subject: its versions, its settings and its mode.
 type Subjects = BTreeMap<String, [Value; 3]>;
@@ -47,24 +47,24 @@ fn before_and_after() -> [Desired; 2] {
     [subjects(before), subjects(after)]
 }
 
-/// Applies them while the request of this number meets with a mishap. What the registry has in the end, and whether there was such
+/// Applies them while the request of this number meets with a fault. What the registry has in the end, and whether there was such
 /// a request.
-async fn with_fault(registry: SocketAddr, number: u32, mishap: Mishap) -> (Subjects, bool) {
+async fn with_fault(registry: SocketAddr, number: u32, effect: FaultEffect) -> (Subjects, bool) {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
-    let between = Between::start(registry);
+    let proxy = FaultProxy::start(registry);
     // Each try has a part of the registry for itself.
-    let context = format!("/contexts/.{mishap:?}{number}");
-    let endpoint = RegistryEndpoint::new(&format!("http://{}{context}", between.address), None);
+    let context = format!("/contexts/.{effect:?}{number}");
+    let endpoint = RegistryEndpoint::new(&format!("http://{}{context}", proxy.address), None);
     let connection: Connection = connection(&cluster).with_registry(endpoint);
     let [before, after] = before_and_after();
     finish(&connection, &before).await;
     let (_, planned) = plan(&connection, &after).await.expect("the registry answers");
     assert_eq!(planned.steps.len(), 7, "{planned:?}");
 
-    between.inject(number, mishap);
+    proxy.inject(number, effect);
     // Whatever it says: the next run finds what is left.
     drop(apply(&connection, &planned).await);
-    let is_met = between.lift();
+    let is_met = proxy.lift();
     finish(&connection, &after).await;
 
     let get = |path: String| Ask::new("GET", &format!("{context}{path}")).of(registry).json();
@@ -83,17 +83,17 @@ fn a_fault_at_any_request_to_the_registry_changes_nothing_in_the_end() {
     let registry = shared();
     let registry = registry.address;
     std::thread::scope(|scope| {
-        for mishap in [Mishap::Refuse, Mishap::Delay, Mishap::CutBefore, Mishap::CutAfter] {
+        for effect in [FaultEffect::Refuse, FaultEffect::Delay, FaultEffect::CutBefore, FaultEffect::CutAfter] {
             scope.spawn(move || {
                 let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
                 let runtime = runtime.expect("a runtime can be made");
                 let mut number = 1;
                 loop {
-                    let (state, is_met) = runtime.block_on(with_fault(registry, number, mishap));
+                    let (state, is_met) = runtime.block_on(with_fault(registry, number, effect));
                     let versions = state.iter().map(|(name, [versions, ..])| (name.as_str(), versions.clone()));
                     let expected =
                         [("items-value", json!([1])), ("lines-value", json!([1])), ("orders-value", json!([1, 2]))];
-                    assert_eq!(versions.collect::<BTreeMap<_, _>>(), expected.into(), "{mishap:?} at request {number}");
+                    assert_eq!(versions.collect::<BTreeMap<_, _>>(), expected.into(), "{effect:?} at request {number}");
                     let [_, settings, mode] = &state["orders-value"];
                     assert_eq!(*settings, json!({ "compatibilityLevel": "FULL", "normalize": true }));
                     assert_eq!(*mode, json!({ "mode": "READONLY" }));

@@ -6,15 +6,15 @@ use std::process::Command;
 use serde_json::Value;
 use topology_tests::{binary, project};
 
+use crate::fixtures::Standalone;
 use crate::security::users;
-use crate::server::Registry;
 
 #[test]
 fn the_exported_job_registers_what_apply_would() {
     let folder = project::manifest("");
     let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).expect("it is writable");
     write("users", &users(&[("ann", "admin")]));
-    let registry = Registry::start(&["--auth", &folder.path().join("users").to_string_lossy()]);
+    let registry = Standalone::start(&["--auth", &folder.path().join("users").to_string_lossy()]);
     write("order.avsc", r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#);
     let manifest = "topology: shop\nversion: 1\nschemas: { order: { file: order.avsc, compatibility: full } }\n\
          topics: { orders: { value: order, replication_factor: 1 } }\nenvironments:\n  prod:\n    \
@@ -39,7 +39,7 @@ fn the_exported_job_registers_what_apply_would() {
         job.expect("the shell starts").status.success()
     };
     let plans_subject = || {
-        let words = ["plan", "--bootstrap-servers", &registry.cluster().servers];
+        let words = ["plan", "--bootstrap-servers", registry.servers()];
         binary::run_with(folder.path(), &words, &[("PASSWORD", "nna")]).expect_code(0).stdout.contains("+ subject")
     };
     assert!(!succeeds("wrong") && plans_subject());

@@ -12,8 +12,9 @@ use rdkafka::error::KafkaError;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Message as _, Offset, TopicPartitionList};
 use serde_json::json;
+use topology_tests::cluster::Cluster;
 
-use crate::fleet::{Cluster, Registry};
+use crate::fixtures::start_registry;
 
 /// Keys and values; `None` is a tombstone.
 const CONFLUENT: &[(&str, Option<&str>)] = &[
@@ -60,18 +61,18 @@ fn logs_of_other_registries_are_served_and_what_is_added_is_as_confluent_writes_
     let cluster = Cluster::start();
     let all: Vec<_> = [CONFLUENT, POISON, KARAPACE, REDPANDA, POISON].concat();
     write(&cluster, &all);
-    let registry = Registry::start(&cluster, &[]);
+    let registry = start_registry(&cluster.servers, &[]);
     assert_eq!(registry.get("/subjects"), json!(["c", "k", "r"]));
     assert_eq!(registry.get("/subjects/c/versions/1")["id"], json!(7));
     assert_eq!(registry.get("/schemas/ids/8")["schema"], json!("\"int\""));
     assert_eq!(registry.get("/config/k")["compatibilityLevel"], json!("FULL"));
     assert_eq!(registry.get("/subjects/r/versions")[0], json!(1));
-    assert_eq!(registry.said().matches("skipped a record of the schemas topic").count(), 4, "{}", registry.said());
+    assert_eq!(registry.log().matches("skipped a record of the schemas topic").count(), 4, "{}", registry.log());
     assert_eq!(registry.register("new", r#""string""#), 7, "a schema that is known keeps its id");
     assert_eq!(registry.register("new2", r#""boolean""#), 11, "the next id is after every one that was used");
-    registry.ask("PUT", "/config/new", Some(&json!({ "compatibility": "NONE" })));
-    registry.ask("DELETE", "/subjects/k", None);
-    registry.ask("DELETE", "/subjects/k?permanent=true", None);
+    registry.send("PUT", "/config/new", Some(&json!({ "compatibility": "NONE" })));
+    registry.send("DELETE", "/subjects/k", None);
+    registry.send("DELETE", "/subjects/k?permanent=true", None);
     let added = read(&cluster);
     let expected = [
         (

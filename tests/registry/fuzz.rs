@@ -5,7 +5,7 @@ use proptest::test_runner::{Config, TestRunner};
 use serde_json::{Value, json};
 
 use crate::client::{Answer, Ask};
-use crate::server::shared;
+use crate::fixtures::shared;
 
 /// How many requests are made.
 const REQUESTS: u32 = 1500;

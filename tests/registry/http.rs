@@ -1,7 +1,7 @@
 //! Each endpoint with good and bad input, as whole exchanges.
 
 use crate::client::Ask;
-use crate::server::{Registry, shared};
+use crate::fixtures::{Standalone, shared};
 
 /// Runs lines of `METHOD /path body` in a context, and gives what was asked and answered.
 ///
@@ -429,7 +429,7 @@ fn an_older_release_calls_an_incompatible_schema_409() {
     let newer = shared();
     assert_eq!(newer.post(path, &record("a")).status, 200);
     assert_eq!(newer.post(path, &record("b")).refusal(), (409, 40901));
-    let older = Registry::start(&["--api-level", "7"]);
+    let older = Standalone::start(&["--api-level", "7"]);
     assert_eq!(older.post(path, &record("a")).status, 200);
     assert_eq!(older.post(path, &record("b")).refusal(), (409, 409));
 }

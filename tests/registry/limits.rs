@@ -4,7 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::time::Duration;
 
 use crate::client::{Ask, connect, read};
-use crate::server::{Registry, shared};
+use crate::fixtures::{Standalone, shared};
 
 const PATH: &str = "/contexts/.limits/subjects/a/versions";
 
@@ -68,7 +68,7 @@ fn long_paths_and_heads_are_refused() {
 
 #[test]
 fn connections_that_say_nothing_hold_up_nobody() {
-    let registry = Registry::start(&["--idle-timeout", "1s", "--max-connections", "8"]);
+    let registry = Standalone::start(&["--idle-timeout", "1s", "--max-connections", "8"]);
     let mut silent: Vec<_> = (0..8).map(|_| connect(registry.address)).collect();
     let mut slow = connect(registry.address);
     slow.write_all(b"GET /subjects HTTP/1.1\r\nHost").expect("it is read");
@@ -81,7 +81,7 @@ fn connections_that_say_nothing_hold_up_nobody() {
 
 #[test]
 fn connections_that_wait_make_room_for_who_has_something_to_ask() {
-    let registry = Registry::start(&["--idle-timeout", "10m", "--max-connections", "8"]);
+    let registry = Standalone::start(&["--idle-timeout", "10m", "--max-connections", "8"]);
     let mut kept = connect(registry.address);
     let request = b"GET /schemas/types HTTP/1.1\r\nHost: r\r\n\r\n";
     let _silent: Vec<_> = (0..40).map(|_| connect(registry.address)).collect();
@@ -98,7 +98,7 @@ fn connections_that_wait_make_room_for_who_has_something_to_ask() {
 
 #[test]
 fn an_address_that_asks_too_often_is_told_to_wait() {
-    let registry = Registry::start(&["--rate-limit", "2"]);
+    let registry = Standalone::start(&["--rate-limit", "2"]);
     let answers: Vec<_> = (0..60).map(|_| registry.get("/subjects")).collect();
     let refused = answers.iter().find(|answer| answer.status != 200).expect("60 requests in a moment are too many");
     assert_eq!(refused.refusal(), (429, 429));
@@ -157,7 +157,7 @@ fn what_is_not_http_is_answered_all_the_same() {
 
 #[test]
 fn answers_that_nobody_takes_give_up_their_place() {
-    let registry = Registry::start(&["--idle-timeout", "1s", "--max-connections", "1"]);
+    let registry = Standalone::start(&["--idle-timeout", "1s", "--max-connections", "1"]);
     let mut deaf = connect(registry.address);
     let request = b"GET /openapi.json HTTP/1.1\r\nHost: r\r\n\r\n";
     // More than the system keeps for a connection: 94 kB each.

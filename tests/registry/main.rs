@@ -6,7 +6,6 @@
 
 mod apache;
 mod archive;
-mod between;
 mod client;
 mod clients;
 mod converter;
@@ -15,8 +14,9 @@ mod encrypted;
 mod every_call;
 mod every_request;
 mod exported;
+mod fault_proxy;
 mod faults;
-mod fleet;
+mod fixtures;
 mod foreign;
 mod fuzz;
 mod http;
@@ -24,9 +24,6 @@ mod limits;
 mod ownership;
 mod permissions;
 mod plans;
-#[path = "../broker/differential/raw.rs"]
-mod raw;
 mod runs;
 mod secured;
 mod security;
-mod server;

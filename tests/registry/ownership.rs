@@ -13,18 +13,18 @@ use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::poll;
 
-use crate::server::Registry;
+use crate::fixtures::Standalone;
 
 const SCHEMA: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#;
 
 /// A manifest and the cluster that it shares with others.
 pub(crate) struct Manifest {
     folder: TempDir,
-    registry: Arc<Registry>,
+    registry: Arc<Standalone>,
 }
 
 impl Manifest {
-    pub(crate) fn new(registry: &Arc<Registry>, name: &str, topics: &str) -> Self {
+    pub(crate) fn new(registry: &Arc<Standalone>, name: &str, topics: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         fs::write(folder.path().join("order.avsc"), SCHEMA).expect("a temporary folder is writable");
         let manifest = Self { folder, registry: registry.clone() };
@@ -42,9 +42,10 @@ impl Manifest {
     }
 
     pub(crate) fn run(&self, words: &[&str]) -> Outcome {
-        let registry = format!("http://{}", self.registry.address);
-        let servers = self.registry.cluster().servers.clone();
-        let places = [("TOPOLOGY_BOOTSTRAP_SERVERS", &*servers), ("TOPOLOGY_SCHEMA_REGISTRY_URL", &registry)];
+        let places = [
+            ("TOPOLOGY_BOOTSTRAP_SERVERS", self.registry.servers()),
+            ("TOPOLOGY_SCHEMA_REGISTRY_URL", self.registry.url()),
+        ];
         binary::run_with(self.folder.path(), words, &places)
     }
 
@@ -70,7 +71,7 @@ impl Manifest {
 
 #[test]
 fn what_left_the_manifest_goes_when_that_is_asked_for_and_nothing_else() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let others = Manifest::new(&registry, "billing", "  invoices: { value: string }\n");
     others.run(&["apply", "--yes"]).expect_code(0);
     let shop = Manifest::new(&registry, "shop", "  orders: { value: order }\n  notes: { value: string }\n");
@@ -90,7 +91,7 @@ fn what_left_the_manifest_goes_when_that_is_asked_for_and_nothing_else() {
 
 #[test]
 fn a_topic_with_something_to_lose_goes_only_if_it_is_named() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let shop =
         Manifest::new(&registry, "shop", "  notes: { value: string }\n  books: { value: string, protected: true }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
@@ -114,7 +115,7 @@ fn a_topic_with_something_to_lose_goes_only_if_it_is_named() {
 
 #[test]
 fn a_topic_of_another_manifest_is_read_and_not_changed() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let shop = Manifest::new(&registry, "shop", "  orders: { value: string }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
     let board = Manifest::new(&registry, "board", "  orders: { value: string }\n");
@@ -128,7 +129,7 @@ fn a_topic_of_another_manifest_is_read_and_not_changed() {
 
 #[test]
 fn what_was_there_before_is_adopted_given_up_and_destroyed() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let shop = Manifest::new(&registry, "shop", "  orders: { value: order }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
     // The same manifest under another name.
@@ -148,23 +149,23 @@ fn what_was_there_before_is_adopted_given_up_and_destroyed() {
 
 #[test]
 fn a_topic_that_somebody_made_anew_is_theirs() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let shop = Manifest::new(&registry, "shop", "  notes: { value: string }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
     shop.write("shop", "  orders: { value: string }\n");
-    make_anew(&registry.cluster().servers, "notes");
+    make_anew(registry.servers(), "notes");
     shop.says(&["drift", "--detailed-exitcode"], 2, &["topic notes", "deleted and recreated"]);
     shop.says(&["apply", "--delete", "--yes"], 0, &["Ignored: 1 topic of"]);
 }
 
 #[test]
 fn a_topic_that_somebody_reads_stays() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let shop = Manifest::new(&registry, "shop", "  notes: { value: string }\n  orders: { value: string }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
     shop.write("shop", "  orders: { value: string }\n");
     let reader: BaseConsumer = ClientConfig::new()
-        .set("bootstrap.servers", &registry.cluster().servers)
+        .set("bootstrap.servers", registry.servers())
         .set("group.id", "readers")
         .create()
         .expect("a client can be made");

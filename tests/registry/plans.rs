@@ -7,12 +7,12 @@ use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome, repository};
 
-use crate::server::Registry;
+use crate::fixtures::Standalone;
 
 /// A folder with a manifest, and a cluster with a registry that it describes.
 struct Project {
     folder: TempDir,
-    registry: Registry,
+    registry: Standalone,
 }
 
 impl Project {
@@ -23,7 +23,7 @@ impl Project {
         for file in files.map(|file| file.expect("it can be listed")) {
             fs::copy(file.path(), folder.path().join(file.file_name())).expect("a temporary folder is writable");
         }
-        Self { folder, registry: Registry::start(&[]) }
+        Self { folder, registry: Standalone::start(&[]) }
     }
 
     fn path(&self, name: &str) -> std::path::PathBuf {
@@ -31,9 +31,10 @@ impl Project {
     }
 
     fn run(&self, words: &[&str]) -> Outcome {
-        let servers = self.registry.cluster().servers.clone();
-        let registry = format!("http://{}", self.registry.address);
-        let places = [("TOPOLOGY_BOOTSTRAP_SERVERS", &*servers), ("TOPOLOGY_SCHEMA_REGISTRY_URL", &registry)];
+        let places = [
+            ("TOPOLOGY_BOOTSTRAP_SERVERS", self.registry.servers()),
+            ("TOPOLOGY_SCHEMA_REGISTRY_URL", self.registry.url()),
+        ];
         binary::run_with(self.folder.path(), words, &places)
     }
 }

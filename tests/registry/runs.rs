@@ -1,15 +1,16 @@
 //! Runs of `apply`, as the cluster remembers them: listed, undone, found after a kill, and never two at once.
 
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 use std::sync::Arc;
 
 use broker::{Cluster, Fault, Mishap, RequestFault};
 use serde_json::Value;
 use topology_tests::binary::{self, Outcome};
+use topology_tests::process::ChildGuard;
 use topology_tests::{poll, project};
 
+use crate::fixtures::Standalone;
 use crate::ownership::Manifest;
-use crate::server::Registry;
 
 /// The runs of the cluster, the newest first.
 fn runs(run: impl Fn(&[&str]) -> Outcome) -> Vec<Value> {
@@ -23,7 +24,7 @@ fn name(run: &Value) -> &str {
 
 #[test]
 fn a_run_is_remembered_and_undone() {
-    let registry = Arc::new(Registry::start(&[]));
+    let registry = Arc::new(Standalone::start(&[]));
     let shop = Manifest::new(&registry, "shop", "  orders: { value: string }\n");
     shop.says(&["runs"], 0, &["nothing has been applied"]);
     shop.run(&["apply", "--yes"]).expect_code(0);
@@ -45,22 +46,6 @@ fn a_run_is_remembered_and_undone() {
     assert_eq!(runs(|words| shop.run(words))[0]["undoes"], last);
     shop.write("shop", "  orders: { value: string, partitions: 3 }\n");
     shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
-}
-
-/// An `apply` on its way.
-struct Apply(Child);
-
-impl Apply {
-    fn kill(&mut self) {
-        self.0.kill().expect("it can be killed");
-        self.0.wait().expect("it has ended");
-    }
-}
-
-impl Drop for Apply {
-    fn drop(&mut self) {
-        self.kill();
-    }
 }
 
 #[test]
@@ -87,7 +72,7 @@ fn a_run_that_was_killed_is_found_and_finished_and_never_joined() {
     cluster.inject(fault.clone()).expect("it is a fault");
     let mut command = binary::command();
     command.args(["apply", "--yes"]).current_dir(folder.path()).envs(place);
-    let mut first = Apply(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary starts"));
+    let mut first = ChildGuard::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()));
     poll::until("a step is under way", 60, || match cluster.faults() {
         faults if faults.iter().any(|fault| fault.hits > 0) => Ok(()),
         faults => Err(format!("{faults:?}")),

@@ -10,9 +10,10 @@ use kafka_protocol::protocol::StrBytes;
 use serde_json::json;
 use tempfile::TempDir;
 use topology_tests::kafka::Kafka;
+use topology_tests::protocol::Connection;
+use topology_tests::registry::request;
 
-use crate::fleet::{Cluster, Registry, ask, record};
-use crate::raw::Raw;
+use crate::fixtures::{record, spawn_registry, start_registry};
 
 /// Kafka's numbers for what an ACL is about.
 const TOPIC: i8 = 2;
@@ -56,9 +57,9 @@ impl Secured {
         Self { cluster, files }
     }
 
-    /// The listener of a protocol, for registries.
-    fn at(&self, listener: &str) -> Cluster {
-        Cluster::at(self.cluster.bootstrap_servers_of(listener))
+    /// The bootstrap servers of a listener.
+    fn at(&self, listener: &str) -> String {
+        self.cluster.bootstrap_servers_of(listener)
     }
 
     /// A file of settings as Kafka's own tools take it.
@@ -83,7 +84,7 @@ impl Secured {
     /// Allows a user to do something with the log's topic.
     fn allow(&self, user: &str, operations: &[i8]) {
         let servers = self.cluster.bootstrap_servers();
-        let mut admin = Raw::connect(servers.split(',').next().unwrap_or_default(), "admin");
+        let mut admin = Connection::connect(servers.split(',').next().unwrap_or_default(), "admin");
         let answer = admin.authenticate("alice", "alice-secret").expect("the broker answers");
         assert_eq!(answer.error_code, 0);
         let creations = operations.iter().map(|operation| {
@@ -97,17 +98,17 @@ impl Secured {
                 .with_permission_type(ALLOW)
         });
         let request = CreateAclsRequest::default().with_creations(creations.collect());
-        let answer = admin.ask(3, &request).expect("the broker answers");
+        let answer = admin.request(3, &request).expect("the broker answers");
         assert!(answer.results.iter().all(|result| result.error_code == 0), "{answer:?}");
     }
 }
 
 /// What a registry that cannot go on says; it must end by itself.
 #[track_caller]
-fn last_words(cluster: &Cluster, settings: &str) -> String {
-    let mut registry = Registry::launch(cluster, &["--command-config", settings]);
-    assert_eq!(registry.exit_code(SOON), 3, "{}", registry.said());
-    registry.said()
+fn last_words(servers: &str, settings: &str) -> String {
+    let mut registry = spawn_registry(servers, &["--command-config", settings]);
+    assert_eq!(registry.wait_exit(SOON), 3, "{}", registry.log());
+    registry.log()
 }
 
 #[track_caller]
@@ -123,14 +124,14 @@ fn assert_says(said: &str, words: &[&str]) {
 #[test]
 fn a_user_with_a_password_over_tls_writes_and_reads() {
     let secured = Secured::start();
-    let (cluster, alice) = (secured.at("SASL_SSL"), secured.login("alice", "alice-secret", "ca.pem"));
-    let registry = Registry::start(&cluster, &["--command-config", &alice]);
+    let (servers, alice) = (secured.at("SASL_SSL"), secured.login("alice", "alice-secret", "ca.pem"));
+    let registry = start_registry(&servers, &["--command-config", &alice]);
     let id = registry.register("a", &record("A"));
     let plain = secured.settings(
         "plain.properties",
         &fs::read_to_string(&alice).expect("it was written").replace("SCRAM-SHA-512", "PLAIN"),
     );
-    let second = Registry::start(&cluster, &["--command-config", &plain]);
+    let second = start_registry(&servers, &["--command-config", &plain]);
     assert_eq!(second.register("b", &record("A")), id, "it follows the first and reads its log");
     let pem = text_of(&secured.files.path().join("client.pem"));
     let authority = text_of(&secured.files.path().join("ca.pem"));
@@ -141,68 +142,69 @@ fn a_user_with_a_password_over_tls_writes_and_reads() {
              ssl.keystore.type=PEM\nssl.keystore.location={pem}\n"
         ),
     );
-    let third = Registry::start(&secured.at("SSL"), &["--command-config", &certificate]);
+    let third = start_registry(&secured.at("SSL"), &["--command-config", &certificate]);
     assert_eq!(third.get(&format!("/schemas/ids/{id}"))["schema"], json!(record("A")));
 }
 
 #[test]
 fn who_is_not_let_in_is_told_why_and_does_not_wait() {
     let secured = Secured::start();
-    let cluster = secured.at("SASL_SSL");
-    let said = last_words(&cluster, &secured.login("alice", "wrong", "ca.pem"));
+    let servers = secured.at("SASL_SSL");
+    let said = last_words(&servers, &secured.login("alice", "wrong", "ca.pem"));
     assert_says(&said, &["cannot authenticate to the Kafka cluster as user alice", "--command-config"]);
     assert!(!said.contains("wrong"), "the password is nobody's business: {said}");
-    let said = last_words(&cluster, &secured.login("alice", "alice-secret", "other.pem"));
+    let said = last_words(&servers, &secured.login("alice", "alice-secret", "other.pem"));
     assert_says(&said, &["cannot establish a TLS connection", "certificate", "ssl.truststore.location"]);
 }
 
 #[test]
 fn what_is_not_allowed_is_named_with_the_command_that_allows_it() {
     let secured = Secured::start();
-    let cluster = secured.at("SASL_SSL");
+    let servers = secured.at("SASL_SSL");
     let login = |user: &str| secured.login(user, &format!("{user}-secret"), "ca.pem");
-    let said = last_words(&cluster, &login("stranger"));
+    let said = last_words(&servers, &login("stranger"));
     assert_says(
         &said,
         &["topic _schemas does not exist or is not visible", "--allow-principal User:stranger --topic _schemas"],
     );
-    let registry = Registry::start(&cluster, &["--command-config", &login("alice")]);
+    let registry = start_registry(&servers, &["--command-config", &login("alice")]);
     let id = registry.register("a", &record("A"));
     drop(registry);
     secured.allow("viewer", &[DESCRIBE, DESCRIBE_CONFIGS]);
-    assert_says(&last_words(&cluster, &login("viewer")), &["User:viewer --topic _schemas", "--operation Read"]);
+    assert_says(&last_words(&servers, &login("viewer")), &["User:viewer --topic _schemas", "--operation Read"]);
     secured.allow("reader", &[READ, DESCRIBE, DESCRIBE_CONFIGS]);
-    let registry = Registry::start(&cluster, &["--command-config", &login("reader")]);
+    let registry = start_registry(&servers, &["--command-config", &login("reader")]);
     assert_eq!(registry.get(&format!("/schemas/ids/{id}"))["schema"], json!(record("A")), "reads are served");
     let body = json!({ "schema": record("B") });
-    let (status, answer) = ask("POST", &registry.url("/subjects/b/versions"), Some(&body)).expect("it answers");
+    let (status, answer) =
+        request("POST", &registry.endpoint("/subjects/b/versions"), Some(&body)).expect("it answers");
     assert_eq!((status, &answer["error_code"]), (500, &json!(50001)), "{answer}");
     assert_says(
         answer["message"].as_str().expect("it is a text"),
         &["nothing was written", "--allow-principal User:reader --transactional-id _schemas-writer --operation Write"],
     );
     drop(registry);
-    let follower = Registry::start(&cluster, &["--follow", "--command-config", &login("reader")]);
+    let follower = start_registry(&servers, &["--follow", "--command-config", &login("reader")]);
     assert_eq!(follower.get("/subjects"), json!(["a"]), "who only follows needs no more");
 }
 
 #[test]
 fn settings_that_are_not_told_keep_no_registry_from_serving() {
     let secured = Secured::start();
-    let cluster = secured.at("SASL_SSL");
-    let registry = Registry::start(&cluster, &["--command-config", &secured.login("alice", "alice-secret", "ca.pem")]);
+    let servers = secured.at("SASL_SSL");
+    let registry = start_registry(&servers, &["--command-config", &secured.login("alice", "alice-secret", "ca.pem")]);
     registry.register("a", &record("A"));
     drop(registry);
     secured.allow("reader", &[READ, DESCRIBE]);
     let reader = secured.login("reader", "reader-secret", "ca.pem");
-    let follower = Registry::start(&cluster, &["--follow", "--command-config", &reader]);
+    let follower = start_registry(&servers, &["--follow", "--command-config", &reader]);
     assert_eq!(follower.get("/subjects"), json!(["a"]));
-    assert_says(&follower.said(), &["cannot read the configuration of the schemas topic", "DescribeConfigs"]);
+    assert_says(&follower.log(), &["cannot read the configuration of the schemas topic", "DescribeConfigs"]);
 }
 
 /// A registry that says who it is to Apache Kafka.
 pub(crate) fn serves_behind_a_login(kafka: &Kafka) {
-    let cluster = Cluster::at(kafka.sasl_addresses().join(","));
+    let servers = kafka.sasl_addresses().join(",");
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let settings = |password: &str| {
         let path = folder.path().join(format!("{password}.properties"));
@@ -214,10 +216,10 @@ pub(crate) fn serves_behind_a_login(kafka: &Kafka) {
         fs::write(&path, text).expect("a temporary folder is writable");
         text_of(&path)
     };
-    let registry = Registry::start(&cluster, &["--topic", "_secured", "--command-config", &settings("alice-secret")]);
+    let registry = start_registry(&servers, &["--topic", "_secured", "--command-config", &settings("alice-secret")]);
     let id = registry.register("a", &record("A"));
     assert_eq!(registry.get(&format!("/schemas/ids/{id}"))["schema"], json!(record("A")));
-    assert_says(&last_words(&cluster, &settings("wrong")), &["cannot authenticate to the Kafka cluster as user alice"]);
+    assert_says(&last_words(&servers, &settings("wrong")), &["cannot authenticate to the Kafka cluster as user alice"]);
 }
 
 fn text_of(path: &Path) -> String {

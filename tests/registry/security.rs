@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use topology_tests::{binary, poll};
 
 use crate::client::Ask;
-use crate::server::{Cluster, Registry};
+use crate::fixtures::Standalone;
 
 /// Lines for a file of users, as the program itself writes them; each password is the name backwards.
 pub(crate) fn users(names: &[(&str, &str)]) -> String {
@@ -26,7 +26,7 @@ pub(crate) fn users(names: &[(&str, &str)]) -> String {
     names.iter().map(line).collect()
 }
 
-fn ask(registry: &Registry, method: &str, path: &str, credentials: &str) -> u16 {
+fn ask(registry: &Standalone, method: &str, path: &str, credentials: &str) -> u16 {
     let ask = Ask::new(method, path).json(r#"{"schema":"\"int\""}"#);
     let ask = if credentials.is_empty() { ask } else { ask.header("Authorization", &format!("Basic {credentials}")) };
     let answer = ask.of(registry.address);
@@ -47,7 +47,7 @@ fn users_do_what_their_role_allows() {
     let lines = users(&[("ann", "admin"), ("ben", "write"), ("cas", "read")]);
     std::fs::write(&file, format!("# the users\n{lines}")).expect("a temporary folder is writable");
     let file = file.to_str().expect("the path is text");
-    let registry = Registry::start(&["--auth", file]);
+    let registry = Standalone::start(&["--auth", file]);
     let nobody = registry.get("/subjects");
     assert_eq!(nobody.refusal(), (401, 401));
     assert_eq!(nobody.header("www-authenticate"), Some("Basic realm=\"schema registry\""));
@@ -79,7 +79,7 @@ fn a_changed_file_of_users_counts_without_a_restart() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("users");
     std::fs::write(&file, users(&[("ann", "read")])).expect("a temporary folder is writable");
-    let registry = Registry::start(&["--auth", file.to_str().expect("the path is text")]);
+    let registry = Standalone::start(&["--auth", file.to_str().expect("the path is text")]);
     assert_eq!(ask(&registry, "GET", "/subjects", ANN), 200);
     std::fs::write(&file, users(&[("ben", "read")])).expect("a temporary folder is writable");
     poll::until("the new user is let in", 30, || match ask(&registry, "GET", "/subjects", BEN) {
@@ -91,9 +91,9 @@ fn a_changed_file_of_users_counts_without_a_restart() {
 
 #[test]
 fn a_registry_that_is_read_only_changes_nothing() {
-    let writable = Registry::start(&[]);
+    let writable = Standalone::start(&[]);
     writable.post("/subjects/a/versions", r#"{"schema":"\"int\""}"#);
-    let registry = Registry::on(writable.cluster(), &["--read-only"]);
+    let registry = writable.start_peer(&["--read-only"]);
     assert_eq!(registry.get("/subjects").body, "[\"a\"]");
     assert_eq!(registry.post("/subjects/a", r#"{"schema":"\"int\""}"#).status, 200);
     let changes = [
@@ -117,7 +117,7 @@ fn connections_are_encrypted_with_a_certificate_that_may_change() {
     let (certificate, key) = (folder.path().join("tls.crt"), folder.path().join("tls.key"));
     certify("first", &certificate, &key);
     let flags = ["--tls-cert", certificate.to_str().expect("text"), "--tls-key", key.to_str().expect("text")];
-    let registry = Registry::launch(Cluster::start(), &flags);
+    let registry = Standalone::listening(&flags);
     let port = registry.address.port();
     assert_eq!(status("/health/live", &certificate, port), Ok(200));
     assert!(

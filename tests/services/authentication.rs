@@ -8,12 +8,13 @@ pub(crate) mod sources;
 
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::kafka::Kafka;
+use topology_tests::process::ChildGuard;
 use topology_tests::{poll, ports};
 
 use crate::process::{ROLE, Service};
@@ -123,36 +124,19 @@ impl Project {
         let [port] = ports::free();
         let mut command = binary::command();
         command.args(["console", "--port", &port.to_string()]).current_dir(self.0.path()).env("SECRET", SECRET);
-        let console = Console { _process: Server::start(&mut command), url: format!("http://127.0.0.1:{port}/api") };
+        let console = Console { _process: spawn_quietly(&mut command), url: format!("http://127.0.0.1:{port}/api") };
         console.shows("topics/notes/records?from=earliest", "hello");
         console
     }
 }
 
-/// A process that is killed when it is dropped.
-struct Server(Child);
-
-impl Server {
-    fn start(command: &mut Command) -> Self {
-        Self(
-            command
-                .stdin(Stdio::null())
-                .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .spawn()
-                .expect("the server starts"),
-        )
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        drop(self.0.kill().and_then(|()| self.0.wait()));
-    }
+/// Starts a server, and discards its output.
+fn spawn_quietly(command: &mut Command) -> ChildGuard {
+    ChildGuard::spawn(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()))
 }
 
 struct Console {
-    _process: Server,
+    _process: ChildGuard,
     url: String,
 }
 

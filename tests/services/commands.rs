@@ -12,8 +12,8 @@ use schema::{Document, Format, Source, Strictness};
 use serde_json::{Value, json};
 
 use crate::admin;
+use crate::mock_registry::MockRegistry;
 use crate::process::Service;
-use crate::stand_in::StandIn;
 
 const COMMANDS: Topic<Utf8, Protobuf<Sale>> = Topic::new("sales");
 const EVENTS: Topic<Utf8, Utf8> = Topic::new("sold");
@@ -155,7 +155,7 @@ pub(crate) fn till(info: ServiceInfo) -> ExitCode {
 }
 
 pub(crate) fn a_command_in_protobuf_is_sent_as_json() {
-    let (cluster, registry) = (admin::cluster(), StandIn::start());
+    let (cluster, registry) = (admin::cluster(), MockRegistry::start());
     registry.set_up(true);
     for topic in [COMMANDS.name(), EVENTS.name()] {
         admin::create(&cluster, topic, 1, &[]);

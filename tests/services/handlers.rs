@@ -3,11 +3,11 @@
 use std::fs;
 
 use serde_json::json;
-use topology_tests::poll;
+use topology_tests::{latin1_header, poll};
 
+use crate::admin;
 use crate::process::Service;
 use crate::roles::GATE;
-use crate::{admin, wire};
 
 pub(crate) fn a_handler_that_hangs_is_named() {
     let cluster = admin::cluster();
@@ -51,12 +51,12 @@ pub(crate) fn a_header_whose_name_is_no_text() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::create(&cluster, "copies", 1, &[]);
-    wire::write(&cluster.addresses()[&1], "orders", "odd");
+    latin1_header::write(&cluster.addresses()[&1], "orders", "odd");
     let reader = Service::start("reader", &cluster, &[]);
     reader.wait_for("handled odd at 0[0] caf\u{FFFD}=None trace=Some([49])", 1);
     let copier = Service::start("copier", &cluster, &[]);
     poll::until("the copy has the same header", 60, || {
-        if wire::holds_the_name(&cluster.addresses()[&1], "copies", 0) { Ok(()) } else { Err(copier.said()) }
+        if latin1_header::is_in_partition(&cluster.addresses()[&1], "copies", 0) { Ok(()) } else { Err(copier.said()) }
     });
     assert_eq!((reader.end(), copier.end()), (0, 0));
 }

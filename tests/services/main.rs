@@ -28,6 +28,7 @@ mod interchange;
 mod kills;
 mod late_requests;
 mod load;
+mod mock_registry;
 #[cfg(feature = "tls")]
 mod networks;
 mod once;
@@ -50,12 +51,10 @@ mod secured;
 mod secrets;
 mod sizes;
 mod slow;
-mod stand_in;
 mod tokens;
 mod topics;
 mod traces;
 mod watermarks;
-mod wire;
 
 use std::process::ExitCode;
 

@@ -23,9 +23,9 @@ use topology_tests::poll;
 
 use crate::admin;
 use crate::kills::number;
+use crate::mock_registry::{self, MockRegistry};
 use crate::postgres;
 use crate::process::Service;
-use crate::stand_in::{self, StandIn};
 
 const PAYMENTS: Topic<Utf8, Avro<Payment>> = Topic::new("payments");
 const ACCOUNTS: &str = "CREATE TABLE IF NOT EXISTS accounts (name text PRIMARY KEY, payments bigint NOT NULL)";
@@ -165,13 +165,13 @@ pub(crate) fn a_relay_fences_its_late_commits() {
 /// A bank with its cluster and its registry.
 struct World {
     cluster: Cluster,
-    registry: StandIn,
+    registry: MockRegistry,
     url: String,
 }
 
 impl World {
     fn new<D: Bank>(url: String) -> Self {
-        let world = Self { cluster: admin::cluster(), registry: StandIn::start(), url };
+        let world = Self { cluster: admin::cluster(), registry: MockRegistry::start(), url };
         admin::create(&world.cluster, "payments", 3, &[]);
         world
     }
@@ -206,7 +206,7 @@ impl World {
         let mut found: BTreeMap<String, Vec<i64>> = BTreeMap::new();
         for (account, value) in admin::committed_pairs(&self.cluster, "payments") {
             let (frame, payment) = value.split_at(5);
-            assert_eq!(frame, [0, 0, 0, 0, stand_in::ID]);
+            assert_eq!(frame, [0, 0, 0, 0, mock_registry::ID]);
             let Payment(number) = Payment::read(0, payment).expect("it is a payment");
             found.entry(String::from_utf8(account).expect("it is text")).or_default().push(number);
         }

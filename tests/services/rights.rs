@@ -22,12 +22,12 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionLi
 use rdkafka::types::RDKafkaErrorCode;
 use serde_json::Value;
 use topology_tests::kafka::{Kafka, distribution};
-use topology_tests::{binary, poll, project};
+use topology_tests::{binary, poll, project, protocol};
 
+use crate::mock_registry::MockRegistry;
 use crate::process::Service;
 use crate::roles::WRITE;
-use crate::stand_in::StandIn;
-use crate::{admin, outbox, wire};
+use crate::{admin, outbox};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -183,7 +183,7 @@ fn work(cluster: &Guarded) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let database = format!("sqlite://{}/bank.db?mode=rwc", folder.path().display());
     outbox::prepare(&database);
-    let registry = StandIn::start();
+    let registry = MockRegistry::start();
     registry.set_up(true);
     let start = |name: &str, role: &str| {
         let user = format!("tests-{name}");
@@ -236,7 +236,7 @@ fn change(cluster: &Guarded, right: &Value, grants: bool) {
         let creation = AclCreation::default().with_resource_type(resource).with_resource_name(text("name"));
         let creation = creation.with_resource_pattern_type(pattern).with_principal(text("principal"));
         let creation = creation.with_host(text("host")).with_operation(operation).with_permission_type(3);
-        let answer = wire::ask(&cluster.open, 1, &CreateAclsRequest::default().with_creations(vec![creation]));
+        let answer = protocol::request(&cluster.open, 1, &CreateAclsRequest::default().with_creations(vec![creation]));
         assert_eq!(answer.results[0].error_code, 0);
         return;
     }
@@ -244,7 +244,7 @@ fn change(cluster: &Guarded, right: &Value, grants: bool) {
     let filter = filter.with_resource_name_filter(Some(text("name"))).with_pattern_type_filter(pattern);
     let filter = filter.with_principal_filter(Some(text("principal"))).with_host_filter(Some(text("host")));
     let filter = filter.with_operation(operation).with_permission_type(3);
-    let answer = wire::ask(&cluster.open, 1, &DeleteAclsRequest::default().with_filters(vec![filter]));
+    let answer = protocol::request(&cluster.open, 1, &DeleteAclsRequest::default().with_filters(vec![filter]));
     assert_eq!(answer.filter_results[0].matching_acls.len(), 1, "{right}");
 }
 

@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::{binary, poll, ports};
+use crate::process::ChildGuard;
+use crate::{poll, ports};
 
 /// The configuration of one process in an export.
 #[derive(Clone, Debug, Default)]
@@ -26,7 +27,7 @@ pub struct Specification {
 /// A local process with its own directory, port and log file. It is killed when it is dropped.
 #[derive(Debug)]
 pub struct Process {
-    child: Child,
+    child: ChildGuard,
     root: TempDir,
     port: u16,
 }
@@ -111,24 +112,11 @@ impl Process {
         Self::spawn_in(command, tempfile::tempdir().expect("a temporary directory can be created"), port)
     }
 
-    /// Starts a schema registry, and waits until it is ready.
-    pub fn registry(servers: &str) -> Self {
-        let address = ports::free_address();
-        let arguments = ["registry", "serve", "--bootstrap-servers", servers, "--listen", &address.to_string()];
-        let registry = Self::spawn(binary::command().args(arguments), address.port());
-        registry.wait_for("/health/ready", "", |_| true);
-        registry
-    }
-
     fn spawn_in(command: &mut Command, root: TempDir, port: u16) -> Self {
         let log = || {
             File::options().create(true).append(true).open(root.path().join("log")).expect("the directory is writable")
         };
-        Self {
-            child: command.stdin(Stdio::null()).stdout(log()).stderr(log()).spawn().expect("the process starts"),
-            root,
-            port,
-        }
+        Self { child: ChildGuard::spawn(command.stdin(Stdio::null()).stdout(log()).stderr(log())), root, port }
     }
 
     /// Its `host:port`.
@@ -143,8 +131,7 @@ impl Process {
 
     /// Waits until it exits, and returns whether it succeeded.
     pub fn succeeds(&mut self) -> bool {
-        poll::until("the process exits", 120, || self.child.try_wait().ok().flatten().ok_or_else(|| self.log()))
-            .success()
+        poll::until("the process exits", 120, || self.child.try_wait().ok_or_else(|| self.log())).success()
     }
 
     /// Requests a path with a bearer token. Any status other than a success is an error.
@@ -160,12 +147,5 @@ impl Process {
             Ok(body) if is_expected(&body) => Ok(body),
             other => Err(format!("{other:?}\n{}", self.log())),
         })
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
     }
 }

@@ -20,6 +20,13 @@ pub fn free_address() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, next_free()).into()
 }
 
+/// Ports that the operating system has just chosen as free. They are not reserved, so prefer [`free`].
+#[must_use]
+pub fn ephemeral<const N: usize>() -> [u16; N] {
+    let listeners = [0; N].map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("a port is free"));
+    listeners.map(|listener| listener.local_addr().expect("the listener is bound").port())
+}
+
 fn next_free() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     // Concurrent test processes start at different offsets in the range.

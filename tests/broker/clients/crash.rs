@@ -19,9 +19,8 @@ use rdkafka::producer::{
     BaseRecord, DefaultProducerContext, DeliveryResult, Producer, ProducerContext, ThreadedProducer,
 };
 use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
-use topology_tests::poll;
-
-use crate::server::Server;
+use topology_tests::cluster::Cluster;
+use topology_tests::{poll, ports};
 
 const KILLS: usize = 100;
 /// Over how many clusters they are spread: between two kills, most of the time passes until clients try again.
@@ -50,16 +49,16 @@ fn a_hundred_kills_lose_nothing_and_double_nothing() {
 /// Kills a cluster under both producers, and looks for every record.
 fn survive(kills: Range<usize>) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let mut server = Server::start(folder.path());
-    create_topics(&server.servers);
+    let mut cluster = Cluster::serve(folder.path(), &ports::ephemeral::<3>(), &[]);
+    create_topics(&cluster.servers);
     let stop = Arc::new(AtomicBool::new(false));
     let (acknowledged, ended) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     let idempotent = {
-        let (servers, stop, acknowledged) = (server.servers.clone(), Arc::clone(&stop), Arc::clone(&acknowledged));
+        let (servers, stop, acknowledged) = (cluster.servers.clone(), Arc::clone(&stop), Arc::clone(&acknowledged));
         thread::spawn(move || write_idempotently(&servers, &stop, &acknowledged))
     };
     let transactional = {
-        let (servers, stop, ended) = (server.servers.clone(), Arc::clone(&stop), Arc::clone(&ended));
+        let (servers, stop, ended) = (cluster.servers.clone(), Arc::clone(&stop), Arc::clone(&ended));
         thread::spawn(move || write_transactions(&servers, &stop, &ended))
     };
     for kill in kills {
@@ -70,14 +69,13 @@ fn survive(kills: Range<usize>) {
         });
         // The moment of the kill is what is tried: each comes elsewhere in what the producers do.
         thread::sleep(Duration::from_millis(u64::try_from(kill * 37 % 29).expect("it is small")));
-        server.kill();
-        server = server.again();
+        cluster.restart();
     }
     stop.store(true, Ordering::Relaxed);
     let written = idempotent.join().expect("the idempotent producer comes through");
     let transactions = transactional.join().expect("the transactional producer comes through");
-    check_idempotent(&server.servers, written);
-    check_transactions(&server.servers, &transactions);
+    check_idempotent(&cluster.servers, written);
+    check_transactions(&cluster.servers, &transactions);
 }
 
 fn client(servers: &str) -> ClientConfig {

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
-
-use crate::server::Server;
+use topology_tests::cluster::Cluster;
+use topology_tests::ports;
 
 /// What all of it together may cost in memory.
 const MEGABYTES: u64 = 60;
@@ -15,10 +15,10 @@ const MEGABYTES: u64 = 60;
 #[test]
 fn hostile_clients_cost_little_and_disturb_nobody() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let server = Server::start(folder.path());
-    assert_answers(&server);
-    let before = server.resident_megabytes();
-    let address = server.servers.split(',').next().expect("there are three").to_owned();
+    let cluster = Cluster::serve(folder.path(), &ports::ephemeral::<3>(), &[]);
+    assert_answers(&cluster);
+    let before = cluster.process.resident_megabytes();
+    let address = cluster.servers.split(',').next().expect("there are three").to_owned();
     let connect = || TcpStream::connect(&address).expect("the broker listens");
 
     let silent: Vec<TcpStream> = (0..500).map(|_| connect()).collect();
@@ -31,11 +31,11 @@ fn hostile_clients_cost_little_and_disturb_nobody() {
         // Closed, at once or after an answer, and not left open.
         assert!(stream.read_to_end(&mut rest).is_ok() || rest.is_empty(), "{frame:?} leaves the connection open");
     }
-    assert_answers(&server);
-    let after = server.resident_megabytes();
+    assert_answers(&cluster);
+    let after = cluster.process.resident_megabytes();
     assert!(after < before + MEGABYTES, "{before} MB before, {after} MB with hostile clients");
     drop((silent, promising, slow));
-    assert_answers(&server);
+    assert_answers(&cluster);
 }
 
 fn sent(mut stream: TcpStream, bytes: &[u8]) -> TcpStream {
@@ -67,9 +67,9 @@ fn garbage() -> Vec<Vec<u8>> {
 }
 
 #[track_caller]
-fn assert_answers(server: &Server) {
+fn assert_answers(cluster: &Cluster) {
     let client: BaseConsumer =
-        ClientConfig::new().set("bootstrap.servers", &server.servers).create().expect("a client can be made");
+        ClientConfig::new().set("bootstrap.servers", &cluster.servers).create().expect("a client can be made");
     let metadata = client.fetch_metadata(None, Duration::from_secs(20)).expect("the cluster answers");
     assert_eq!(metadata.brokers().len(), 3);
 }

@@ -9,6 +9,5 @@ mod hostile;
 mod java;
 mod kcat;
 mod python;
-mod server;
 mod streams;
 mod tools;

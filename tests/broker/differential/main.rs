@@ -16,7 +16,6 @@ mod compare;
 mod explained;
 mod java;
 mod normal;
-mod raw;
 mod scenarios;
 mod world;
 

@@ -9,12 +9,12 @@ use kafka_protocol::messages::create_topics_request::{
 };
 use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, MetadataRequest, TopicName};
 use kafka_protocol::protocol::{Request, StrBytes};
+use topology_tests::protocol::Connection;
 use uuid::Uuid;
 
 use crate::clusters::Addresses;
 use crate::java;
 use crate::normal::Names;
-use crate::raw::Raw;
 
 /// One cluster under a scenario.
 pub(crate) struct World {
@@ -22,8 +22,8 @@ pub(crate) struct World {
     pub(crate) prefix: String,
     addresses: Vec<String>,
     sasl_addresses: Vec<String>,
-    connections: BTreeMap<i32, Raw>,
-    users: BTreeMap<(String, i32), Raw>,
+    connections: BTreeMap<i32, Connection>,
+    users: BTreeMap<(String, i32), Connection>,
     names: Names,
     transcript: String,
 }
@@ -75,19 +75,19 @@ impl World {
     }
 
     /// A new connection to a broker, 1 to 3.
-    pub(crate) fn connect(&self, broker: i32) -> Raw {
+    pub(crate) fn connect(&self, broker: i32) -> Connection {
         let index = usize::try_from(broker - 1).expect("brokers count from 1");
-        Raw::connect(&self.addresses[index], "differential")
+        Connection::connect(&self.addresses[index], "differential")
     }
 
     /// A new connection to a broker at the listener that wants to know who speaks.
-    pub(crate) fn stranger(&self, broker: i32) -> Raw {
+    pub(crate) fn stranger(&self, broker: i32) -> Connection {
         let index = usize::try_from(broker - 1).expect("brokers count from 1");
-        Raw::connect(&self.sasl_addresses[index], "differential")
+        Connection::connect(&self.sasl_addresses[index], "differential")
     }
 
     /// Asks a broker as a user, whose password is `<user>-secret`, writes the answer down, and gives it.
-    pub(crate) fn ask_as<R: Request + Debug>(
+    pub(crate) fn request_as<R: Request + Debug>(
         &mut self,
         user: &str,
         broker: i32,
@@ -105,14 +105,14 @@ impl World {
             self.users.insert(key.clone(), connection);
         }
         let connection = self.users.get_mut(&key).expect("it was just made");
-        let answer = connection.ask(version, request);
+        let answer = connection.request(version, request);
         let answer = answer.unwrap_or_else(|| panic!("{} v{version}: the connection was closed", api::<R>()));
         self.note(&format!("{user}: {} v{version}", api::<R>()), &answer);
         answer
     }
 
     /// The scenario's connection to a broker.
-    pub(crate) fn connection(&mut self, broker: i32) -> &mut Raw {
+    pub(crate) fn connection(&mut self, broker: i32) -> &mut Connection {
         if !self.connections.contains_key(&broker) {
             let connection = self.connect(broker);
             self.connections.insert(broker, connection);
@@ -121,15 +121,15 @@ impl World {
     }
 
     /// Asks a broker, writes the answer down, and gives it.
-    pub(crate) fn ask<R: Request + Debug>(&mut self, broker: i32, version: i16, request: &R) -> R::Response
+    pub(crate) fn request<R: Request + Debug>(&mut self, broker: i32, version: i16, request: &R) -> R::Response
     where
         R::Response: Debug,
     {
-        self.ask_sorted(broker, version, request, |_| {})
+        self.request_sorted(broker, version, request, |_| {})
     }
 
-    /// As [`ask`](Self::ask), where Kafka's order of something means nothing: `sort` gives it one.
-    pub(crate) fn ask_sorted<R: Request + Debug>(
+    /// As [`request`](Self::request), where Kafka's order of something means nothing: `sort` gives it one.
+    pub(crate) fn request_sorted<R: Request + Debug>(
         &mut self,
         broker: i32,
         version: i16,
@@ -153,7 +153,7 @@ impl World {
     {
         let deadline = Instant::now() + Duration::from_secs(5);
         loop {
-            let answer = self.connection(broker).ask(version, request);
+            let answer = self.connection(broker).request(version, request);
             let answer = answer.unwrap_or_else(|| panic!("{} v{version}: the connection was closed", api::<R>()));
             // COORDINATOR_LOAD_IN_PROGRESS and COORDINATOR_NOT_AVAILABLE, wherever the answer has its codes.
             let text = format!("{answer:?}");

@@ -9,9 +9,11 @@ use rdkafka::message::{Headers, Message};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 use serde_json::{Value, json};
+use topology_tests::cluster::Cluster;
 use topology_tests::poll;
+use topology_tests::registry::Registry;
 
-use super::servers::{Cluster, Registry};
+use super::servers::{send_json, start_cluster, start_registry};
 use super::{is_recording, pack, released, unpack};
 
 /// When the records were made, by their own word.
@@ -37,11 +39,11 @@ fn a_released_cluster_opens_with_its_records_transactions_offsets_and_schemas() 
     for archive in released("cluster.tar.gz") {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         unpack(&archive, folder.path());
-        let cluster = Cluster::start(folder.path());
+        let cluster = start_cluster(folder.path());
         records_are_what_they_were(&cluster);
         groups_go_on_where_they_were(&cluster);
         an_abandoned_transaction_does_not_hinder_the_next(&cluster);
-        schemas_keep_their_ids(&Registry::start(&cluster));
+        schemas_keep_their_ids(&start_registry(&cluster, "_schemas"));
         cluster.stop();
     }
 }
@@ -129,6 +131,6 @@ fn schemas_keep_their_ids(registry: &Registry) {
     assert_eq!(registry.get("/mode/clicks-value")["mode"], "READONLY");
     assert_eq!(registry.get("/subjects/:.staging:orders-value/versions/1")["schema"], AVRO);
     // The id of what was deleted for good, 7, is not given again.
-    let next = registry.send("POST", "/subjects/next-value/versions", &json!({ "schema": "\"int\"" }));
+    let next = send_json(registry, "POST", "/subjects/next-value/versions", &json!({ "schema": "\"int\"" }));
     assert_eq!(next["id"], 8);
 }

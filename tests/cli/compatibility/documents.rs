@@ -8,7 +8,7 @@ use serde_json::Value;
 use topology_tests::project::copy;
 use topology_tests::{binary, json_fields};
 
-use super::servers::{Cluster, Registry};
+use super::servers::{start_cluster, start_registry};
 use super::{assert_kept, evidence};
 
 /// Two schemas that differ in a way that breaks readers.
@@ -29,8 +29,8 @@ fn every_released_field_and_exit_code_is_still_there() {
         fs::write(folder.path().join(name), text).expect("the folder is writable");
     }
     let data = folder.path().join("cluster");
-    let cluster = Cluster::start(&data);
-    let registry = Registry::start(&cluster);
+    let cluster = start_cluster(&data);
+    let registry = start_registry(&cluster, "_schemas");
     let data = data.to_string_lossy();
     let live = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
 
@@ -48,7 +48,7 @@ fn every_released_field_and_exit_code_is_still_there() {
     told.run(&project, "apply", &[&["apply", "--yes"], &live[..]].concat());
     told.run(&project, "plan of nothing", &[&["plan", "--detailed-exitcode"], &live[..]].concat());
     binary::run(folder.path(), &["registry", "export", "--registry-url", &registry.url, "backup"]).expect_code(0);
-    let empty = Registry::with_topic(&cluster, "_copies");
+    let empty = start_registry(&cluster, "_copies");
     told.run(
         folder.path(),
         "registry import",

@@ -2,9 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use rdkafka::ClientConfig;
@@ -12,10 +9,12 @@ use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
+use topology_tests::cluster::Cluster;
+use topology_tests::console::Console;
 use topology_tests::{binary, poll, project};
 
 use super::documents::Told;
-use super::servers::{Cluster, Registry};
+use super::servers::{start_cluster, start_registry};
 use super::{assert_kept, check_kept, is_recording};
 
 const MANIFEST: &str = r"
@@ -85,8 +84,8 @@ fn operations_keep_their_released_fields_routes_and_metrics() {
     for (name, text) in [("order.avsc", ORDER), ("strimzi.yaml", STRIMZI)] {
         fs::write(shop.join(name), text).expect("the folder is writable");
     }
-    let cluster = Cluster::start(&folder.path().join("cluster"));
-    let registry = Registry::start(&cluster);
+    let cluster = start_cluster(&folder.path().join("cluster"));
+    let registry = start_registry(&cluster, "_schemas");
     let live = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
     binary::run(&shop, &[&["apply", "--yes"], &live[..]].concat()).expect_code(0);
     write_dead_letter(&cluster);
@@ -104,12 +103,12 @@ fn operations_keep_their_released_fields_routes_and_metrics() {
     assert_kept("operations.txt", &told.0);
 
     // The console reads the cluster in the background, so its first answers are incomplete.
-    let (console, started) = (Console::start(&shop, &live), Instant::now());
+    let (console, started) = (Console::start(&shop, &live, &[]), Instant::now());
     poll::until("the console serves everything that was released", 60, || {
         if is_recording() && started.elapsed() < Duration::from_secs(10) {
             return Err("the console is starting".to_owned());
         }
-        check_kept("console.txt", &console.surface())
+        check_kept("console.txt", &surface(&console))
     });
 }
 
@@ -167,43 +166,20 @@ fn families(server: &str, metrics: &str) -> BTreeSet<String> {
     lines
 }
 
-/// A running console, which is killed on drop.
-struct Console {
-    process: Child,
-    url: String,
-}
-
-impl Console {
-    fn start(folder: &Path, flags: &[&str]) -> Self {
-        let mut command = binary::command();
-        command.args(["console", "--port", "0"]).args(flags).current_dir(folder);
-        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary starts");
-        let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
-        Self { url: lines.next().and_then(Result::ok).expect("it prints its address"), process }
-    }
-
-    /// One line for the status of each route, for each JSON field and for each metric.
-    fn surface(&self) -> BTreeSet<String> {
-        let mut told = Told::default();
-        for route in ROUTES.split_whitespace() {
-            let (status, body) = get(&format!("{}{route}", self.url));
-            told.0.insert(format!("GET {route}: {status}"));
-            if route == "/metrics" {
-                told.0.extend(families("console", &body));
-            } else if let Ok(document) = serde_json::from_str(&body) {
-                told.read(route, &document);
-            }
+/// One line for the status of each route, for each JSON field and for each metric.
+fn surface(console: &Console) -> BTreeSet<String> {
+    let mut told = Told::default();
+    for route in ROUTES.split_whitespace() {
+        let (status, body) = get(&format!("{}{route}", console.address));
+        told.0.insert(format!("GET {route}: {status}"));
+        if route == "/metrics" {
+            told.0.extend(families("console", &body));
+        } else if let Ok(document) = serde_json::from_str(&body) {
+            told.read(route, &document);
         }
-        // Some maps have an entry per topic or per Kafka setting. One topic is enough to show their structure.
-        let is_other_topic = |line: &str| line.contains(" .topics .") && !line.contains(" .topics .orders");
-        told.0.retain(|line| !is_other_topic(line) && !line.contains(" .defaults ."));
-        told.0
     }
-}
-
-impl Drop for Console {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
-    }
+    // Some maps have an entry per topic or per Kafka setting. One topic is enough to show their structure.
+    let is_other_topic = |line: &str| line.contains(" .topics .") && !line.contains(" .topics .orders");
+    told.0.retain(|line| !is_other_topic(line) && !line.contains(" .defaults ."));
+    told.0
 }

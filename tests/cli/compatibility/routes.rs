@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use topology_tests::registry::Registry;
 
 use super::assert_kept;
-use super::servers::{Cluster, Registry};
+use super::servers::{request, start_cluster, start_registry};
 
 #[test]
 fn every_released_route_of_the_registry_is_still_served() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let cluster = Cluster::start(folder.path());
-    let registry = Registry::start(&cluster);
+    let cluster = start_cluster(folder.path());
+    let registry = start_registry(&cluster, "_schemas");
     let document = registry.get("/openapi.json");
     let mut routes = BTreeSet::new();
     for (path, item) in document["paths"].as_object().expect("it has paths") {
@@ -36,7 +37,7 @@ fn is_served(registry: &Registry, route: &str) -> bool {
     let (method, path) = route.split_once(' ').expect("a route has both");
     let path = path.replace("{subject}", "nobody").replace("{version}", "1").replace("{id}", "1");
     let path = path.replace("{guid}", "00000000-0000-0000-0000-000000000000").replace("{context}", ".nowhere");
-    let (status, answer) = registry.ask(method, &path, None).expect("the registry answers");
+    let (status, answer) = request(registry, method, &path, "");
     status != 405 && answer["error_code"] != 404
 }
 

@@ -2,8 +2,9 @@
 
 use rustix::process::Signal;
 use topology_tests::browser::Browser;
+use topology_tests::console::Console;
 
-use super::{COMMON_PAGES, SHOP_PAGES, Standalone, are_sound, click, wait_for_text};
+use super::{COMMON_PAGES, SHOP_PAGES, are_sound, click, wait_for_text};
 use crate::audit::python;
 use crate::operations::letters_until;
 use crate::story::{Story, send};
@@ -22,7 +23,7 @@ impl Drop for Suspended {
 
 pub(crate) fn the_console_explains_a_system_in_trouble(story: &mut Story) {
     story.up();
-    let (console, browser) = (Standalone::start(story), &mut Browser::start());
+    let (console, browser) = (Console::start(&story.shop(), &[], &[]), &mut Browser::start());
     python(story, "poison.py", &["payments"]);
     letters_until(story, 3);
     browser.open(&console.address);

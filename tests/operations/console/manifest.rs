@@ -43,7 +43,7 @@ fn the_drift_page_shows_the_plan_the_drift_and_the_runs() {
     edit(&manifest, "partitions: 4", "partitions: 1");
     let page = console.get("/drift", None).1;
     assert!(page.contains("Blocked") && page.contains("until these problems are solved"), "{page}");
-    site.stop_registry();
+    site.registry.process.kill();
     let page = console.get("/drift", None).1;
     assert!(page.contains("The plan unavailable") && page.contains(ids[0]), "{page}");
 }

@@ -92,7 +92,7 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
         console.says(&format!("/topics/orders?{query}"), message);
     }
 
-    site.stop_registry();
+    site.registry.process.kill();
     let page = console.says("/topics/orders?filter=value.amount%3E40", "90 of the scanned records cannot be decoded");
     assert!(page.contains("The schema registry is unavailable"), "{page}");
     assert_eq!(scan(&console, "/api/topics/orders/scan?filter=value.amount%3E40")["is_complete"], false);
@@ -165,7 +165,7 @@ fn a_json_number_is_never_rounded() {
     let value = format!(r#"{{"page":"home","seconds":{number}}}"#);
     let refused = site.run(&["topic", "produce", "visits", &value]).expect_code(1);
     assert!(refused.stderr.contains("would be rounded"), "{}", refused.stderr);
-    let id = ureq::get(format!("{}/subjects/visits-value/versions/1", site.registry)).call();
+    let id = ureq::get(format!("{}/subjects/visits-value/versions/1", site.registry.url)).call();
     let id: Value = id.and_then(|mut response| response.body_mut().read_json()).expect("it is registered");
     let id = u32::try_from(id["id"].as_u64().expect("it has an id")).expect("it is small");
     let producer: BaseProducer = ClientConfig::new().set("bootstrap.servers", &site.servers).create().expect("valid");

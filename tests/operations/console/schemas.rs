@@ -42,7 +42,7 @@ fn a_subject_has_a_field_table_and_a_diff() {
         assert!(page.contains(expected), "{path}: {page}");
     }
 
-    site.stop_registry();
+    site.registry.process.kill();
     console.says("/schemas", "Schema registry unavailable");
     console.says("/schemas/orders-value", "Schema unavailable");
 }
@@ -51,7 +51,7 @@ fn follows_references_and_escapes_documentation(site: &Site, console: &Console) 
     let schema = json!({ "type": "record", "name": "Audit", "fields": [
         { "name": "order", "type": "shop.Order", "doc": "<script>alert(1)</script>" }] });
     let references = json!([{ "name": "shop.Order", "subject": "orders-value", "version": 1 }]);
-    let request = ureq::post(format!("{}/subjects/audit/versions", site.registry));
+    let request = ureq::post(format!("{}/subjects/audit/versions", site.registry.url));
     request.send_json(json!({ "schema": schema.to_string(), "references": references })).expect("it is registered");
     assert_eq!(fields(console, "/api/schemas/audit/fields")[5], "order.lines[].count int");
     let page = console.get("/schemas/audit", None).1;

@@ -1,12 +1,10 @@
 //! The console reads the metrics of services from configured addresses, and lists the events of aggregates.
 
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::Instant;
 
 use serde_json::Value;
+use topology_tests::mock_server::{MockServer, Response};
 use topology_tests::poll;
 
 use super::Console;
@@ -21,28 +19,17 @@ struct FakeInstance {
 
 impl FakeInstance {
     fn start(service: &'static str) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-        let address = listener.local_addr().expect("it is bound").to_string();
         let start = Arc::new(Mutex::new(Some((Instant::now(), 1e9))));
         let shared = Arc::clone(&start);
-        thread::spawn(move || {
-            for mut stream in listener.incoming().flatten() {
-                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
-                let request: String = lines.take_while(|line| !line.is_empty()).collect();
-                let Some((since, base)) = *shared.lock().expect("nothing panics") else { continue };
-                let body = if request.starts_with("GET /ready") {
-                    r#"{"reasons":[],"last_error":"SMTP <timeout>"}"#.to_owned()
-                } else {
-                    metrics(service, base + since.elapsed().as_secs_f64() * 100.0)
-                };
-                drop(write!(
-                    stream,
-                    "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
-                    body.len()
-                ));
-            }
+        let server = MockServer::start(move |request| {
+            let (since, base) = (*shared.lock().expect("nothing panics"))?;
+            Some(if request.head.starts_with("GET /ready") {
+                Response::new(200, r#"{"reasons":[],"last_error":"SMTP <timeout>"}"#)
+            } else {
+                Response::new(200, metrics(service, base + since.elapsed().as_secs_f64() * 100.0))
+            })
         });
-        Self { address, start }
+        Self { address: server.address.to_string(), start }
     }
 
     fn set(&self, start: Option<(Instant, f64)>) {

@@ -31,7 +31,7 @@ fn the_console_says_what_is_wrong() {
     shows_a_large_record_to_many(&site, &console);
     topics_that_nobody_reads_have_a_rate(&console);
 
-    site.stop_registry();
+    site.registry.process.kill();
     edit(&site.path().join("topology.yaml"), "value: visit", "value: vist");
     let page = console.says("/", "the schemas cannot be compared with the manifest");
     assert!(page.contains("not responding") && page.contains("<dt>Topics</dt>"), "{page}");
@@ -111,9 +111,9 @@ fn names_of_others_stay_texts(site: &Site, console: &Console) {
     let mut positions = TopicPartitionList::new();
     positions.add_partition_offset("notes", 0, Offset::Offset(0)).expect("the offset is one");
     consumer.commit(&positions, CommitMode::Sync).expect("the cluster remembers it");
-    let subject = ureq::post(format!("{}/subjects/{IN_ADDRESS}/versions", site.registry));
+    let subject = ureq::post(format!("{}/subjects/{IN_ADDRESS}/versions", site.registry.url));
     subject.send_json(json!({ "schema": "\"string\"" })).expect("the registry takes it");
-    let level = ureq::put(format!("{}/config/{IN_ADDRESS}", site.registry));
+    let level = ureq::put(format!("{}/config/{IN_ADDRESS}", site.registry.url));
     level.send_json(json!({ "compatibility": "FORWARD" })).expect("the registry takes it");
     for list in ["/groups", "/schemas"] {
         for path in [list.to_owned(), format!("{list}/{IN_ADDRESS}")] {

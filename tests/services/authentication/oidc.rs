@@ -1,12 +1,14 @@
 //! Tokens of a real OIDC provider: commands, a registry, rejected tokens, expiry, and an outage of the provider.
 
+use std::net::Ipv4Addr;
 use std::process::Command;
 
 use topology_tests::kafka::Kafka;
+use topology_tests::registry::Registry;
 use topology_tests::{binary, poll, ports};
 
 use super::pki::Authority;
-use super::{CLOSED, Counters, Project, SECRET, Server, get, run_admin_commands, service_reports};
+use super::{CLOSED, Counters, Project, SECRET, get, run_admin_commands, service_reports, spawn_quietly};
 
 pub(crate) fn tokens_outlast_an_outage() {
     let (project, authority) = (Project::new(), Authority::new("shop"));
@@ -15,18 +17,15 @@ pub(crate) fn tokens_outlast_an_outage() {
     let ports @ [provider, gateway, registry] = ports::free();
     let mut node = Command::new("node");
     node.arg(binary::repository().join("tests/peers/node/identity.mjs")).arg(project.0.path());
-    let _provider = Server::start(node.args(ports.map(|port| port.to_string())).env("SECRET", SECRET));
+    let _provider = spawn_quietly(node.args(ports.map(|port| port.to_string())).env("SECRET", SECRET));
     let issuer = format!("http://127.0.0.1:{provider}");
     let control = |path: &str| poll::until("the provider responds", 60, || get(&format!("{issuer}/{path}")));
     control("jwks");
     let kafka = kafka(&issuer);
     let (server, endpoint) = (&kafka.sasl_addresses()[0], format!("{issuer}/token"));
-    let mut serve = binary::command();
-    serve.args(["registry", "serve", "--login-from-env", "--bootstrap-servers", server]);
-    let _registry = Server::start(
-        serve.arg(format!("--listen=127.0.0.1:{registry}")).envs(variables(&endpoint, "deployer", "kafka")),
-    );
-    poll::until("the registry has logged in", 60, || get(&format!("http://127.0.0.1:{registry}/subjects")));
+    let (address, login) = ((Ipv4Addr::LOCALHOST, registry).into(), variables(&endpoint, "deployer", "kafka"));
+    let registry = Registry::spawn_at(address, server, &["--login-from-env"], &login);
+    registry.wait_for("/subjects", 60);
 
     let token = |scope: &str| {
         format!(

@@ -3,12 +3,14 @@
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::process::Command;
+use std::sync::Mutex;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::Duration;
 
 use broker::{Cluster, Listener, Protocol};
 use serde_json::json;
+use topology_tests::mock_server::{MockServer, Request, Response};
 use topology_tests::{binary, poll};
 
 use super::Project;
@@ -118,25 +120,18 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
 
 /// Answers one request as a container's credential endpoint and one as STS, if they present the projected token.
 fn credential_server() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-    let url = format!("http://{}/", listener.local_addr().expect("it is bound"));
     let [(_, id), (_, secret), (_, token), ..] = AWS;
     let of_container =
         json!({ "AccessKeyId": id, "SecretAccessKey": secret, "Token": token, "Expiration": "2100-01-01T00:00:00Z" });
     let of_role = json!({ "AccessKeyId": id, "SecretAccessKey": secret, "SessionToken": token, "Expiration": 4.1e9 });
     let of_role = json!({ "AssumeRoleWithWebIdentityResponse": { "AssumeRoleWithWebIdentityResult": { "Credentials": of_role } } });
-    thread::spawn(move || -> io::Result<()> {
-        for (body, end) in [(of_container.to_string(), "\r\n\r\n"), (of_role.to_string(), "projected")] {
-            let (mut stream, mut request, mut byte) = (listener.accept()?.0, String::new(), [0]);
-            while !(request.contains("projected") && request.ends_with(end)) {
-                stream.read_exact(&mut byte)?;
-                request.push(byte[0].into());
-            }
-            write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())?;
-        }
-        Ok(())
+    let responses = Mutex::new([of_container, of_role].into_iter());
+    let server = MockServer::start(move |Request { head, body }| {
+        let has_token = head.contains("projected") || body.ends_with(b"projected");
+        let response = has_token.then(|| responses.lock().expect("no thread panics with it").next())??;
+        Some(Response::new(200, response.to_string()))
     });
-    url
+    server.url + "/"
 }
 
 /// A proxy for a cluster that rejects these tokens, so that clients keep logging in.

@@ -1,16 +1,15 @@
 //! Changes the schema of rows that an aggregation retracts and a foreign-key join reads.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::Command;
 
 use topology_tests::kafka::{Kafka, SharedCluster};
-use topology_tests::{binary, poll, ports, project};
+use topology_tests::registry::Registry;
+use topology_tests::{binary, poll, project};
 
 use super::{OPTIONAL_FIELD, Version, Visits};
 use crate::admin::{self, Servers};
 use crate::executables::build;
 use crate::fleet::Fleet;
-use crate::process::Service;
 
 const REGISTRY: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
 
@@ -27,18 +26,6 @@ impl Servers for WithRegistry {
     }
 }
 
-/// Returns the URL of a new registry, and its process.
-fn start_registry(cluster: &dyn Servers) -> (&'static str, Service) {
-    let (address, mut serve) = (ports::free_address().to_string(), Command::new(binary::path()));
-    serve.args(["registry", "serve", "--bootstrap-servers", &cluster.servers(), "--listen", &address]);
-    serve.args(["--topic", "_schemas_retractions"]);
-    let process = Service::start_command(&mut serve, cluster, &[]);
-    poll::until("the registry is ready", 60, || {
-        ureq::get(format!("http://{address}/subjects")).call().map_err(|error| format!("{error}: {}", process.said()))
-    });
-    (format!("http://{address}").leak(), process)
-}
-
 /// Instances of both versions exchange rows. Most rows do not change afterwards, and must still follow the rows that they refer to.
 pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows() {
     let [old, new] = [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
@@ -47,7 +34,9 @@ pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows() {
         Version(build(folder, &["ranker"]))
     });
     let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
-    let (registry, _process) = start_registry(&kafka);
+    let server = Registry::spawn(&kafka.servers(), &["--topic", "_schemas_retractions"]);
+    server.wait_for("/subjects", 60);
+    let registry: &str = server.url.clone().leak();
     let provision = |version: &Version, words: &[&str]| {
         let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", &*kafka.servers()), (REGISTRY, registry)];
         binary::run_with(&version.0, words, &variables).expect_code(0).stdout

@@ -2,14 +2,15 @@
 
 use std::ffi::OsStr;
 use std::net::{SocketAddr, TcpStream};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
+use topology_tests::process::ChildGuard;
 use topology_tests::{poll, ports};
 
 /// Listens until it is dropped.
 pub(super) struct Jaeger {
     pub(super) address: SocketAddr,
-    process: Child,
+    _process: ChildGuard,
 }
 
 impl Jaeger {
@@ -24,15 +25,8 @@ impl Jaeger {
                telemetry: {{ metrics: {{ level: none }}, logs: {{ level: warn }} }}\n  \
                pipelines: {{ traces: {{ receivers: [otlp], exporters: [otlphttp] }} }}\n"
         );
-        let process = Command::new(program).args(["--config", &config]).stdin(Stdio::null()).spawn();
-        let jaeger = Self { address, process: process.expect("Jaeger starts") };
+        let process = ChildGuard::spawn(Command::new(program).args(["--config", &config]).stdin(Stdio::null()));
         poll::until("Jaeger listens", 60, || TcpStream::connect(address).map_err(|error| error.to_string()));
-        jaeger
-    }
-}
-
-impl Drop for Jaeger {
-    fn drop(&mut self) {
-        drop(self.process.kill().and_then(|()| self.process.wait()));
+        Self { address, _process: process }
     }
 }

@@ -65,7 +65,7 @@ fn more_partitions(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let name = world.topic("orders");
     for (version, count) in (0..=3).zip([2, 3, 4, 5]) {
-        world.ask(2, version, &partitions(vec![grown(&name, count, Some(&[&[2, 3]]))]));
+        world.request(2, version, &partitions(vec![grown(&name, count, Some(&[&[2, 3]]))]));
     }
     replicas(world, "orders", 5);
 }
@@ -74,17 +74,17 @@ fn partitions_that_are_refused(world: &mut World) {
     world.create("orders", &[&[1, 2], &[2, 3]], &[]);
     let name = world.topic("orders");
     for count in [2, 1, 0, -1] {
-        world.ask(1, 3, &partitions(vec![grown(&name, count, None)]));
+        world.request(1, 3, &partitions(vec![grown(&name, count, None)]));
     }
     for wrong in ["nowhere", "", "a b"] {
-        world.ask(1, 3, &partitions(vec![grown(&TopicName(text(wrong)), 3, None)]));
+        world.request(1, 3, &partitions(vec![grown(&TopicName(text(wrong)), 3, None)]));
     }
     let sort = |response: &mut kafka_protocol::messages::CreatePartitionsResponse| {
         response.results.sort_by_key(|result| (result.name.clone(), result.error_code));
     };
     let twice = vec![grown(&name, 3, None), grown(&name, 4, None), grown(&TopicName(text("nowhere")), 3, None)];
-    world.ask_sorted(1, 3, &partitions(twice), sort);
-    world.ask(1, 3, &partitions(Vec::new()));
+    world.request_sorted(1, 3, &partitions(twice), sort);
+    world.request(1, 3, &partitions(Vec::new()));
     replicas(world, "orders", 2);
 }
 
@@ -102,16 +102,16 @@ fn partition_assignments_that_are_refused(world: &mut World) {
         (2, &[&[1, 2, 3]]),
     ];
     for (count, assignments) in wrong {
-        world.ask(1, 3, &partitions(vec![grown(&name, count, Some(assignments))]));
+        world.request(1, 3, &partitions(vec![grown(&name, count, Some(assignments))]));
     }
-    world.ask(1, 3, &partitions(vec![grown(&name, 2, Some(&[&[-1, 1]]))]));
+    world.request(1, 3, &partitions(vec![grown(&name, 2, Some(&[&[-1, 1]]))]));
 }
 
 fn partitions_validate_only(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let name = world.topic("orders");
     for count in [3, 1] {
-        world.ask(1, 3, &partitions(vec![grown(&name, count, None)]).with_validate_only(true));
+        world.request(1, 3, &partitions(vec![grown(&name, count, None)]).with_validate_only(true));
     }
     replicas(world, "orders", 1);
 }
@@ -127,12 +127,12 @@ fn delete_by_name(world: &mut World) {
         } else {
             request.with_topics(vec![DeleteTopicState::default().with_name(Some(name))])
         };
-        world.ask(2, version, &request);
+        world.request(2, version, &request);
         world.until("the topic is gone", |world| {
             let again = world.quiet(2, version, &request);
             (again.responses[0].error_code == 3).then_some(())
         });
-        world.ask(2, version, &request);
+        world.request(2, version, &request);
     }
 }
 
@@ -143,8 +143,8 @@ fn by_id(id: Uuid) -> DeleteTopicState {
 fn delete_by_id(world: &mut World) {
     let id = world.create("orders", &[&[1]], &[]);
     let request = |topics| DeleteTopicsRequest::default().with_timeout_ms(10_000).with_topics(topics);
-    world.ask(1, 6, &request(vec![by_id(id)]));
-    world.ask(1, 6, &request(vec![by_id(Uuid::from_u128(7))]));
+    world.request(1, 6, &request(vec![by_id(id)]));
+    world.request(1, 6, &request(vec![by_id(Uuid::from_u128(7))]));
     let again = world.create("orders", &[&[1]], &[]);
     assert_ne!(id, again, "a topic that is made again has another id");
 }
@@ -158,14 +158,14 @@ fn delete_what_is_refused(world: &mut World) {
         response.responses.sort_by_key(|result| (result.error_code, result.name.clone(), result.topic_id.is_nil()));
     };
     for wrong in ["", "a b", "nowhere"] {
-        world.ask(1, 6, &request(vec![named(&TopicName(text(wrong)))]));
+        world.request(1, 6, &request(vec![named(&TopicName(text(wrong)))]));
     }
-    world.ask(1, 6, &request(vec![by_id(Uuid::nil())]));
-    world.ask(1, 6, &request(vec![named(&name).with_topic_id(id)]));
-    world.ask(1, 6, &request(Vec::new()));
-    world.ask_sorted(1, 6, &request(vec![named(&name), named(&name)]), sort);
-    world.ask_sorted(1, 6, &request(vec![by_id(id), by_id(id)]), sort);
-    world.ask_sorted(1, 6, &request(vec![named(&name), by_id(id)]), sort);
+    world.request(1, 6, &request(vec![by_id(Uuid::nil())]));
+    world.request(1, 6, &request(vec![named(&name).with_topic_id(id)]));
+    world.request(1, 6, &request(Vec::new()));
+    world.request_sorted(1, 6, &request(vec![named(&name), named(&name)]), sort);
+    world.request_sorted(1, 6, &request(vec![by_id(id), by_id(id)]), sort);
+    world.request_sorted(1, 6, &request(vec![named(&name), by_id(id)]), sort);
     replicas(world, "orders", 1);
 }
 
@@ -179,7 +179,7 @@ fn limit_and_cursor(world: &mut World) {
     for limit in [1, 2, 3, 4, 8, 100, 0, -1] {
         let mut request = request.clone().with_response_partition_limit(limit);
         for _ in 0..3 {
-            let response = world.ask(1, 0, &request);
+            let response = world.request(1, 0, &request);
             let Some(next) = response.next_cursor else { break };
             request.cursor =
                 Some(Cursor::default().with_topic_name(next.topic_name).with_partition_index(next.partition_index));
@@ -190,7 +190,7 @@ fn limit_and_cursor(world: &mut World) {
         let name = world.topic(name);
         let mut connection = world.connect(1);
         let request = request.clone().with_response_partition_limit(10).with_cursor(cursor(name, index));
-        let answer = connection.ask(0, &request);
+        let answer = connection.request(0, &request);
         world.note(&format!("from {index}"), &answer);
     }
 }
@@ -202,7 +202,7 @@ fn describe_topic_partitions_refused(world: &mut World) {
     let long = "x".repeat(250);
     for wrong in ["nowhere", "", "a b", "..", &long] {
         let request = DescribeTopicPartitionsRequest::default().with_topics(vec![orders.clone(), named(wrong)]);
-        world.ask(1, 0, &request.with_response_partition_limit(10));
+        world.request(1, 0, &request.with_response_partition_limit(10));
     }
 }
 
@@ -215,7 +215,7 @@ fn describe_cluster(world: &mut World) {
                 .with_endpoint_type(1)
                 .with_include_cluster_authorized_operations(operations)
                 .with_include_fenced_brokers(version == 2);
-            world.ask_sorted(2, version, &request, |response| {
+            world.request_sorted(2, version, &request, |response| {
                 response.brokers.sort_by_key(|broker| broker.broker_id);
                 // Under KRaft any broker is named.
                 response.controller_id = 1.into();
@@ -224,7 +224,7 @@ fn describe_cluster(world: &mut World) {
     }
     for kind in [2, 0, 3] {
         let request = DescribeClusterRequest::default().with_endpoint_type(kind);
-        world.ask(1, 2, &request);
+        world.request(1, 2, &request);
     }
 }
 
@@ -245,9 +245,9 @@ fn describe_quorum(world: &mut World) {
         let told = (response.error_code, partition.error_code, &partition.error_message, voters, nodes, led);
         world.note(&format!("v{version}"), &(told, partition.observers.len()));
     }
-    world.ask(1, 2, &request(vec![topic("orders", &[0])]));
-    world.ask(1, 2, &request(vec![topic("__cluster_metadata", &[1])]));
-    world.ask(1, 2, &request(Vec::new()));
+    world.request(1, 2, &request(vec![topic("orders", &[0])]));
+    world.request(1, 2, &request(vec![topic("__cluster_metadata", &[1])]));
+    world.request(1, 2, &request(Vec::new()));
 }
 
 fn update_features(world: &mut World) {
@@ -290,7 +290,7 @@ fn update_features(world: &mut World) {
 
 /// Any of the three may be the controller that refuses.
 fn ask_features(world: &mut World, version: i16, request: &UpdateFeaturesRequest) {
-    world.ask_sorted(1, version, request, |response| {
+    world.request_sorted(1, version, request, |response| {
         for message in std::iter::once(&mut response.error_message)
             .chain(response.results.iter_mut().map(|r| &mut r.error_message))
         {
@@ -321,7 +321,7 @@ fn describe_log_dirs(world: &mut World) {
         }
         world.note(&format!("v{version}"), &response);
     }
-    world.ask_sorted(1, 4, &DescribeLogDirsRequest::default().with_topics(Some(Vec::new())), |response| {
+    world.request_sorted(1, 4, &DescribeLogDirsRequest::default().with_topics(Some(Vec::new())), |response| {
         for result in &mut response.results {
             result.log_dir = text("folder");
             result.total_bytes = result.total_bytes.signum();
@@ -342,19 +342,19 @@ fn alter_replica_log_dirs(world: &mut World) {
         let dir = AlterReplicaLogDir::default().with_path(text(path)).with_topics(vec![topic]);
         let request = AlterReplicaLogDirsRequest::default().with_dirs(vec![dir]);
         for version in [1, 2] {
-            world.ask_sorted(1, version, &request, |response| {
+            world.request_sorted(1, version, &request, |response| {
                 for result in &mut response.results {
                     result.partitions.sort_by_key(|partition| partition.partition_index);
                 }
             });
         }
     }
-    world.ask(1, 2, &AlterReplicaLogDirsRequest::default());
+    world.request(1, 2, &AlterReplicaLogDirsRequest::default());
 }
 
 fn telemetry(world: &mut World) {
     let mut connection = world.connect(1);
-    let mut answer = connection.ask(0, &GetTelemetrySubscriptionsRequest::default());
+    let mut answer = connection.request(0, &GetTelemetrySubscriptionsRequest::default());
     if let Some(answer) = &mut answer {
         // It is a hash of what the client shows of itself and of what is subscribed to.
         answer.subscription_id = 0;
@@ -366,7 +366,7 @@ fn telemetry(world: &mut World) {
         PushTelemetryRequest::default().with_client_instance_id(Uuid::from_u128(7)),
         PushTelemetryRequest::default().with_client_instance_id(Uuid::from_u128(7)).with_compression_type(9),
     ] {
-        let answer = connection.ask(0, &request);
+        let answer = connection.request(0, &request);
         world.note("push", &answer);
     }
 }

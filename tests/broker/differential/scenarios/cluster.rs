@@ -69,7 +69,7 @@ fn metadata_of_no_topics(world: &mut World) {
     let request = MetadataRequest::default().with_topics(Some(Vec::new()));
     let response = world.quiet(2, 12, &request);
     world.call(&response.cluster_id.unwrap_or_default(), "cluster id");
-    world.ask_sorted(2, 12, &request, |response| {
+    world.request_sorted(2, 12, &request, |response| {
         response.brokers.sort_by_key(|broker| broker.node_id);
         // Under KRaft any broker is named.
         response.controller_id = 1.into();

@@ -135,9 +135,9 @@ fn topic_in_every_version(world: &mut World) {
     let name = world.name("orders");
     for version in 1..=4 {
         let keys: &[&str] = &["retention.ms", "cleanup.policy", "min.insync.replicas", "segment.bytes"];
-        world.ask_sorted(1, version, &describe(vec![resource(TOPIC, &name, Some(keys))]), sort);
+        world.request_sorted(1, version, &describe(vec![resource(TOPIC, &name, Some(keys))]), sort);
         let plain = describe(vec![resource(TOPIC, &name, Some(keys))]).with_include_synonyms(false);
-        world.ask_sorted(1, version, &plain, sort);
+        world.request_sorted(1, version, &plain, sort);
     }
 }
 
@@ -204,10 +204,10 @@ fn of_what_is_not_there(world: &mut World) {
         (64, ""),
     ] {
         let mut connection = world.connect(1);
-        let answer = connection.ask(4, &describe(vec![resource(kind, name, None)]));
+        let answer = connection.request(4, &describe(vec![resource(kind, name, None)]));
         world.note(&format!("{kind} {name:?}"), &answer);
     }
-    world.ask(1, 4, &describe(Vec::new()));
+    world.request(1, 4, &describe(Vec::new()));
 }
 
 fn of_the_wrong_broker(world: &mut World) {
@@ -267,12 +267,12 @@ fn alter_a_topic(world: &mut World) {
     let name = world.name("orders");
     for version in 0..=2 {
         let value = format!("{}", 6000 + i32::from(version));
-        world.ask(1, version, &alter(TOPIC, &name, &[("retention.ms", Some(&value))]));
+        world.request(1, version, &alter(TOPIC, &name, &[("retention.ms", Some(&value))]));
         settled(world, 1, TOPIC, &name, "retention.ms", Some(&value));
     }
     // What is not named goes back to its default.
     tell(world, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
-    world.ask(1, 2, &alter(TOPIC, &name, &[]));
+    world.request(1, 2, &alter(TOPIC, &name, &[]));
     settled(world, 1, TOPIC, &name, "retention.ms", Some("604800000"));
 }
 
@@ -288,15 +288,15 @@ fn alter_what_is_refused(world: &mut World) {
         &[("min.insync.replicas", Some("0"))],
     ];
     for configs in wrong {
-        world.ask(1, 2, &alter(TOPIC, &name, configs));
+        world.request(1, 2, &alter(TOPIC, &name, configs));
     }
-    world.ask(1, 2, &alter(TOPIC, "nowhere", &[("retention.ms", Some("1"))]));
-    world.ask(1, 2, &alter(TOPIC, "", &[("retention.ms", Some("1"))]));
-    world.ask(1, 2, &alter(BROKER, "9", &[("log.retention.ms", Some("1000"))]));
-    world.ask(1, 2, &alter(BROKER, "x", &[("log.retention.ms", Some("1000"))]));
-    world.ask(1, 2, &alter(LOGGER, "1", &[("root", Some("INFO"))]));
-    world.ask(1, 2, &alter(99, "1", &[("root", Some("INFO"))]));
-    world.ask(1, 2, &AlterConfigsRequest::default());
+    world.request(1, 2, &alter(TOPIC, "nowhere", &[("retention.ms", Some("1"))]));
+    world.request(1, 2, &alter(TOPIC, "", &[("retention.ms", Some("1"))]));
+    world.request(1, 2, &alter(BROKER, "9", &[("log.retention.ms", Some("1000"))]));
+    world.request(1, 2, &alter(BROKER, "x", &[("log.retention.ms", Some("1000"))]));
+    world.request(1, 2, &alter(LOGGER, "1", &[("root", Some("INFO"))]));
+    world.request(1, 2, &alter(99, "1", &[("root", Some("INFO"))]));
+    world.request(1, 2, &AlterConfigsRequest::default());
 }
 
 fn alter_validate_only(world: &mut World) {
@@ -304,7 +304,7 @@ fn alter_validate_only(world: &mut World) {
     let name = world.name("orders");
     for value in ["1", "x"] {
         let request = alter(TOPIC, &name, &[("retention.ms", Some(value))]).with_validate_only(true);
-        world.ask(1, 2, &request);
+        world.request(1, 2, &request);
     }
     tell(world, 1, TOPIC, &name, Some(&["retention.ms"]));
 }
@@ -325,7 +325,7 @@ fn change(kind: i8, name: &str, configs: &[(&str, i8, Option<&str>)]) -> Increme
 }
 
 fn incremental(world: &mut World, broker: i32, kind: i8, name: &str, configs: &[(&str, i8, Option<&str>)]) {
-    world.ask(broker, 1, &change(kind, name, configs));
+    world.request(broker, 1, &change(kind, name, configs));
 }
 
 fn set_and_delete(world: &mut World) {
@@ -336,7 +336,7 @@ fn set_and_delete(world: &mut World) {
     tell(world, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
     incremental(world, 2, TOPIC, &name, &[("retention.ms", 1, Some("ignored")), ("flush.ms", 1, None)]);
     settled(world, 1, TOPIC, &name, "retention.ms", Some("604800000"));
-    world.ask(1, 0, &change(TOPIC, &name, &[]));
+    world.request(1, 0, &change(TOPIC, &name, &[]));
 }
 
 fn append_and_subtract(world: &mut World) {
@@ -395,7 +395,7 @@ fn incremental_what_is_refused(world: &mut World) {
     ] {
         incremental(world, 1, TOPIC, &name, &[(key, operation, value)]);
     }
-    world.ask(1, 1, &IncrementalAlterConfigsRequest::default());
+    world.request(1, 1, &IncrementalAlterConfigsRequest::default());
 }
 
 fn values_that_are_refused(world: &mut World) {
@@ -463,9 +463,9 @@ fn incremental_twice(world: &mut World) {
     let sort = |response: &mut kafka_protocol::messages::IncrementalAlterConfigsResponse| {
         response.responses.sort_by_key(|result| (result.resource_name.clone(), result.error_code));
     };
-    world.ask_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
+    world.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
     let resources = vec![of(&orders, "5"), of(&bills, "x"), of("nowhere", "5")];
-    world.ask_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
+    world.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
     settled(world, 1, TOPIC, &orders, "flush.ms", Some("5"));
 }
 
@@ -473,10 +473,10 @@ fn incremental_validate_only(world: &mut World) {
     world.create("orders", &[&[1]], &[]);
     let name = world.name("orders");
     for value in ["1000", "x"] {
-        world.ask(1, 1, &change(TOPIC, &name, &[("retention.ms", 0, Some(value))]).with_validate_only(true));
+        world.request(1, 1, &change(TOPIC, &name, &[("retention.ms", 0, Some(value))]).with_validate_only(true));
     }
-    world.ask(1, 1, &change(BROKER, "1", &[("log.retention.ms", 0, Some("1000"))]).with_validate_only(true));
-    world.ask(1, 1, &change(BROKER, "", &[("log.retention.ms", 0, Some("x"))]).with_validate_only(true));
+    world.request(1, 1, &change(BROKER, "1", &[("log.retention.ms", 0, Some("1000"))]).with_validate_only(true));
+    world.request(1, 1, &change(BROKER, "", &[("log.retention.ms", 0, Some("x"))]).with_validate_only(true));
     tell(world, 1, TOPIC, &name, Some(&["retention.ms"]));
 }
 
@@ -511,7 +511,7 @@ fn broker_values_that_are_refused(world: &mut World) {
     ] {
         world.note("setting", &(broker, key, value));
         let request = change(BROKER, broker, &[(key, 0, Some(value))]).with_validate_only(true);
-        world.ask(1, 1, &request);
+        world.request(1, 1, &request);
     }
 }
 

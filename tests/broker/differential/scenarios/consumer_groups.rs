@@ -62,14 +62,14 @@ fn joined_and_left(world: &mut World) {
     let (group, broker) = group(world, "group");
     for version in [0, 1] {
         let request = join(world, &group, "one");
-        world.ask_sorted(broker, version, &request, in_order);
+        world.request_sorted(broker, version, &request, in_order);
         // Once more before the answer is known: the same again.
-        world.ask_sorted(broker, version, &request, in_order);
-        let response = world.ask_sorted(broker, version, &alive(&group, "one", 1), in_order);
-        world.ask_sorted(broker, version, &alive(&group, "one", response.member_epoch), in_order);
-        world.ask(broker, version, &alive(&group, "one", -1));
-        world.ask(broker, version, &alive(&group, "one", -1));
-        world.ask(broker, version, &alive(&group, "one", 1));
+        world.request_sorted(broker, version, &request, in_order);
+        let response = world.request_sorted(broker, version, &alive(&group, "one", 1), in_order);
+        world.request_sorted(broker, version, &alive(&group, "one", response.member_epoch), in_order);
+        world.request(broker, version, &alive(&group, "one", -1));
+        world.request(broker, version, &alive(&group, "one", -1));
+        world.request(broker, version, &alive(&group, "one", 1));
     }
 }
 
@@ -99,22 +99,22 @@ fn refused(world: &mut World) {
         alive(&group, "one", -1),
     ];
     for request in requests {
-        world.ask(broker, 1, &request);
+        world.request(broker, 1, &request);
         world.quiet(broker, 1, &alive(&group, "one", -1));
     }
-    world.ask(broker % 3 + 1, 1, &good);
+    world.request(broker % 3 + 1, 1, &good);
 }
 
 fn fenced(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let (group, broker) = group(world, "group");
     let request = join(world, &group, "one");
-    let joined = world.ask_sorted(broker, 1, &request, in_order);
+    let joined = world.request_sorted(broker, 1, &request, in_order);
     for epoch in [joined.member_epoch + 1, joined.member_epoch, joined.member_epoch - 1] {
-        world.ask_sorted(broker, 1, &alive(&group, "one", epoch), in_order);
+        world.request_sorted(broker, 1, &alive(&group, "one", epoch), in_order);
     }
-    world.ask(broker, 1, &alive(&group, "nobody", 1));
-    world.ask(broker, 1, &alive(&group, "nobody", -1));
+    world.request(broker, 1, &alive(&group, "nobody", 1));
+    world.request(broker, 1, &alive(&group, "nobody", -1));
 }
 
 fn static_member(world: &mut World) {
@@ -122,23 +122,23 @@ fn static_member(world: &mut World) {
     let (group, broker) = group(world, "group");
     let instance = Some(text("i"));
     let request = join(world, &group, "one").with_instance_id(instance.clone());
-    world.ask_sorted(broker, 1, &request, in_order);
+    world.request_sorted(broker, 1, &request, in_order);
     // Somebody has the name already; then its owner goes for a while, and for good.
     let second = request.clone().with_member_id(text("two"));
-    world.ask(broker, 1, &second);
-    world.ask(broker, 1, &alive(&group, "two", -2).with_instance_id(instance.clone()));
-    world.ask(broker, 1, &alive(&group, "one", -2).with_instance_id(instance.clone()));
-    world.ask_sorted(broker, 1, &second, in_order);
-    world.ask(broker, 1, &alive(&group, "one", 1).with_instance_id(instance.clone()));
-    world.ask(broker, 1, &alive(&group, "one", -1).with_instance_id(instance.clone()));
-    world.ask(broker, 1, &alive(&group, "two", -1).with_instance_id(instance));
+    world.request(broker, 1, &second);
+    world.request(broker, 1, &alive(&group, "two", -2).with_instance_id(instance.clone()));
+    world.request(broker, 1, &alive(&group, "one", -2).with_instance_id(instance.clone()));
+    world.request_sorted(broker, 1, &second, in_order);
+    world.request(broker, 1, &alive(&group, "one", 1).with_instance_id(instance.clone()));
+    world.request(broker, 1, &alive(&group, "one", -1).with_instance_id(instance.clone()));
+    world.request(broker, 1, &alive(&group, "two", -1).with_instance_id(instance));
 }
 
 fn described(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let (group, broker) = group(world, "group");
     let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.ask(broker, 1, &request);
+    world.request(broker, 1, &request);
     let joined = join(world, &group, "one").with_rack_id(Some(text("az-1"))).with_instance_id(Some(text("i")));
     world.quiet(broker, 1, &joined);
     world.until("the member has its partition", |world| {
@@ -146,13 +146,13 @@ fn described(world: &mut World) {
         (response.groups[0].group_state.as_str() == "Stable").then_some(())
     });
     for version in [0, 1] {
-        world.ask(broker, version, &request);
-        world.ask(broker, version, &request.clone().with_include_authorized_operations(true));
+        world.request(broker, version, &request);
+        world.request(broker, version, &request.clone().with_include_authorized_operations(true));
     }
-    world.ask(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
+    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
     world.quiet(broker, 1, &alive(&group, "one", -1).with_instance_id(Some(text("i"))));
-    world.ask(broker, 1, &request);
-    world.ask(broker % 3 + 1, 1, &request);
+    world.request(broker, 1, &request);
+    world.request(broker % 3 + 1, 1, &request);
 }
 
 fn beside_classic(world: &mut World) {
@@ -160,25 +160,25 @@ fn beside_classic(world: &mut World) {
     let (group, broker) = group(world, "group");
     alone(world, broker, &group, &[]);
     let described = vec![group.clone()];
-    world.ask(broker, 1, &ConsumerGroupDescribeRequest::default().with_group_ids(described.clone()));
-    world.ask(broker, 1, &ShareGroupDescribeRequest::default().with_group_ids(described));
+    world.request(broker, 1, &ConsumerGroupDescribeRequest::default().with_group_ids(described.clone()));
+    world.request(broker, 1, &ShareGroupDescribeRequest::default().with_group_ids(described));
     let request = share(world, &group, "one", 0);
-    world.ask(broker, 1, &request);
+    world.request(broker, 1, &request);
 }
 
 fn share_joined_and_left(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let (group, broker) = group(world, "group");
     let described = ShareGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.ask(broker, 1, &described);
+    world.request(broker, 1, &described);
     let request = share(world, &group, "one", 0);
     let joined = world.quiet(broker, 1, &request);
     world.note("joined", &(joined.error_code, joined.member_id, joined.heartbeat_interval_ms));
     let leave = share(world, &group, "one", -1);
-    world.ask(broker, 1, &leave);
-    world.ask(broker, 1, &leave);
+    world.request(broker, 1, &leave);
+    world.request(broker, 1, &leave);
     let late = share(world, &group, "one", 1);
-    world.ask(broker, 1, &late);
+    world.request(broker, 1, &late);
 }
 
 fn share_refused(world: &mut World) {
@@ -197,7 +197,7 @@ fn share_refused(world: &mut World) {
         share(world, &group, "one", -1),
     ];
     for request in requests {
-        world.ask(broker, 1, &request);
+        world.request(broker, 1, &request);
     }
-    world.ask(broker % 3 + 1, 1, &good);
+    world.request(broker % 3 + 1, 1, &good);
 }

@@ -72,28 +72,28 @@ fn refused(world: &mut World) {
     ];
     for partitions in wrong {
         let request = reassign(world, "orders", partitions);
-        world.ask(1, 1, &request);
+        world.request(1, 1, &request);
     }
     let request = reassign(world, "nowhere", &[(0, Some(&[1])), (1, None)]);
-    world.ask(1, 1, &request);
+    world.request(1, 1, &request);
     let request = reassign(world, "orders", &[(0, Some(&[1, 2, 3]))]).with_allow_replication_factor_change(false);
-    world.ask(1, 1, &request);
-    world.ask(1, 1, &AlterPartitionReassignmentsRequest::default().with_timeout_ms(10_000));
-    world.ask(1, 0, &AlterPartitionReassignmentsRequest::default().with_timeout_ms(10_000));
+    world.request(1, 1, &request);
+    world.request(1, 1, &AlterPartitionReassignmentsRequest::default().with_timeout_ms(10_000));
+    world.request(1, 0, &AlterPartitionReassignmentsRequest::default().with_timeout_ms(10_000));
 }
 
 fn replicas_move(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let request = reassign(world, "orders", &[(0, Some(&[3, 2]))]);
-    world.ask(1, 0, &request);
+    world.request(1, 0, &request);
     at_rest(world, "orders", vec![0]);
     settled(world, "orders", &[3, 2]);
     // To where they are already.
-    world.ask(1, 1, &request);
+    world.request(1, 1, &request);
     at_rest(world, "orders", vec![0]);
     // In another order.
     let request = reassign(world, "orders", &[(0, Some(&[2, 3]))]);
-    world.ask(1, 1, &request);
+    world.request(1, 1, &request);
     settled(world, "orders", &[2, 3]);
 }
 
@@ -101,12 +101,12 @@ fn the_factor_changes(world: &mut World) {
     world.create("orders", &[&[1]], &[]);
     for replicas in [&[1, 2, 3][..], &[3][..], &[3, 1]] {
         let request = reassign(world, "orders", &[(0, Some(replicas))]);
-        world.ask(1, 1, &request);
+        world.request(1, 1, &request);
         at_rest(world, "orders", vec![0]);
         settled(world, "orders", replicas);
     }
     let request = reassign(world, "orders", &[(0, Some(&[1, 2]))]).with_allow_replication_factor_change(false);
-    world.ask(1, 1, &request);
+    world.request(1, 1, &request);
     at_rest(world, "orders", vec![0]);
     settled(world, "orders", &[1, 2]);
 }
@@ -115,7 +115,7 @@ fn none_to_cancel(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let request = reassign(world, "orders", &[(0, None)]);
     for version in [0, 1] {
-        world.ask(1, version, &request);
+        world.request(1, version, &request);
     }
 }
 
@@ -125,10 +125,10 @@ fn listed(world: &mut World) {
     for (name, partitions) in [("orders", vec![0]), ("orders", vec![9]), ("nowhere", vec![0]), ("orders", vec![])] {
         let topic =
             ListPartitionReassignmentsTopics::default().with_name(world.topic(name)).with_partition_indexes(partitions);
-        world.ask(1, 0, &request.clone().with_topics(Some(vec![topic])));
+        world.request(1, 0, &request.clone().with_topics(Some(vec![topic])));
     }
-    world.ask(1, 0, &request.clone().with_topics(Some(Vec::new())));
-    world.ask(1, 0, &request.with_topics(None));
+    world.request(1, 0, &request.clone().with_topics(Some(Vec::new())));
+    world.request(1, 0, &request.with_topics(None));
 }
 
 fn elect(world: &World, kind: i8, topics: &[(&str, &[i32])]) -> ElectLeadersRequest {
@@ -152,10 +152,10 @@ fn none_is_needed(world: &mut World) {
     world.create("orders", &[&[1, 2], &[2, 3]], &[]);
     let preferred = elect(world, 0, &[("orders", &[0, 1])]);
     for version in 0..=2 {
-        world.ask_sorted(1, version, &preferred, sort);
+        world.request_sorted(1, version, &preferred, sort);
     }
     let unclean = elect(world, 1, &[("orders", &[0, 1])]);
-    world.ask_sorted(1, 2, &unclean, sort);
+    world.request_sorted(1, 2, &unclean, sort);
 }
 
 fn preferred_leads_again(world: &mut World) {
@@ -166,7 +166,7 @@ fn preferred_leads_again(world: &mut World) {
     at_rest(world, "orders", vec![0]);
     settled(world, "orders", &[2, 1]);
     let preferred = elect(world, 0, &[("orders", &[0])]);
-    world.ask_sorted(1, 2, &preferred, sort);
+    world.request_sorted(1, 2, &preferred, sort);
     world.until("broker 2 leads", |world| {
         let response = world.quiet(1, 2, &preferred);
         (response.replica_election_results[0].partition_result[0].error_code == 84).then_some(())
@@ -186,11 +186,11 @@ fn elections_that_are_refused(world: &mut World) {
         (0, &[("orders", &[0][..]), ("nowhere", &[0][..])][..]),
     ] {
         let request = elect(world, kind, topics);
-        world.ask_sorted(1, 2, &request, sort);
+        world.request_sorted(1, 2, &request, sort);
     }
     for kind in [2, -1] {
         let mut connection = world.connect(1);
-        let answer = connection.ask(2, &elect(world, kind, &[("orders", &[0])]));
+        let answer = connection.request(2, &elect(world, kind, &[("orders", &[0])]));
         world.note(&format!("type {kind}"), &answer);
     }
     // All partitions of the cluster: only those that were elected are told.

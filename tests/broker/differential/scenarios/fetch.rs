@@ -88,7 +88,7 @@ fn in_every_version(world: &mut World) {
     let topic = orders(world, &[&["a", "b"], &["c"]]);
     for version in 4..=18 {
         let request = fit(request(world, topic, vec![partition(0, 0)]), version);
-        world.ask(1, version, &request);
+        world.request(1, version, &request);
     }
 }
 
@@ -96,18 +96,18 @@ fn from_every_offset(world: &mut World) {
     let topic = orders(world, &[&["a", "b"], &["c"], &["d", "e"]]);
     for offset in [0, 1, 2, 3, 4, 5, 6, -1, i64::MAX] {
         let request = fit(request(world, topic, vec![partition(0, offset)]), 16);
-        world.ask(1, 16, &request);
+        world.request(1, 16, &request);
     }
 }
 
 fn what_is_not_there(world: &mut World) {
     let topic = orders(world, &[]);
     let by_name = fit(request(world, ("nowhere", Uuid::nil()), vec![partition(0, 0)]), 12);
-    world.ask(1, 12, &by_name);
+    world.request(1, 12, &by_name);
     let by_id = fit(request(world, ("", Uuid::from_u128(7)), vec![partition(0, 0)]), 16);
-    world.ask(1, 16, &by_id);
+    world.request(1, 16, &by_id);
     let no_partition = fit(request(world, topic, vec![partition(1, 0), partition(-1, 0)]), 16);
-    world.ask(1, 16, &no_partition);
+    world.request(1, 16, &no_partition);
 }
 
 fn from_a_follower(world: &mut World) {
@@ -115,7 +115,7 @@ fn from_a_follower(world: &mut World) {
     // A broker without a replica refuses; a follower serves consumers (KIP-392).
     for (broker, version) in [(3, 10), (3, 16)] {
         let request = fit(request(world, topic, vec![partition(0, 0)]), version);
-        world.ask(broker, version, &request);
+        world.request(broker, version, &request);
     }
     world.until("the follower has the record", |world| {
         let request = fit(request(world, topic, vec![partition(0, 0)]), 16);
@@ -123,7 +123,7 @@ fn from_a_follower(world: &mut World) {
         (response.responses[0].partitions[0].records.as_ref().is_some_and(|records| !records.is_empty())).then_some(())
     });
     let request = fit(request(world, topic, vec![partition(0, 0)]), 16);
-    world.ask(2, 16, &request);
+    world.request(2, 16, &request);
 }
 
 fn leader_epochs(world: &mut World) {
@@ -131,7 +131,7 @@ fn leader_epochs(world: &mut World) {
     for (current, last) in [(0, -1), (1, -1), (-1, 0), (-1, 1), (0, 5)] {
         let asked = partition(0, 1).with_current_leader_epoch(current).with_last_fetched_epoch(last);
         let request = fit(request(world, topic, vec![asked]), 16);
-        world.ask(1, 16, &request);
+        world.request(1, 16, &request);
     }
 }
 
@@ -139,9 +139,9 @@ fn less_than_the_first_batch(world: &mut World) {
     let topic = orders(world, &[&["a", "b"], &["c"]]);
     for max in [0, 1, 10] {
         let request = fit(request(world, topic, vec![partition(0, 0).with_partition_max_bytes(max)]), 16);
-        world.ask(1, 16, &request);
+        world.request(1, 16, &request);
         let request = fit(request.with_max_bytes(max), 16);
-        world.ask(1, 16, &request);
+        world.request(1, 16, &request);
     }
 }
 
@@ -184,7 +184,7 @@ fn an_empty_log_waits(world: &mut World) {
     let topic = orders(world, &[]);
     let request = fit(request(world, topic, vec![partition(0, 0)]).with_min_bytes(1).with_max_wait_ms(300), 16);
     let began = std::time::Instant::now();
-    world.ask(1, 16, &request);
+    world.request(1, 16, &request);
     let waited = began.elapsed().as_millis();
     world.note("waited", &(250..5000).contains(&waited));
 }
@@ -236,7 +236,7 @@ fn a_session_with_a_wrong_epoch(world: &mut World) {
 fn an_unknown_session(world: &mut World) {
     let topic = orders(world, &[&["a"]]);
     let lost = fit(request(world, topic, vec![partition(0, 0)]).with_session_id(12_345).with_session_epoch(1), 16);
-    world.ask(1, 16, &lost);
+    world.request(1, 16, &lost);
 }
 
 fn a_session_forgets(world: &mut World) {
@@ -278,7 +278,7 @@ fn offsets_in_every_version(world: &mut World) {
     orders(world, &[&["a", "b"], &["c"]]);
     for version in 1..=10 {
         let request = times(world, "orders", &[(0, -1)]);
-        world.ask(1, version, &request);
+        world.request(1, version, &request);
     }
 }
 
@@ -287,11 +287,11 @@ fn every_kind_of_time(world: &mut World) {
     for time in [-1, -2, -3, -4, -5, -6, -7, 0, 999, 1000, 1001, i64::MAX] {
         for isolation in [0, 1] {
             let request = times(world, "orders", &[(0, time)]).with_isolation_level(isolation);
-            world.ask(1, 10, &request);
+            world.request(1, 10, &request);
         }
     }
     let request = times(world, "orders", &[(0, -3)]);
-    world.ask(1, 6, &request);
+    world.request(1, 6, &request);
 }
 
 fn offsets_of_what_is_not_there(world: &mut World) {
@@ -301,11 +301,11 @@ fn offsets_of_what_is_not_there(world: &mut World) {
         times(world, "orders", &[(4, -1)]),
         times(world, "orders", &[(0, -1), (0, -2)]),
     ] {
-        world.ask(1, 10, &request);
+        world.request(1, 10, &request);
     }
     let request = times(world, "orders", &[(0, -1)]);
-    world.ask(2, 10, &request);
-    world.ask(3, 10, &request);
+    world.request(2, 10, &request);
+    world.request(3, 10, &request);
 }
 
 fn offsets_with_epochs(world: &mut World) {
@@ -313,7 +313,7 @@ fn offsets_with_epochs(world: &mut World) {
     for epoch in [0, 1, 7] {
         let mut request = times(world, "orders", &[(0, -1)]);
         request.topics[0].partitions[0].current_leader_epoch = epoch;
-        world.ask(1, 10, &request);
+        world.request(1, 10, &request);
     }
 }
 
@@ -337,11 +337,11 @@ fn epoch_ends(world: &mut World) {
     ] {
         for version in [2, 4] {
             let request = request(world, topic, index, current, epoch);
-            world.ask(1, version, &request);
+            world.request(1, version, &request);
         }
     }
     let request = request(world, "orders", 0, -1, 0);
-    world.ask(2, 4, &request);
+    world.request(2, 4, &request);
 }
 
 fn deletion(world: &World, topic: &str, index: i32, offset: i64) -> DeleteRecordsRequest {
@@ -354,13 +354,13 @@ fn records_deleted(world: &mut World) {
     let topic = orders(world, &[&["a", "b"], &["c"]]);
     for offset in [1, 0, -2, 9, 2, -1] {
         let request = deletion(world, "orders", 0, offset);
-        world.ask(1, 2, &request);
+        world.request(1, 2, &request);
     }
     let request = fit(request(world, topic, vec![partition(0, 0)]), 16);
-    world.ask(1, 16, &request);
+    world.request(1, 16, &request);
     for (topic, index) in [("nowhere", 0), ("orders", 5)] {
         let request = deletion(world, topic, index, 0);
-        world.ask(1, 2, &request);
+        world.request(1, 2, &request);
     }
 }
 
@@ -368,12 +368,12 @@ fn records_deleted_at_a_follower(world: &mut World) {
     orders(world, &[&["a"]]);
     for broker in [2, 3] {
         let request = deletion(world, "orders", 0, 1);
-        world.ask(broker, 2, &request);
+        world.request(broker, 2, &request);
     }
 }
 
 fn records_deleted_when_compacted(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[("cleanup.policy", "compact")]);
     let request = deletion(world, "orders", 0, 0);
-    world.ask(1, 2, &request);
+    world.request(1, 2, &request);
 }

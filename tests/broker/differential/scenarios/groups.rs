@@ -9,10 +9,10 @@ use kafka_protocol::messages::{
     HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, ListGroupsRequest, SyncGroupRequest,
 };
 use kafka_protocol::protocol::StrBytes;
+use topology_tests::protocol::Connection;
 
 use super::transactions::coordinator_of;
 use crate::Scenario;
-use crate::raw::Raw;
 use crate::world::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
@@ -135,8 +135,8 @@ pub(crate) fn member(group: &GroupId, joined: &JoinGroupResponse, instance: Opti
 }
 
 /// Waits for the answer to a join on a connection of its own, and writes it down with its members in order.
-fn joined(world: &mut World, about: &str, connection: &mut Raw) -> JoinGroupResponse {
-    let mut response = connection.answer::<JoinGroupRequest>(9).expect("the broker answers");
+fn joined(world: &mut World, about: &str, connection: &mut Connection) -> JoinGroupResponse {
+    let mut response = connection.receive::<JoinGroupRequest>(9).expect("the broker answers");
     by_metadata(&mut response);
     world.note(about, &response);
     response
@@ -171,7 +171,7 @@ fn every_kind(world: &mut World) {
                 0..=3 => request.with_key(text(&key)),
                 _ => request.with_coordinator_keys(vec![text(&key), text(&world.name("other"))]),
             };
-            world.ask_sorted(1, version, &request, anywhere);
+            world.request_sorted(1, version, &request, anywhere);
         }
     }
 }
@@ -179,7 +179,7 @@ fn every_kind(world: &mut World) {
 fn coordinators_refused(world: &mut World) {
     for (kind, key) in [(0, ""), (1, ""), (2, ""), (2, "no-topic"), (2, "group:topic:0"), (3, "key"), (-1, "key")] {
         let single = FindCoordinatorRequest::default().with_key_type(kind).with_key(text(key));
-        let answer = world.connect(1).ask(3, &single);
+        let answer = world.connect(1).request(3, &single);
         world.note(
             &format!("kind {kind} of '{key}' v3"),
             &answer.map(|mut answer| {
@@ -189,7 +189,7 @@ fn coordinators_refused(world: &mut World) {
         );
         for version in [5, 6] {
             let request = FindCoordinatorRequest::default().with_key_type(kind).with_coordinator_keys(vec![text(key)]);
-            let answer = world.connect(1).ask(version, &request);
+            let answer = world.connect(1).request(version, &request);
             world.note(
                 &format!("kind {kind} of '{key}' v{version}"),
                 &answer.map(|mut answer| {
@@ -199,70 +199,70 @@ fn coordinators_refused(world: &mut World) {
             );
         }
     }
-    world.ask(1, 6, &FindCoordinatorRequest::default());
+    world.request(1, 6, &FindCoordinatorRequest::default());
 }
 
 fn joined_in_every_version(world: &mut World) {
     for version in 0..=9 {
         let (group, broker) = group(world, &format!("group-{version}"));
         let mut request = join(&group, "");
-        let mut response = world.ask(broker, version, &request);
+        let mut response = world.request(broker, version, &request);
         if response.error_code == 79 {
             request.member_id = response.member_id;
-            response = world.ask(broker, version, &request);
+            response = world.request(broker, version, &request);
         }
         let member = member(&group, &response, None);
         let mut request = sync(&member).with_assignments(vec![assignment(&member.id, b"all")]);
         if version < 5 {
             (request.protocol_type, request.protocol_name) = (None, None);
         }
-        world.ask(broker, version.min(5), &request);
-        world.ask(broker, version.min(4), &heartbeat(&member));
+        world.request(broker, version.min(5), &request);
+        world.request(broker, version.min(4), &heartbeat(&member));
     }
 }
 
 fn join_refused(world: &mut World) {
     let (group, broker) = group(world, "group");
     for timeout in [0, -1, 5999, 1_800_001] {
-        world.ask(broker, 9, &join(&group, "").with_session_timeout_ms(timeout));
+        world.request(broker, 9, &join(&group, "").with_session_timeout_ms(timeout));
     }
-    world.ask(broker, 9, &join(&group, "").with_protocols(vec![]));
-    world.ask(broker, 9, &join(&group, "").with_protocol_type(text("")));
-    world.ask(broker, 9, &join(&group, "").with_rebalance_timeout_ms(-1));
-    world.ask(1, 9, &join(&GroupId(text("")), ""));
-    world.ask(broker, 9, &join(&group, "").with_group_instance_id(Some(text("not a/name"))));
-    world.ask(broker, 9, &join(&group, "").with_group_instance_id(Some(text(""))));
+    world.request(broker, 9, &join(&group, "").with_protocols(vec![]));
+    world.request(broker, 9, &join(&group, "").with_protocol_type(text("")));
+    world.request(broker, 9, &join(&group, "").with_rebalance_timeout_ms(-1));
+    world.request(1, 9, &join(&GroupId(text("")), ""));
+    world.request(broker, 9, &join(&group, "").with_group_instance_id(Some(text("not a/name"))));
+    world.request(broker, 9, &join(&group, "").with_group_instance_id(Some(text(""))));
 }
 
 fn unknown_member_joins(world: &mut World) {
     let (group, broker) = group(world, "group");
-    world.ask(broker, 9, &join(&group, "nobody"));
-    world.ask(broker, 3, &join(&group, "nobody"));
+    world.request(broker, 9, &join(&group, "nobody"));
+    world.request(broker, 3, &join(&group, "nobody"));
     alone(world, broker, &group, &[]);
-    world.ask(broker, 9, &join(&group, "nobody"));
-    world.ask(broker, 9, &join(&group, "nobody").with_group_instance_id(Some(text("nothing"))));
+    world.request(broker, 9, &join(&group, "nobody"));
+    world.request(broker, 9, &join(&group, "nobody").with_group_instance_id(Some(text("nothing"))));
 }
 
 fn inconsistent_protocols(world: &mut World) {
     let (group, broker) = group(world, "group");
     let only = alone(world, broker, &group, &[]);
-    world.ask(broker, 9, &join(&group, "").with_protocol_type(text("connect")));
-    world.ask(broker, 9, &join(&group, "").with_protocols(vec![protocol("sticky", Bytes::new())]));
-    world.ask(broker, 9, &join(&group, &only.id).with_protocol_type(text("connect")));
-    world.ask(broker, 9, &join(&group, &only.id).with_protocols(vec![]));
-    world.ask(broker, 4, &heartbeat(&only));
+    world.request(broker, 9, &join(&group, "").with_protocol_type(text("connect")));
+    world.request(broker, 9, &join(&group, "").with_protocols(vec![protocol("sticky", Bytes::new())]));
+    world.request(broker, 9, &join(&group, &only.id).with_protocol_type(text("connect")));
+    world.request(broker, 9, &join(&group, &only.id).with_protocols(vec![]));
+    world.request(broker, 4, &heartbeat(&only));
 }
 
 fn joins_again(world: &mut World) {
     let (group, broker) = group(world, "group");
     let only = alone(world, broker, &group, &[]);
     // The leader that joins again makes a new generation; so does changed metadata.
-    world.ask(broker, 9, &join(&group, &only.id));
-    world.ask(broker, 9, &join(&group, &only.id));
+    world.request(broker, 9, &join(&group, &only.id));
+    world.request(broker, 9, &join(&group, &only.id));
     let both = vec![protocol("sticky", Bytes::new()), protocol("range", Bytes::new())];
-    let response = world.ask(broker, 9, &join(&group, &only.id).with_protocols(both));
-    world.ask(broker, 4, &heartbeat(&member(&group, &response, None)));
-    world.ask(broker, 4, &heartbeat(&only));
+    let response = world.request(broker, 9, &join(&group, &only.id).with_protocols(both));
+    world.request(broker, 4, &heartbeat(&member(&group, &response, None)));
+    world.request(broker, 4, &heartbeat(&only));
 }
 
 fn two_members(world: &mut World) {
@@ -270,46 +270,46 @@ fn two_members(world: &mut World) {
     let mut first = alone(world, broker, &group, &[]);
     let mut other = world.connect(broker);
     let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
-    request.member_id = other.ask(9, &request).expect("the broker answers").member_id;
+    request.member_id = other.request(9, &request).expect("the broker answers").member_id;
     other.send(9, &request);
     world.until("the group rebalances", |world| {
         (world.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
     });
-    world.ask(broker, 4, &heartbeat(&first));
-    world.ask(broker, 5, &sync(&first));
-    let response = world.ask_sorted(broker, 9, &join(&group, &first.id), by_metadata);
+    world.request(broker, 4, &heartbeat(&first));
+    world.request(broker, 5, &sync(&first));
+    let response = world.request_sorted(broker, 9, &join(&group, &first.id), by_metadata);
     first.generation = response.generation_id;
     let second = member(&group, &joined(world, "the second", &mut other), None);
-    world.ask(broker, 4, &heartbeat(&first));
+    world.request(broker, 4, &heartbeat(&first));
     other.send(5, &sync(&second));
     let both = vec![assignment(&first.id, b"one"), assignment(&second.id, b"two")];
-    world.ask(broker, 5, &sync(&first).with_assignments(both));
-    world.note("the second", &other.answer::<SyncGroupRequest>(5));
-    world.ask(broker, 5, &sync(&second));
-    world.ask(broker, 4, &heartbeat(&second));
-    world.ask(broker, 5, &leave(&group, &[(&second.id, None)]));
-    world.ask(broker, 4, &heartbeat(&first));
-    world.ask(broker, 4, &heartbeat(&second));
-    world.ask(broker, 9, &join(&group, &first.id));
+    world.request(broker, 5, &sync(&first).with_assignments(both));
+    world.note("the second", &other.receive::<SyncGroupRequest>(5));
+    world.request(broker, 5, &sync(&second));
+    world.request(broker, 4, &heartbeat(&second));
+    world.request(broker, 5, &leave(&group, &[(&second.id, None)]));
+    world.request(broker, 4, &heartbeat(&first));
+    world.request(broker, 4, &heartbeat(&second));
+    world.request(broker, 9, &join(&group, &first.id));
 }
 
 fn static_member_returns(world: &mut World) {
     let (group, broker) = group(world, "group");
     let request = join(&group, "").with_group_instance_id(Some(text("one")));
-    let first = world.ask(broker, 5, &request);
+    let first = world.request(broker, 5, &request);
     let first = member(&group, &first, Some("one"));
     let assigned = vec![assignment(&first.id, b"all")];
-    world.ask(broker, 5, &sync(&first).with_assignments(assigned));
+    world.request(broker, 5, &sync(&first).with_assignments(assigned));
     for version in [5, 8, 9] {
-        let again = world.ask(broker, version, &request);
+        let again = world.request(broker, version, &request);
         let again = member(&group, &again, Some("one"));
-        world.ask(broker, 5, &sync(&again));
+        world.request(broker, 5, &sync(&again));
     }
-    world.ask(broker, 5, &sync(&first));
-    world.ask(broker, 4, &heartbeat(&first));
+    world.request(broker, 5, &sync(&first));
+    world.request(broker, 4, &heartbeat(&first));
     // Other protocols: a rebalance has to be.
     let changed = request.clone().with_protocols(vec![protocol("range", subscription(&[text("new")]))]);
-    world.ask(broker, 9, &changed);
+    world.request(broker, 9, &changed);
 }
 
 fn static_member_fenced(world: &mut World) {
@@ -319,34 +319,34 @@ fn static_member_fenced(world: &mut World) {
     let assigned = vec![assignment(&old.id, b"all")];
     world.quiet(broker, 5, &sync(&old).with_assignments(assigned));
     let new = member(&group, &world.quiet(broker, 9, &request), Some("one"));
-    world.ask(broker, 4, &heartbeat(&old));
-    world.ask(broker, 5, &sync(&old));
-    world.ask(broker, 9, &request.clone().with_member_id(old.id.clone()));
-    world.ask(broker, 5, &leave(&group, &[(&old.id, Some("one"))]));
+    world.request(broker, 4, &heartbeat(&old));
+    world.request(broker, 5, &sync(&old));
+    world.request(broker, 9, &request.clone().with_member_id(old.id.clone()));
+    world.request(broker, 5, &leave(&group, &[(&old.id, Some("one"))]));
     let without = Member { instance: None, ..old };
-    world.ask(broker, 4, &heartbeat(&without));
-    world.ask(broker, 4, &heartbeat(&Member { instance: None, ..new.clone() }));
-    world.ask(broker, 4, &heartbeat(&Member { instance: Some(text("two")), ..new.clone() }));
-    world.ask(broker, 4, &heartbeat(&new));
-    world.ask(broker, 5, &leave(&group, &[("", Some("one"))]));
-    world.ask(broker, 4, &heartbeat(&new));
+    world.request(broker, 4, &heartbeat(&without));
+    world.request(broker, 4, &heartbeat(&Member { instance: None, ..new.clone() }));
+    world.request(broker, 4, &heartbeat(&Member { instance: Some(text("two")), ..new.clone() }));
+    world.request(broker, 4, &heartbeat(&new));
+    world.request(broker, 5, &leave(&group, &[("", Some("one"))]));
+    world.request(broker, 4, &heartbeat(&new));
 }
 
 fn sync_refused(world: &mut World) {
     let (group, broker) = group(world, "group");
     let nobody = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
-    world.ask(broker, 5, &sync(&nobody));
+    world.request(broker, 5, &sync(&nobody));
     let only = alone(world, broker, &group, &[]);
-    world.ask(broker, 5, &sync(&nobody));
+    world.request(broker, 5, &sync(&nobody));
     for generation in [0, 2, -1] {
-        world.ask(broker, 5, &sync(&Member { generation, ..only.clone() }));
+        world.request(broker, 5, &sync(&Member { generation, ..only.clone() }));
     }
-    world.ask(broker, 5, &sync(&only).with_protocol_type(Some(text("connect"))));
-    world.ask(broker, 5, &sync(&only).with_protocol_name(Some(text("sticky"))));
-    world.ask(broker, 5, &sync(&only).with_protocol_name(None));
-    world.ask(broker, 5, &sync(&only).with_group_instance_id(Some(text("one"))));
-    world.ask(broker, 5, &sync(&only).with_group_id(GroupId(text(""))));
-    world.ask(broker, 5, &sync(&only));
+    world.request(broker, 5, &sync(&only).with_protocol_type(Some(text("connect"))));
+    world.request(broker, 5, &sync(&only).with_protocol_name(Some(text("sticky"))));
+    world.request(broker, 5, &sync(&only).with_protocol_name(None));
+    world.request(broker, 5, &sync(&only).with_group_instance_id(Some(text("one"))));
+    world.request(broker, 5, &sync(&only).with_group_id(GroupId(text(""))));
+    world.request(broker, 5, &sync(&only));
 }
 
 fn follower_syncs_first(world: &mut World) {
@@ -354,7 +354,7 @@ fn follower_syncs_first(world: &mut World) {
     let mut first = alone(world, broker, &group, &[]);
     let mut other = world.connect(broker);
     let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
-    request.member_id = other.ask(9, &request).expect("the broker answers").member_id;
+    request.member_id = other.request(9, &request).expect("the broker answers").member_id;
     other.send(9, &request);
     world.until("the group rebalances", |world| {
         (world.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
@@ -363,25 +363,25 @@ fn follower_syncs_first(world: &mut World) {
     let second = member(&group, &joined(world, "the second", &mut other), None);
     // Who leaves while others wait for the leader's assignment makes them join again.
     other.send(5, &sync(&second));
-    world.ask(broker, 5, &leave(&group, &[(&first.id, None)]));
-    world.note("the second", &other.answer::<SyncGroupRequest>(5));
-    world.note("the second", &other.ask(4, &heartbeat(&second)));
+    world.request(broker, 5, &leave(&group, &[(&first.id, None)]));
+    world.note("the second", &other.receive::<SyncGroupRequest>(5));
+    world.note("the second", &other.request(4, &heartbeat(&second)));
 }
 
 fn heartbeat_refused(world: &mut World) {
     let (group, broker) = group(world, "group");
     let nobody = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
-    world.ask(broker, 4, &heartbeat(&nobody));
+    world.request(broker, 4, &heartbeat(&nobody));
     let only = alone(world, broker, &group, &[]);
-    world.ask(broker, 4, &heartbeat(&nobody));
+    world.request(broker, 4, &heartbeat(&nobody));
     for generation in [0, 2, -1] {
-        world.ask(broker, 4, &heartbeat(&Member { generation, ..only.clone() }));
+        world.request(broker, 4, &heartbeat(&Member { generation, ..only.clone() }));
     }
-    world.ask(broker, 4, &heartbeat(&Member { instance: Some(text("one")), ..only.clone() }));
-    world.ask(broker, 4, &heartbeat(&Member { id: text(""), ..only.clone() }));
-    world.ask(broker, 4, &heartbeat(&Member { group: GroupId(text("")), ..only.clone() }));
+    world.request(broker, 4, &heartbeat(&Member { instance: Some(text("one")), ..only.clone() }));
+    world.request(broker, 4, &heartbeat(&Member { id: text(""), ..only.clone() }));
+    world.request(broker, 4, &heartbeat(&Member { group: GroupId(text("")), ..only.clone() }));
     for version in 0..=4 {
-        world.ask(broker, version, &heartbeat(&only));
+        world.request(broker, version, &heartbeat(&only));
     }
 }
 
@@ -393,14 +393,14 @@ fn left_in_every_version(world: &mut World) {
                 0..=2 => LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(id),
                 _ => leave(&group, &[(&id, None)]),
             };
-            world.ask(broker, version, &request);
+            world.request(broker, version, &request);
         }
     }
     let nowhere = GroupId(text(&world.name("nowhere")));
     let broker = coordinator_of(world, &nowhere.0, 0);
-    world.ask(broker, 5, &leave(&nowhere, &[("nobody", None)]));
-    world.ask(broker, 2, &LeaveGroupRequest::default().with_group_id(nowhere).with_member_id(text("nobody")));
-    world.ask(broker, 5, &leave(&GroupId(text("")), &[("nobody", None)]));
+    world.request(broker, 5, &leave(&nowhere, &[("nobody", None)]));
+    world.request(broker, 2, &LeaveGroupRequest::default().with_group_id(nowhere).with_member_id(text("nobody")));
+    world.request(broker, 5, &leave(&GroupId(text("")), &[("nobody", None)]));
 }
 
 fn several_leave(world: &mut World) {
@@ -417,22 +417,22 @@ fn several_leave(world: &mut World) {
         (&*one.id, None),
         ("", None),
     ];
-    world.ask(broker, 5, &leave(&group, &request));
-    world.ask(broker, 5, &leave(&group, &[]));
-    world.ask(broker, 4, &heartbeat(&one));
+    world.request(broker, 5, &leave(&group, &request));
+    world.request(broker, 5, &leave(&group, &[]));
+    world.request(broker, 4, &heartbeat(&one));
 }
 
 fn wrong_coordinator(world: &mut World) {
     let (group, broker) = group(world, "group");
     let only = alone(world, broker, &group, &[]);
     let other = broker % 3 + 1;
-    world.ask(other, 9, &join(&group, ""));
-    world.ask(other, 5, &sync(&only));
-    world.ask(other, 4, &heartbeat(&only));
-    world.ask(other, 5, &leave(&group, &[(&only.id, None)]));
-    world.ask(other, 2, &LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(only.id.clone()));
-    world.ask(other, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
-    world.ask(other, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
+    world.request(other, 9, &join(&group, ""));
+    world.request(other, 5, &sync(&only));
+    world.request(other, 4, &heartbeat(&only));
+    world.request(other, 5, &leave(&group, &[(&only.id, None)]));
+    world.request(other, 2, &LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(only.id.clone()));
+    world.request(other, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
+    world.request(other, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
     super::offsets::at_the_wrong_broker(world, other, &group);
 }
 
@@ -440,23 +440,23 @@ fn described(world: &mut World) {
     let (group, broker) = group(world, "group");
     let request = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
     for version in [0, 5, 6] {
-        world.ask(broker, version, &request);
+        world.request(broker, version, &request);
     }
     // Kafka shows a new group only once something of it is in its log, so this one has had a member.
     let before = alone(world, broker, &group, &[]);
     world.quiet(broker, 5, &leave(&group, &[(&before.id, None)]));
     let first = world.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
-    world.ask(broker, 6, &request);
+    world.request(broker, 6, &request);
     let first = member(&group, &first, Some("one"));
     let assigned = vec![assignment(&first.id, b"all")];
     world.quiet(broker, 5, &sync(&first).with_assignments(assigned));
     for version in 0..=6 {
         let request = request.clone().with_include_authorized_operations(version >= 3);
-        world.ask(broker, version, &request);
+        world.request(broker, version, &request);
     }
     world.quiet(broker, 5, &leave(&group, &[("", Some("one"))]));
-    world.ask(broker, 6, &request);
-    world.ask(broker, 6, &DescribeGroupsRequest::default());
+    world.request(broker, 6, &request);
+    world.request(broker, 6, &DescribeGroupsRequest::default());
 }
 
 fn listed(world: &mut World) {
@@ -483,7 +483,7 @@ fn listed(world: &mut World) {
                     .with_states_filter(states.iter().map(|state| text(state)).collect())
                     .with_types_filter(types.iter().map(|kind| text(kind)).collect());
                 world.note(&format!("{state}, {states:?}, {types:?}"), &());
-                world.ask_sorted(broker, version, &request, |response| {
+                world.request_sorted(broker, version, &request, |response| {
                     response.groups.retain(|listed| listed.group_id == group);
                 });
             }
@@ -495,13 +495,13 @@ fn listed(world: &mut World) {
 fn deleted(world: &mut World) {
     let (group, broker) = group(world, "group");
     let request = DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]);
-    world.ask(broker, 2, &request);
+    world.request(broker, 2, &request);
     let only = alone(world, broker, &group, &[]);
-    world.ask(broker, 0, &request);
-    world.ask(broker, 2, &request);
+    world.request(broker, 0, &request);
+    world.request(broker, 2, &request);
     world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
-    world.ask(broker, 2, &request);
-    world.ask(broker, 2, &request);
-    world.ask(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));
-    world.ask(broker, 2, &DeleteGroupsRequest::default());
+    world.request(broker, 2, &request);
+    world.request(broker, 2, &request);
+    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));
+    world.request(broker, 2, &DeleteGroupsRequest::default());
 }

@@ -61,9 +61,9 @@ fn joins_again(world: &mut World, broker: i32, member: &mut Member) {
     let mut request = join(&member.group, &member.id);
     request.group_instance_id.clone_from(&member.instance);
     request.protocols[0].metadata = subscribed(world);
-    member.generation = world.ask(broker, 9, &request).generation_id;
-    world.ask(broker, 5, &sync(member));
-    world.ask(broker, 4, &heartbeat(member));
+    member.generation = world.request(broker, 9, &request).generation_id;
+    world.request(broker, 5, &sync(member));
+    world.request(broker, 4, &heartbeat(member));
 }
 
 /// A member of the new protocol speaks until it has so many partitions.
@@ -80,12 +80,12 @@ fn settles(world: &mut World, broker: i32, group: &GroupId, member: &str, mut ep
 
 fn described(world: &mut World, broker: i32, group: &GroupId) {
     let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.ask_sorted(broker, 1, &request, |response: &mut ConsumerGroupDescribeResponse| {
+    world.request_sorted(broker, 1, &request, |response: &mut ConsumerGroupDescribeResponse| {
         for group in &mut response.groups {
             group.members.sort_by_key(|member| member.member_type);
         }
     });
-    world.ask(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
+    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
 }
 
 fn there_and_back(world: &mut World) {
@@ -93,7 +93,7 @@ fn there_and_back(world: &mut World) {
     let (group, broker) = group(world, "group");
     let metadata = subscribed(world);
     let mut old = alone(world, broker, &group, &metadata);
-    let joined = world.ask_sorted(broker, 1, &join_new(world, &group, "new"), in_order);
+    let joined = world.request_sorted(broker, 1, &join_new(world, &group, "new"), in_order);
     joins_again(world, broker, &mut old);
     settles(world, broker, &group, "new", joined.member_epoch, 1);
     described(world, broker, &group);
@@ -102,23 +102,23 @@ fn there_and_back(world: &mut World) {
         let request = commit(&group, topic.clone(), vec![partition(0, 5)])
             .with_member_id(old.id.clone())
             .with_generation_id_or_member_epoch(generation);
-        world.ask(broker, version, &request);
+        world.request(broker, version, &request);
     }
-    world.ask(broker, 1, &alive(&group, "new", -1));
+    world.request(broker, 1, &alive(&group, "new", -1));
     joins_again_as_classic(world, broker, &mut old);
     described(world, broker, &group);
 }
 
 /// Of a classic group the only member leads: it is told of the members, and brings what it assigns.
 fn joins_again_as_classic(world: &mut World, broker: i32, member: &mut Member) {
-    world.ask(broker, 4, &heartbeat(member));
+    world.request(broker, 4, &heartbeat(member));
     let mut request = join(&member.group, &member.id);
     request.protocols[0].metadata = subscribed(world);
-    member.generation = world.ask(broker, 9, &request).generation_id;
+    member.generation = world.request(broker, 9, &request).generation_id;
     let all = SyncGroupRequestAssignment::default()
         .with_member_id(member.id.clone())
         .with_assignment(assigned(world, &[0, 1]));
-    world.ask(broker, 5, &sync(member).with_assignments(vec![all]));
+    world.request(broker, 5, &sync(member).with_assignments(vec![all]));
 }
 
 fn classic_joins(world: &mut World) {
@@ -127,7 +127,7 @@ fn classic_joins(world: &mut World) {
     let new = world.quiet(broker, 1, &join_new(world, &group, "new"));
     let mut request = join(&group, "");
     request.protocols[0].metadata = subscribed(world);
-    request.member_id = world.ask(broker, 9, &request).member_id;
+    request.member_id = world.request(broker, 9, &request).member_id;
     let joined = world.quiet(broker, 9, &request);
     let old = member(&group, &joined, None);
     world.note("joined", &(joined.error_code, joined.leader, joined.members, joined.protocol_name));
@@ -138,8 +138,8 @@ fn classic_joins(world: &mut World) {
         (response.error_code != 0 || response.member_epoch > new.member_epoch).then_some(())
     });
     let left = leave(&group, &[(&old.id, None), ("nobody", None)]);
-    world.ask(broker, 5, &left);
-    world.ask(broker, 4, &ListGroupsRequest::default().with_states_filter(vec![text("none")]));
+    world.request(broker, 5, &left);
+    world.request(broker, 4, &ListGroupsRequest::default().with_states_filter(vec![text("none")]));
 }
 
 fn classic_refused(world: &mut World) {
@@ -159,23 +159,23 @@ fn classic_refused(world: &mut World) {
         ends_early,
     ];
     for request in requests {
-        world.ask(broker, 9, &request);
+        world.request(broker, 9, &request);
     }
     let stranger = Member { group: group.clone(), id: text("new"), instance: None, generation: 1 };
-    world.ask(broker, 5, &sync(&stranger));
-    world.ask(broker, 4, &heartbeat(&stranger));
+    world.request(broker, 5, &sync(&stranger));
+    world.request(broker, 4, &heartbeat(&stranger));
     let joined = world.quiet(broker, 9, &good);
     let known = member(&group, &joined, None);
     for generation in [known.generation - 1, known.generation + 1] {
         let other = Member { generation, ..known.clone() };
-        world.ask(broker, 5, &sync(&other));
-        world.ask(broker, 4, &heartbeat(&other));
+        world.request(broker, 5, &sync(&other));
+        world.request(broker, 4, &heartbeat(&other));
     }
-    world.ask(broker, 5, &sync(&known).with_protocol_name(Some(text("sticky"))));
-    world.ask(broker, 5, &sync(&known).with_protocol_type(Some(text("connect"))));
+    world.request(broker, 5, &sync(&known).with_protocol_name(Some(text("sticky"))));
+    world.request(broker, 5, &sync(&known).with_protocol_type(Some(text("connect"))));
     let mut other = good.clone().with_member_id(text("other"));
     other.protocols[0].name = text("sticky");
-    world.ask(broker, 9, &other);
+    world.request(broker, 9, &other);
 }
 
 fn stays_classic(world: &mut World) {
@@ -186,8 +186,8 @@ fn stays_classic(world: &mut World) {
     for (name, metadata) in [("malformed", Bytes::from_static(b"x")), ("short", short.into())] {
         let (group, broker) = group(world, name);
         let member = alone(world, broker, &group, &metadata);
-        world.ask(broker, 1, &join_new(world, &group, "new"));
-        world.ask(broker, 4, &heartbeat(&member));
+        world.request(broker, 1, &join_new(world, &group, "new"));
+        world.request(broker, 4, &heartbeat(&member));
     }
     let (group, broker) = group(world, "custom");
     let metadata = subscribed(world);
@@ -202,7 +202,7 @@ fn stays_classic(world: &mut World) {
     let own =
         SyncGroupRequestAssignment::default().with_member_id(member.id.clone()).with_assignment(Bytes::from(custom));
     world.quiet(broker, 5, &sync(&member).with_assignments(vec![own]));
-    world.ask(broker, 1, &join_new(world, &group, "new"));
+    world.request(broker, 1, &join_new(world, &group, "new"));
 }
 
 fn empty_changes(world: &mut World) {
@@ -227,14 +227,14 @@ fn static_member(world: &mut World) {
     // It comes back with the classic protocol, without a farewell: the group is a classic one at once.
     let mut request = join(&group, "").with_group_instance_id(instance.clone());
     request.protocols[0].metadata = subscribed(world);
-    let joined = world.ask(broker, 9, &request);
+    let joined = world.request(broker, 9, &request);
     let old = member(&group, &joined, Some("i"));
-    world.ask(broker, 5, &sync(&old));
-    world.ask(broker, 1, &alive(&group, "new", 2).with_instance_id(instance.clone()));
+    world.request(broker, 5, &sync(&old));
+    world.request(broker, 1, &alive(&group, "new", 2).with_instance_id(instance.clone()));
     described(world, broker, &group);
     // And back.
-    world.ask_sorted(broker, 1, &new.clone().with_member_id(text("newer")), in_order);
-    world.ask(broker, 4, &heartbeat(&old));
+    world.request_sorted(broker, 1, &new.clone().with_member_id(text("newer")), in_order);
+    world.request(broker, 4, &heartbeat(&old));
 }
 
 fn short_subscription(world: &mut World) {
@@ -246,6 +246,6 @@ fn short_subscription(world: &mut World) {
     short[1] = 1;
     alone(world, broker, &group, &short.into());
     for topic in ["old", "orders"] {
-        world.ask(broker, 0, &delete(&group, world.topic(topic), &[0]));
+        world.request(broker, 0, &delete(&group, world.topic(topic), &[0]));
     }
 }

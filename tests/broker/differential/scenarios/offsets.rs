@@ -81,11 +81,11 @@ pub(crate) fn in_order(response: &mut OffsetFetchResponse) {
 pub(crate) fn at_the_wrong_broker(world: &mut World, broker: i32, group: &GroupId) {
     world.create("orders", &[&[1, 2]], &[]);
     let topic = world.topic("orders");
-    world.ask(broker, 9, &commit(group, topic.clone(), vec![partition(0, 1)]));
-    world.ask(broker, 9, &fetch(group, Some((topic.clone(), &[0]))));
-    world.ask(broker, 7, &fetch_old(group, Some((topic.clone(), &[0]))));
-    world.ask(broker, 7, &fetch_old(group, None));
-    world.ask(broker, 0, &delete(group, topic, &[0]));
+    world.request(broker, 9, &commit(group, topic.clone(), vec![partition(0, 1)]));
+    world.request(broker, 9, &fetch(group, Some((topic.clone(), &[0]))));
+    world.request(broker, 7, &fetch_old(group, Some((topic.clone(), &[0]))));
+    world.request(broker, 7, &fetch_old(group, None));
+    world.request(broker, 0, &delete(group, topic, &[0]));
 }
 
 fn committed_in_every_version(world: &mut World) {
@@ -97,8 +97,8 @@ fn committed_in_every_version(world: &mut World) {
         if version >= 6 {
             request.topics[0].partitions[0].committed_leader_epoch = 0;
         }
-        world.ask(broker, version, &request);
-        world.ask_sorted(broker, 9, &fetch(&group, None), in_order);
+        world.request(broker, version, &request);
+        world.request_sorted(broker, 9, &fetch(&group, None), in_order);
     }
 }
 
@@ -107,26 +107,30 @@ fn commit_refused(world: &mut World) {
     let (group, broker) = group(world, "group");
     let topic = world.topic("orders");
     let partitions = vec![partition(0, 1), partition(1, 1), partition(-1, 1)];
-    world.ask(broker, 9, &commit(&group, topic.clone(), partitions));
-    world.ask(broker, 9, &commit(&group, world.topic("nowhere"), vec![partition(0, 1)]));
+    world.request(broker, 9, &commit(&group, topic.clone(), partitions));
+    world.request(broker, 9, &commit(&group, world.topic("nowhere"), vec![partition(0, 1)]));
     for length in [4096, 4097] {
         let long = partition(0, 1).with_committed_metadata(Some(text(&"m".repeat(length))));
-        world.ask(broker, 9, &commit(&group, topic.clone(), vec![long]));
+        world.request(broker, 9, &commit(&group, topic.clone(), vec![long]));
     }
     for partition in [partition(0, -1), partition(0, -5), partition(0, 1).with_committed_metadata(None)] {
-        world.ask(broker, 9, &commit(&group, topic.clone(), vec![partition]));
-        world.ask(broker, 9, &fetch(&group, None));
+        world.request(broker, 9, &commit(&group, topic.clone(), vec![partition]));
+        world.request(broker, 9, &fetch(&group, None));
     }
     let stranger = commit(&group, topic.clone(), vec![partition(0, 1)]).with_member_id(text("nobody"));
-    world.ask(broker, 9, &stranger);
-    world.ask(broker, 9, &stranger.clone().with_generation_id_or_member_epoch(1));
-    world.ask(broker, 8, &stranger.clone().with_generation_id_or_member_epoch(1));
-    world.ask(broker, 9, &stranger.with_member_id(text("")).with_group_instance_id(Some(text("one"))));
-    world.ask(broker, 9, &commit(&group, topic, vec![partition(0, 1)]).with_topics(vec![]));
+    world.request(broker, 9, &stranger);
+    world.request(broker, 9, &stranger.clone().with_generation_id_or_member_epoch(1));
+    world.request(broker, 8, &stranger.clone().with_generation_id_or_member_epoch(1));
+    world.request(broker, 9, &stranger.with_member_id(text("")).with_group_instance_id(Some(text("one"))));
+    world.request(broker, 9, &commit(&group, topic, vec![partition(0, 1)]).with_topics(vec![]));
     let (nowhere, broker) = super::groups::group(world, "nowhere");
     let topic = world.topic("orders");
-    world.ask(broker, 9, &commit(&nowhere, topic.clone(), vec![partition(0, 1)]).with_generation_id_or_member_epoch(3));
-    world.ask(broker, 8, &commit(&nowhere, topic, vec![partition(0, 1)]).with_generation_id_or_member_epoch(3));
+    world.request(
+        broker,
+        9,
+        &commit(&nowhere, topic.clone(), vec![partition(0, 1)]).with_generation_id_or_member_epoch(3),
+    );
+    world.request(broker, 8, &commit(&nowhere, topic, vec![partition(0, 1)]).with_generation_id_or_member_epoch(3));
 }
 
 fn committed_by_members(world: &mut World) {
@@ -136,21 +140,21 @@ fn committed_by_members(world: &mut World) {
     let topic = world.topic("orders");
     let request = commit(&group, topic.clone(), vec![partition(0, 5)]).with_member_id(only.id.clone());
     for generation in [only.generation, only.generation + 1, only.generation - 1, -1] {
-        world.ask(broker, 9, &request.clone().with_generation_id_or_member_epoch(generation));
+        world.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(generation));
     }
-    world.ask(broker, 9, &request.clone().with_generation_id_or_member_epoch(1).with_member_id(text("nobody")));
+    world.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(1).with_member_id(text("nobody")));
     let instance = request.clone().with_generation_id_or_member_epoch(1).with_group_instance_id(Some(text("one")));
-    world.ask(broker, 9, &instance);
+    world.request(broker, 9, &instance);
     // Without a member, while there are some.
-    world.ask(broker, 9, &commit(&group, topic, vec![partition(0, 6)]));
-    world.ask(broker, 9, &fetch(&group, None));
+    world.request(broker, 9, &commit(&group, topic, vec![partition(0, 6)]));
+    world.request(broker, 9, &fetch(&group, None));
 }
 
 fn fetched_in_every_version(world: &mut World) {
     world.create("orders", &[&[1, 2], &[2, 3]], &[]);
     let (group, broker) = group(world, "group");
     let request = commit(&group, world.topic("orders"), vec![partition(0, 5)]);
-    world.ask(broker, 9, &request);
+    world.request(broker, 9, &request);
     let topic = world.topic("orders");
     for version in 1..=9 {
         for topics in [Some((topic.clone(), &[0, 1][..])), None] {
@@ -159,7 +163,7 @@ fn fetched_in_every_version(world: &mut World) {
             }
             let request = if version < 8 { fetch_old(&group, topics) } else { fetch(&group, topics) };
             let request = request.with_require_stable(version >= 7);
-            world.ask_sorted(broker, version, &request, in_order);
+            world.request_sorted(broker, version, &request, in_order);
         }
     }
 }
@@ -172,20 +176,20 @@ fn fetched_what_is_not_there(world: &mut World) {
     for version in [5, 9] {
         for topics in [Some((known.clone(), &[0, 7, -1][..])), Some((unknown.clone(), &[0][..])), None] {
             let request = if version < 8 { fetch_old(&group, topics) } else { fetch(&group, topics) };
-            world.ask_sorted(broker, version, &request, in_order);
+            world.request_sorted(broker, version, &request, in_order);
         }
     }
     let mut request = fetch(&group, Some((known.clone(), &[0])));
     request.groups[0].member_id = Some(text("nobody"));
     request.groups[0].member_epoch = 0;
-    world.ask(broker, 9, &request);
-    world.ask(broker, 9, &OffsetFetchRequest::default());
+    world.request(broker, 9, &request);
+    world.request(broker, 9, &OffsetFetchRequest::default());
     // A topic that has gone takes its offsets along.
     let only = alone(world, broker, &group, &[]);
     for (member, epoch) in [(&*only.id, 1), (&*only.id, 9), ("nobody", 1)] {
         request.groups[0].member_id = Some(text(member));
         request.groups[0].member_epoch = epoch;
-        world.ask(broker, 9, &request);
+        world.request(broker, 9, &request);
     }
 }
 
@@ -200,13 +204,13 @@ fn several_groups(world: &mut World) {
         request.groups.extend(fetch(&other, Some((topic.clone(), &[0]))).groups);
     }
     // Whether the others have their coordinator here depends on the cluster.
-    world.ask_sorted(broker, 9, &request, |response| {
+    world.request_sorted(broker, 9, &request, |response| {
         in_order(response);
         response.groups.retain(|answered| answered.group_id == first);
     });
     request.groups.truncate(1);
     request.groups.push(request.groups[0].clone());
-    world.ask_sorted(broker, 9, &request, in_order);
+    world.request_sorted(broker, 9, &request, in_order);
 }
 
 fn deleted(world: &mut World) {
@@ -214,14 +218,14 @@ fn deleted(world: &mut World) {
     world.create("bills", &[&[1, 2]], &[]);
     let (group, broker) = group(world, "group");
     let orders = world.topic("orders");
-    world.ask(broker, 0, &delete(&group, orders.clone(), &[0]));
+    world.request(broker, 0, &delete(&group, orders.clone(), &[0]));
     world.quiet(broker, 9, &commit(&group, orders.clone(), vec![partition(0, 3), partition(1, 4)]));
     world.quiet(broker, 9, &commit(&group, world.topic("bills"), vec![partition(0, 3)]));
-    world.ask(broker, 0, &delete(&group, orders.clone(), &[0, 7]));
-    world.ask(broker, 0, &delete(&group, world.topic("nowhere"), &[0]));
-    world.ask_sorted(broker, 9, &fetch(&group, None), in_order);
+    world.request(broker, 0, &delete(&group, orders.clone(), &[0, 7]));
+    world.request(broker, 0, &delete(&group, world.topic("nowhere"), &[0]));
+    world.request_sorted(broker, 9, &fetch(&group, None), in_order);
     alone(world, broker, &group, std::slice::from_ref(&orders.0));
-    world.ask(broker, 0, &delete(&group, orders, &[1]));
-    world.ask(broker, 0, &delete(&group, world.topic("bills"), &[0]));
-    world.ask_sorted(broker, 9, &fetch(&group, None), in_order);
+    world.request(broker, 0, &delete(&group, orders, &[1]));
+    world.request(broker, 0, &delete(&group, world.topic("bills"), &[0]));
+    world.request_sorted(broker, 9, &fetch(&group, None), in_order);
 }

@@ -47,7 +47,7 @@ pub(crate) fn request(world: &World, topic: &str, partition: i32, records: Bytes
 /// Produces to partition 0 at broker 1 and writes the answer down.
 pub(crate) fn produce(world: &mut World, topic: &str, records: Bytes) -> ProduceResponse {
     let request = request(world, topic, 0, records);
-    world.ask(1, 11, &request)
+    world.request(1, 11, &request)
 }
 
 /// A new idempotent producer: its id and epoch.
@@ -69,7 +69,7 @@ fn in_every_version(world: &mut World) {
             request.topic_data[0].name = Default::default();
             request.topic_data[0].topic_id = id;
         }
-        world.ask(1, version, &request);
+        world.request(1, version, &request);
     }
 }
 
@@ -78,12 +78,12 @@ fn to_what_is_not_there(world: &mut World) {
     let records = Batch::of(&["a"]).bytes();
     for (topic, partition) in [("nowhere", 0), ("orders", 1), ("orders", -1)] {
         let request = request(world, topic, partition, records.clone());
-        world.ask(1, 11, &request);
+        world.request(1, 11, &request);
     }
     let mut request = request(world, "orders", 0, records);
     request.topic_data[0].name = Default::default();
     request.topic_data[0].topic_id = uuid::Uuid::from_u128(7);
-    world.ask(1, 13, &request);
+    world.request(1, 13, &request);
 }
 
 fn to_a_follower(world: &mut World) {
@@ -91,7 +91,7 @@ fn to_a_follower(world: &mut World) {
     let request = request(world, "orders", 0, Batch::of(&["a"]).bytes());
     for broker in [2, 3] {
         for version in [9, 11] {
-            world.ask(broker, version, &request);
+            world.request(broker, version, &request);
         }
     }
 }
@@ -100,7 +100,7 @@ fn acks_that_are_none(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     for acks in [2, -2] {
         let request = request(world, "orders", 0, Batch::of(&["a"]).bytes()).with_acks(acks);
-        world.ask(1, 11, &request);
+        world.request(1, 11, &request);
     }
 }
 
@@ -138,7 +138,7 @@ fn old_magic(world: &mut World) {
     for magic in [0, 1, 3] {
         let batch = Batch { magic, ..Batch::of(&["a"]) };
         let mut connection = world.connect(1);
-        let answer = connection.ask(11, &request(world, "orders", 0, batch.bytes()));
+        let answer = connection.request(11, &request(world, "orders", 0, batch.bytes()));
         world.note(&format!("magic {magic}"), &answer);
     }
 }
@@ -148,7 +148,7 @@ fn cut_off(world: &mut World) {
     let bytes = Batch::of(&["a", "b"]).bytes();
     for length in [5, 20, 61, bytes.len() - 1] {
         let mut connection = world.connect(1);
-        let answer = connection.ask(11, &request(world, "orders", 0, bytes.slice(..length)));
+        let answer = connection.request(11, &request(world, "orders", 0, bytes.slice(..length)));
         world.note(&format!("{length} bytes"), &answer);
     }
 }
@@ -157,7 +157,7 @@ fn two_batches(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let bytes = [Batch::of(&["a"]).bytes(), Batch::of(&["b"]).bytes()].concat();
     let mut connection = world.connect(1);
-    let answer = connection.ask(11, &request(world, "orders", 0, bytes.into()));
+    let answer = connection.request(11, &request(world, "orders", 0, bytes.into()));
     world.note("the answer", &answer);
 }
 
@@ -181,7 +181,8 @@ fn wrong_deltas(world: &mut World) {
 fn unknown_codec(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let mut connection = world.connect(1);
-    let answer = connection.ask(11, &request(world, "orders", 0, Batch { attributes: 5, ..Batch::of(&["a"]) }.bytes()));
+    let answer =
+        connection.request(11, &request(world, "orders", 0, Batch { attributes: 5, ..Batch::of(&["a"]) }.bytes()));
     world.note("the answer", &answer);
 }
 
@@ -196,7 +197,7 @@ fn compressed_nonsense(world: &mut World) {
 /// The error code alone: texts of decompressors are their own.
 fn produce_quietly(world: &mut World, records: Bytes) -> Option<i16> {
     let mut connection = world.connect(1);
-    let answer = connection.ask(11, &request(world, "orders", 0, records));
+    let answer = connection.request(11, &request(world, "orders", 0, records));
     answer.map(|answer| answer.responses[0].partition_responses[0].error_code)
 }
 
@@ -293,8 +294,8 @@ fn transactional_without_transaction(world: &mut World) {
     let batch = Batch::of(&["a"]).by(known.producer_id.0, known.producer_epoch, 0).transactional();
     let request = request(world, "orders", 0, batch.bytes()).with_transactional_id(Some(id));
     // Before version 12 the partition has to be added first.
-    world.ask(1, 11, &request);
-    world.ask(1, 12, &request);
+    world.request(1, 11, &request);
+    world.request(1, 12, &request);
 }
 
 fn transactional_without_id(world: &mut World) {
@@ -314,7 +315,7 @@ fn good_and_bad(world: &mut World) {
         let data = PartitionProduceData::default().with_index(index).with_records(Some(bytes.into()));
         request.topic_data[0].partition_data.push(data);
     }
-    world.ask_sorted(1, 11, &request, |response| {
+    world.request_sorted(1, 11, &request, |response| {
         response.responses[0].partition_responses.sort_by_key(|partition| partition.index);
         response.node_endpoints.sort_by_key(|endpoint| endpoint.node_id);
     });

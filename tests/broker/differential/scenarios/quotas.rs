@@ -93,16 +93,16 @@ fn quotas_set_and_removed(world: &mut World) {
             ("request_percentage", Some(55.5)),
             ("controller_mutation_rate", Some(7.0)),
         ];
-        world.ask(1, version, &alter_quotas(&[(both, all)]));
+        world.request(1, version, &alter_quotas(&[(both, all)]));
         tell_quotas(world, &[("user", 0, Some(&user))], false, 1);
-        world.ask(1, version, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
+        world.request(1, version, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
         let rest: &[(&str, Option<f64>)] =
             &[("consumer_byte_rate", None), ("request_percentage", None), ("controller_mutation_rate", None)];
-        world.ask(1, version, &alter_quotas(&[(both, rest)]));
+        world.request(1, version, &alter_quotas(&[(both, rest)]));
         tell_quotas(world, &[("user", 0, Some(&user))], false, 0);
     }
     // What is not there may be removed.
-    world.ask(1, 1, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
+    world.request(1, 1, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
 }
 
 fn quota_filters(world: &mut World) {
@@ -143,7 +143,7 @@ fn quota_filters_that_are_refused(world: &mut World) {
         &[("ip", 0, Some("no ip"))],
     ] {
         let mut connection = world.connect(1);
-        let answer = connection.ask(1, &quotas_of(components, false));
+        let answer = connection.request(1, &quotas_of(components, false));
         world.note(&format!("{components:?}"), &answer);
     }
 }
@@ -165,7 +165,7 @@ fn quotas_that_are_refused(world: &mut World) {
     ];
     for operations in values {
         world.note("asking", &operations);
-        world.ask(1, 1, &alter_quotas(&[(one, operations)]).with_validate_only(true));
+        world.request(1, 1, &alter_quotas(&[(one, operations)]).with_validate_only(true));
     }
     let entities: [Entity<'_>; 9] = [
         &[],
@@ -180,21 +180,21 @@ fn quotas_that_are_refused(world: &mut World) {
     ];
     for entity in entities {
         world.note("asking", &entity);
-        world.ask_sorted(1, 1, &alter_quotas(&[(entity, good)]).with_validate_only(true), |response| {
+        world.request_sorted(1, 1, &alter_quotas(&[(entity, good)]).with_validate_only(true), |response| {
             response.entries.iter_mut().for_each(|entry| entry.entity.sort_by_key(|part| part.entity_type.clone()));
         });
     }
     for rate in [1.0, 1.5, -1.0] {
         let of_ip: Entity<'_> = &[("ip", Some("127.0.0.9"))];
-        world.ask(
+        world.request(
             1,
             1,
             &alter_quotas(&[(of_ip, &[("connection_creation_rate", Some(rate))])]).with_validate_only(true),
         );
     }
-    world.ask(1, 1, &alter_quotas(&[]));
+    world.request(1, 1, &alter_quotas(&[]));
     let bad: &[(&str, Option<f64>)] = &[("shoe_size", Some(7.0))];
-    world.ask_sorted(1, 1, &alter_quotas(&[(one, good), (one, bad)]).with_validate_only(true), |response| {
+    world.request_sorted(1, 1, &alter_quotas(&[(one, good), (one, bad)]).with_validate_only(true), |response| {
         response.entries.sort_by_key(|entry| entry.error_code);
     });
     tell_quotas(world, &[], false, 0);
@@ -203,7 +203,7 @@ fn quotas_that_are_refused(world: &mut World) {
 fn quotas_validate_only(world: &mut World) {
     let user = world.name("user");
     let request = alter_quotas(&[(&[("user", Some(&user))], &[("producer_byte_rate", Some(1.0))])]);
-    world.ask(1, 1, &request.with_validate_only(true));
+    world.request(1, 1, &request.with_validate_only(true));
     tell_quotas(world, &[], false, 0);
 }
 
@@ -223,7 +223,7 @@ fn unscram(name: &str, mechanism: i8) -> ScramCredentialDeletion {
 /// Deletions and upsertions; Kafka orders what it tells by hash.
 fn alter_scram(world: &mut World, deletions: Vec<ScramCredentialDeletion>, upsertions: Vec<ScramCredentialUpsertion>) {
     let request = AlterUserScramCredentialsRequest::default().with_deletions(deletions).with_upsertions(upsertions);
-    world.ask_sorted(1, 0, &request, |response| response.results.sort_by_key(|result| result.user.clone()));
+    world.request_sorted(1, 0, &request, |response| response.results.sort_by_key(|result| result.user.clone()));
 }
 
 fn describe_scram(world: &mut World, users: &[&str], credentials: usize) {
@@ -341,7 +341,7 @@ fn tell_acls(world: &mut World, request: &DescribeAclsRequest, count: usize) {
 }
 
 fn remove_acls(world: &mut World, filters: Vec<DeleteAclsFilter>) {
-    world.ask_sorted(1, 3, &DeleteAclsRequest::default().with_filters(filters), |response| {
+    world.request_sorted(1, 3, &DeleteAclsRequest::default().with_filters(filters), |response| {
         for result in &mut response.filter_results {
             result.matching_acls.sort_by_key(|acl| {
                 (acl.resource_type, acl.pattern_type, acl.principal.clone(), acl.operation, acl.permission_type)
@@ -359,13 +359,13 @@ fn acls_made_and_removed(world: &mut World) {
         (5, &name, 3, "User:ann", "*", 2, 3),
     ];
     for version in 1..=3 {
-        world.ask(1, version, &create_acls(&acls));
+        world.request(1, version, &create_acls(&acls));
     }
     for kind in [2, 3, 5] {
         tell_acls(world, &acls_of(kind, &name, 1), if kind == 2 { 2 } else { 1 });
     }
     for version in 1..=3 {
-        world.ask_sorted(1, version, &acls_of(2, &name, 1), sort);
+        world.request_sorted(1, version, &acls_of(2, &name, 1), sort);
     }
     remove_acls(world, vec![removal(2, &name, 3), removal(2, &name, 1), removal(3, "nothing", 1)]);
     remove_acls(world, vec![removal(1, &name, 1)]);
@@ -398,13 +398,13 @@ fn acls_refused(world: &mut World) {
     ];
     for acl in wrong {
         let mut connection = world.connect(1);
-        let answer = connection.ask(3, &create_acls(&[acl]));
+        let answer = connection.request(3, &create_acls(&[acl]));
         world.note(&format!("{acl:?}"), &answer);
     }
     remove_acls(world, vec![removal(4, "kafka-cluster", 4)]);
     remove_acls(world, vec![removal(1, &name, 1), removal(2, "", 1)]);
-    world.ask(1, 3, &CreateAclsRequest::default());
-    world.ask(1, 3, &DeleteAclsRequest::default());
+    world.request(1, 3, &CreateAclsRequest::default());
+    world.request(1, 3, &DeleteAclsRequest::default());
 }
 
 fn acl_filters(world: &mut World) {
@@ -437,12 +437,12 @@ fn acl_filters(world: &mut World) {
         all.clone().with_principal_filter(Some(text("ben"))),
     ] {
         let mut connection = world.connect(1);
-        let answer = connection.ask(3, &wrong);
+        let answer = connection.request(3, &wrong);
         world.note("the answer", &answer);
     }
     let mut connection = world.connect(1);
     let unknown = DeleteAclsRequest::default().with_filters(vec![removal(0, &orders, 1)]);
-    let answer = connection.ask(3, &unknown);
+    let answer = connection.request(3, &unknown);
     world.note("a filter of no type", &answer);
     remove_acls(world, vec![removal(2, &orders, 2), removal(2, &order, 1)]);
 }

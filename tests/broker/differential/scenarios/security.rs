@@ -69,11 +69,11 @@ fn an_unknown_mechanism(world: &mut World) {
     for mechanism in ["GSSAPI", "", "plain", "SCRAM-SHA-1", "OAUTHBEARER"] {
         for version in [0, 1] {
             let mut connection = world.stranger(1);
-            let mut answer = connection.ask(version, &handshake(mechanism));
+            let mut answer = connection.request(version, &handshake(mechanism));
             if let Some(answer) = &mut answer {
                 answer.mechanisms.sort();
             }
-            let again = connection.ask(1, &handshake("PLAIN")).is_some();
+            let again = connection.request(1, &handshake("PLAIN")).is_some();
             world.note(&format!("{mechanism:?} v{version}"), &(answer, again));
         }
     }
@@ -85,7 +85,7 @@ fn a_wrong_password(world: &mut World) {
     {
         let mut connection = world.stranger(1);
         let answer = connection.authenticate(user, password);
-        let closed = connection.ask(12, &MetadataRequest::default()).is_none();
+        let closed = connection.request(12, &MetadataRequest::default()).is_none();
         world.note(&format!("{user:?} {password:?}"), &(answer, closed));
     }
     let mut connection = world.stranger(2);
@@ -99,31 +99,31 @@ fn tokens_that_are_none(world: &mut World) {
     for bytes in tokens {
         for version in [0, 1, 2] {
             let mut connection = world.stranger(1);
-            connection.ask(1, &handshake("PLAIN"));
-            let answer = connection.ask(version, &token(bytes));
+            connection.request(1, &handshake("PLAIN"));
+            let answer = connection.request(version, &token(bytes));
             world.note(&format!("{bytes:?} v{version}"), &answer);
         }
     }
     let mut connection = world.stranger(1);
-    connection.ask(1, &handshake("SCRAM-SHA-256"));
-    let answer = connection.ask(2, &token(b"n,,n=nobody,r=nonce"));
+    connection.request(1, &handshake("SCRAM-SHA-256"));
+    let answer = connection.request(2, &token(b"n,,n=nobody,r=nonce"));
     world.note("scram of nobody", &answer);
 }
 
 fn requests_before_authentication(world: &mut World) {
     let mut connection = world.stranger(1);
-    let answer = connection.ask(12, &MetadataRequest::default());
+    let answer = connection.request(12, &MetadataRequest::default());
     world.note("metadata first", &answer);
     let mut connection = world.stranger(1);
-    let answer = connection.ask(2, &token(b"\0alice\0alice-secret"));
+    let answer = connection.request(2, &token(b"\0alice\0alice-secret"));
     world.note("authenticate first", &answer);
     let mut connection = world.stranger(1);
-    connection.ask(1, &handshake("PLAIN"));
-    let answer = connection.ask(12, &MetadataRequest::default());
+    connection.request(1, &handshake("PLAIN"));
+    let answer = connection.request(12, &MetadataRequest::default());
     world.note("metadata after the handshake", &answer);
     let mut connection = world.stranger(1);
-    connection.ask(1, &handshake("PLAIN"));
-    let answer = connection.ask(1, &handshake("PLAIN"));
+    connection.request(1, &handshake("PLAIN"));
+    let answer = connection.request(1, &handshake("PLAIN"));
     world.note("two handshakes", &answer);
 }
 
@@ -131,33 +131,33 @@ fn handshake_and_versions(world: &mut World) {
     let versions =
         ApiVersionsRequest::default().with_client_software_name(text("a")).with_client_software_version(text("1"));
     let mut connection = world.stranger(1);
-    let before = connection.ask(3, &versions).map(|answer| answer.error_code);
-    let mechanisms = connection.ask(1, &handshake("PLAIN"));
-    let answer = connection.ask(2, &token(b"\0alice\0alice-secret"));
-    let after = connection.ask(3, &versions).map(|answer| answer.error_code);
+    let before = connection.request(3, &versions).map(|answer| answer.error_code);
+    let mechanisms = connection.request(1, &handshake("PLAIN"));
+    let answer = connection.request(2, &token(b"\0alice\0alice-secret"));
+    let after = connection.request(3, &versions).map(|answer| answer.error_code);
     world.note("in order", &(before, answer, after));
     let mut offered = mechanisms.map(|answer| answer.mechanisms).unwrap_or_default();
     offered.sort();
     world.note("offered", &offered);
     let mut connection = world.stranger(1);
-    let before = connection.ask(4, &versions).map(|answer| answer.error_code);
-    let twice = connection.ask(3, &versions).map(|answer| answer.error_code);
+    let before = connection.request(4, &versions).map(|answer| answer.error_code);
+    let twice = connection.request(3, &versions).map(|answer| answer.error_code);
     world.note("versions twice", &(before, twice));
     let mut connection = world.stranger(1);
     connection.authenticate("alice", "alice-secret");
-    let again = connection.ask(1, &handshake("PLAIN"));
+    let again = connection.request(1, &handshake("PLAIN"));
     world.note("a handshake after all", &again.map(|answer| answer.error_code));
 }
 
 fn handshake_without_sasl(world: &mut World) {
     for version in [0, 1] {
         let mut connection = world.connect(1);
-        let answer = connection.ask(version, &handshake("PLAIN"));
-        let answered = connection.ask(12, &MetadataRequest::default().with_topics(Some(Vec::new()))).is_some();
+        let answer = connection.request(version, &handshake("PLAIN"));
+        let answered = connection.request(12, &MetadataRequest::default().with_topics(Some(Vec::new()))).is_some();
         world.note(&format!("v{version}"), &(answer, answered));
     }
     let mut connection = world.connect(1);
-    let answer = connection.ask(2, &token(b"\0alice\0alice-secret"));
+    let answer = connection.request(2, &token(b"\0alice\0alice-secret"));
     world.note("authenticate", &answer);
 }
 
@@ -244,18 +244,18 @@ fn metadata_hides_topics(world: &mut World) {
         for user in ["alice", "bob"] {
             let mut connection = world.stranger(1);
             connection.authenticate(user, &format!("{user}-secret"));
-            let answer = connection.ask(version, &request).map(|answer| answer.topics);
+            let answer = connection.request(version, &request).map(|answer| answer.topics);
             world.note(&format!("{user} v{version}"), &answer);
         }
     }
     let mut connection = world.stranger(1);
     connection.authenticate("alice", "alice-secret");
-    let all = connection.ask(12, &MetadataRequest::default().with_topics(None)).expect("an answer");
+    let all = connection.request(12, &MetadataRequest::default().with_topics(None)).expect("an answer");
     let seen = all.topics.iter().any(|topic| topic.name.as_ref().is_some_and(|name| *name.0 == *hidden));
     world.note("among all", &seen);
     let topic = TopicRequest::default().with_name(world.topic("hidden"));
     let request = DescribeTopicPartitionsRequest::default().with_topics(vec![topic]).with_response_partition_limit(9);
-    world.ask_as("alice", 1, 0, &request);
+    world.request_as("alice", 1, 0, &request);
     open(world, TOPIC, &hidden);
 }
 
@@ -263,18 +263,18 @@ fn produce(world: &mut World) {
     let (hidden, _) = two_topics(world);
     let mut request = super::produce::request(world, "hidden", 0, Batch::of(&["a"]).bytes());
     let shown = super::produce::request(world, "shown", 0, Batch::of(&["a"]).bytes());
-    world.ask_as("alice", 1, 11, &request);
-    world.ask_as("bob", 1, 11, &request);
+    world.request_as("alice", 1, 11, &request);
+    world.request_as("bob", 1, 11, &request);
     request.topic_data.extend(shown.topic_data);
     let mut connection = world.stranger(1);
     connection.authenticate("alice", "alice-secret");
-    let mut answer = connection.ask(9, &request).expect("an answer");
+    let mut answer = connection.request(9, &request).expect("an answer");
     answer.responses.sort_by_key(|topic| topic.name.clone());
     world.note("one of two", &answer);
     // Whoever may write may describe, but not read.
     open(world, TOPIC, &hidden);
     grant(world, TOPIC, &hidden, &[("alice", 3, 3)]);
-    world.ask_as("alice", 1, 11, &super::produce::request(world, "hidden", 0, Batch::of(&["a"]).bytes()));
+    world.request_as("alice", 1, 11, &super::produce::request(world, "hidden", 0, Batch::of(&["a"]).bytes()));
     open(world, TOPIC, &hidden);
 }
 
@@ -289,16 +289,16 @@ fn fetch(world: &mut World) {
     let topic = FetchTopic::default().with_topic(name.clone()).with_partitions(vec![partition]);
     let request = FetchRequest::default().with_max_wait_ms(1).with_max_bytes(1000).with_topics(vec![topic]);
     for user in ["alice", "bob"] {
-        world.ask_as(user, 1, 11, &request);
+        world.request_as(user, 1, 11, &request);
         let partition = ListOffsetsPartition::default().with_timestamp(-1);
         let topic = ListOffsetsTopic::default().with_name(name.clone()).with_partitions(vec![partition]);
-        world.ask_as(user, 1, 7, &ListOffsetsRequest::default().with_topics(vec![topic]));
+        world.request_as(user, 1, 7, &ListOffsetsRequest::default().with_topics(vec![topic]));
         let partition = epoch::OffsetForLeaderPartition::default();
         let topic = epoch::OffsetForLeaderTopic::default().with_topic(name.clone()).with_partitions(vec![partition]);
-        world.ask_as(user, 1, 4, &OffsetForLeaderEpochRequest::default().with_topics(vec![topic]));
+        world.request_as(user, 1, 4, &OffsetForLeaderEpochRequest::default().with_topics(vec![topic]));
         let partition = delete::DeleteRecordsPartition::default().with_offset(0);
         let topic = delete::DeleteRecordsTopic::default().with_name(name.clone()).with_partitions(vec![partition]);
-        world.ask_as(user, 1, 2, &DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(5000));
+        world.request_as(user, 1, 2, &DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(5000));
     }
     open(world, TOPIC, &hidden);
 }
@@ -315,7 +315,7 @@ fn create_topics(world: &mut World) {
         let request = CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(5000).with_validate_only(true);
         let mut connection = world.stranger(1);
         connection.authenticate("alice", "alice-secret");
-        let mut answer = connection.ask(7, &request).expect("an answer");
+        let mut answer = connection.request(7, &request).expect("an answer");
         answer.topics.sort_by_key(|topic| topic.name.clone());
         answer.topics.iter_mut().for_each(|topic| topic.configs = None);
         world.note("alice", &answer);
@@ -334,17 +334,17 @@ fn delete_topics(world: &mut World) {
     closed_cluster(world, |world| {
         for topic in [&by_name, &by_id] {
             let request = DeleteTopicsRequest::default().with_topics(vec![topic.clone()]).with_timeout_ms(5000);
-            world.ask_as("alice", 1, 6, &request);
+            world.request_as("alice", 1, 6, &request);
         }
         let more =
             CreatePartitionsTopic::default().with_name(world.topic("hidden")).with_count(2).with_assignments(None);
         let request = CreatePartitionsRequest::default().with_topics(vec![more]).with_timeout_ms(5000);
-        world.ask_as("alice", 1, 3, &request);
+        world.request_as("alice", 1, 3, &request);
         open(world, TOPIC, &hidden);
         // Who may describe may see the name.
         grant(world, TOPIC, &hidden, &[("alice", 8, 3)]);
         let request = DeleteTopicsRequest::default().with_topics(vec![by_id]).with_timeout_ms(5000);
-        world.ask_as("alice", 1, 6, &request);
+        world.request_as("alice", 1, 6, &request);
     });
     open(world, TOPIC, &hidden);
 }
@@ -358,14 +358,14 @@ fn configs(world: &mut World, user: &str, kind: i8, name: &str, key: &str) {
         .with_resource_type(kind)
         .with_resource_name(text(name))
         .with_configuration_keys(Some(vec![text(key)]));
-    world.ask_as(user, 1, 4, &DescribeConfigsRequest::default().with_resources(vec![resource]));
+    world.request_as(user, 1, 4, &DescribeConfigsRequest::default().with_resources(vec![resource]));
     let config = incremental::AlterableConfig::default().with_name(text(key)).with_value(Some(text("9000")));
     let resource = incremental::AlterConfigsResource::default()
         .with_resource_type(kind)
         .with_resource_name(text(name))
         .with_configs(vec![config]);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]).with_validate_only(true);
-    world.ask_as(user, 1, 1, &request);
+    world.request_as(user, 1, 1, &request);
     let config = alter::AlterableConfig::default().with_name(text(key)).with_value(Some(text("9000")));
     let resource = alter::AlterConfigsResource::default()
         .with_resource_type(kind)
@@ -374,7 +374,7 @@ fn configs(world: &mut World, user: &str, kind: i8, name: &str, key: &str) {
     let request = kafka_protocol::messages::AlterConfigsRequest::default()
         .with_resources(vec![resource])
         .with_validate_only(true);
-    world.ask_as(user, 1, 2, &request);
+    world.request_as(user, 1, 2, &request);
 }
 
 fn topic_configs(world: &mut World) {
@@ -394,7 +394,7 @@ fn broker_configs(world: &mut World) {
         configs(world, "alice", 4, "", "log.retention.ms");
         configs(world, "alice", 16, &world.name("metrics"), "interval.ms");
         configs(world, "alice", 32, &group, "consumer.session.timeout.ms");
-        world.ask_as("alice", 1, 1, &ListConfigResourcesRequest::default());
+        world.request_as("alice", 1, 1, &ListConfigResourcesRequest::default());
     });
     open(world, GROUP, &group);
 }
@@ -411,8 +411,8 @@ fn joining_a_group(world: &mut World) {
     use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
     let (group, coordinator) = closed_group(world);
     let find = FindCoordinatorRequest::default().with_coordinator_keys(vec![group.0.clone()]);
-    world.ask_as("alice", 1, 4, &find);
-    world.ask_as("alice", 1, 2, &FindCoordinatorRequest::default().with_key(group.0.clone()));
+    world.request_as("alice", 1, 4, &find);
+    world.request_as("alice", 1, 2, &FindCoordinatorRequest::default().with_key(group.0.clone()));
     let protocol = JoinGroupRequestProtocol::default().with_name(text("range")).with_metadata(Bytes::from_static(b"m"));
     let join = JoinGroupRequest::default()
         .with_group_id(group.clone())
@@ -421,16 +421,16 @@ fn joining_a_group(world: &mut World) {
         .with_protocol_type(text("consumer"))
         .with_protocols(vec![protocol]);
     for version in [4, 9] {
-        world.ask_as("alice", coordinator, version, &join);
+        world.request_as("alice", coordinator, version, &join);
     }
     let member = text("member");
     let sync = SyncGroupRequest::default().with_group_id(group.clone()).with_member_id(member.clone());
     let sync = sync.with_protocol_type(Some(text("consumer"))).with_protocol_name(Some(text("range")));
-    world.ask_as("alice", coordinator, 5, &sync);
+    world.request_as("alice", coordinator, 5, &sync);
     let beat = HeartbeatRequest::default().with_group_id(group.clone()).with_member_id(member.clone());
-    world.ask_as("alice", coordinator, 4, &beat);
+    world.request_as("alice", coordinator, 4, &beat);
     let leave = LeaveGroupRequest::default().with_group_id(group.clone());
-    world.ask_as("alice", coordinator, 5, &leave);
+    world.request_as("alice", coordinator, 5, &leave);
     open(world, GROUP, &group.0);
 }
 
@@ -446,14 +446,14 @@ fn new_protocol(world: &mut World) {
             .with_topic_partitions(Some(Vec::new()))
     };
     let request = beat(&group, world);
-    world.ask_as("alice", coordinator, 1, &request);
+    world.request_as("alice", coordinator, 1, &request);
     let describe = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.ask_as("alice", coordinator, 1, &describe);
+    world.request_as("alice", coordinator, 1, &describe);
     // An open group, and a topic that is not.
     let other = GroupId(text(&world.name("open")));
     let coordinator = coordinator_of(world, &other.0, 0);
     let request = beat(&other, world);
-    world.ask_as("alice", coordinator, 1, &request);
+    world.request_as("alice", coordinator, 1, &request);
     open(world, GROUP, &group.0);
     open(world, TOPIC, &hidden);
 }
@@ -463,13 +463,13 @@ fn groups_described(world: &mut World) {
     let describe = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
     for version in [0, 5, 6] {
         let describe = describe.clone().with_include_authorized_operations(version > 3);
-        world.ask_as("alice", coordinator, version, &describe);
-        world.ask_as("bob", coordinator, version, &describe);
+        world.request_as("alice", coordinator, version, &describe);
+        world.request_as("bob", coordinator, version, &describe);
     }
-    world.ask_as("alice", coordinator, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
+    world.request_as("alice", coordinator, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
     let mut connection = world.stranger(coordinator);
     connection.authenticate("alice", "alice-secret");
-    let listed = connection.ask(5, &ListGroupsRequest::default()).expect("an answer");
+    let listed = connection.request(5, &ListGroupsRequest::default()).expect("an answer");
     world.note("listed", &(listed.error_code, listed.groups.iter().any(|found| found.group_id == group)));
     open(world, GROUP, &group.0);
 }
@@ -486,17 +486,17 @@ fn offsets(world: &mut World, user: &str, group: &GroupId, coordinator: i32, top
         .with_group_id(group.clone())
         .with_generation_id_or_member_epoch(-1)
         .with_topics(vec![asked]);
-    world.ask_as(user, coordinator, 8, &request);
+    world.request_as(user, coordinator, 8, &request);
     let asked = fetch::OffsetFetchRequestTopics::default().with_name(topic.clone()).with_partition_indexes(vec![0]);
     for topics in [Some(vec![asked]), None] {
         let asked = fetch::OffsetFetchRequestGroup::default().with_group_id(group.clone()).with_topics(topics);
-        world.ask_as(user, coordinator, 8, &OffsetFetchRequest::default().with_groups(vec![asked]));
+        world.request_as(user, coordinator, 8, &OffsetFetchRequest::default().with_groups(vec![asked]));
     }
     let asked = fetch::OffsetFetchRequestTopic::default().with_name(topic.clone()).with_partition_indexes(vec![0]);
     let request = OffsetFetchRequest::default().with_group_id(group.clone()).with_topics(Some(vec![asked]));
-    world.ask_as(user, coordinator, 5, &request);
+    world.request_as(user, coordinator, 5, &request);
     let asked = delete::OffsetDeleteRequestTopic::default().with_name(topic).with_partitions(vec![Default::default()]);
-    world.ask_as(
+    world.request_as(
         user,
         coordinator,
         0,
@@ -529,22 +529,22 @@ fn transactions(world: &mut World) {
     close(world, TRANSACTIONAL_ID, &name);
     let id = TransactionalId(text(&name));
     let find = FindCoordinatorRequest::default().with_key_type(1).with_coordinator_keys(vec![text(&name)]);
-    world.ask_as("alice", 1, 4, &find);
+    world.request_as("alice", 1, 4, &find);
     let init = InitProducerIdRequest::default()
         .with_transactional_id(Some(id.clone()))
         .with_transaction_timeout_ms(60_000)
         .with_producer_id((-1).into())
         .with_producer_epoch(-1);
-    world.ask_as("alice", coordinator, 4, &init);
+    world.request_as("alice", coordinator, 4, &init);
     let topic = AddPartitionsToTxnTopic::default().with_name(world.topic("shown")).with_partitions(vec![0]);
     let add = AddPartitionsToTxnRequest::default()
         .with_v3_and_below_transactional_id(id.clone())
         .with_v3_and_below_producer_id(7.into())
         .with_v3_and_below_topics(vec![topic]);
-    world.ask_as("alice", coordinator, 3, &add);
+    world.request_as("alice", coordinator, 3, &add);
     let group = GroupId(text(&world.name("group")));
     let offsets = AddOffsetsToTxnRequest::default().with_transactional_id(id.clone()).with_group_id(group.clone());
-    world.ask_as("alice", coordinator, 3, &offsets);
+    world.request_as("alice", coordinator, 3, &offsets);
     let topic = commit::TxnOffsetCommitRequestTopic::default()
         .with_name(world.topic("shown"))
         .with_partitions(vec![commit::TxnOffsetCommitRequestPartition::default()]);
@@ -553,16 +553,16 @@ fn transactions(world: &mut World) {
         .with_group_id(group.clone())
         .with_topics(vec![topic]);
     let group_coordinator = coordinator_of(world, &group.0, 0);
-    world.ask_as("alice", group_coordinator, 3, &request);
-    world.ask_as("alice", coordinator, 3, &EndTxnRequest::default().with_transactional_id(id.clone()));
+    world.request_as("alice", group_coordinator, 3, &request);
+    world.request_as("alice", coordinator, 3, &EndTxnRequest::default().with_transactional_id(id.clone()));
     let describe = DescribeTransactionsRequest::default().with_transactional_ids(vec![id.clone()]);
-    world.ask_as("alice", coordinator, 0, &describe);
+    world.request_as("alice", coordinator, 0, &describe);
     let mut connection = world.stranger(coordinator);
     connection.authenticate("alice", "alice-secret");
-    let listed = connection.ask(1, &ListTransactionsRequest::default()).expect("an answer");
+    let listed = connection.request(1, &ListTransactionsRequest::default()).expect("an answer");
     world.note("listed", &listed.transaction_states.iter().any(|state| state.transactional_id == id));
     let write = super::produce::request(world, "shown", 0, Batch::of(&["a"]).by(7, 0, 0).transactional().bytes());
-    world.ask_as("alice", 1, 11, &write.with_transactional_id(Some(id)));
+    world.request_as("alice", 1, 11, &write.with_transactional_id(Some(id)));
     open(world, TRANSACTIONAL_ID, &name);
     // The id is open, the topic is not.
     let mine = TransactionalId(text(&world.name("mine")));
@@ -578,7 +578,7 @@ fn transactions(world: &mut World) {
         .with_v3_and_below_topics(topics.to_vec());
     let mut connection = world.stranger(coordinator);
     connection.authenticate("alice", "alice-secret");
-    let mut answer = connection.ask(3, &add).expect("an answer");
+    let mut answer = connection.request(3, &add).expect("an answer");
     answer.results_by_topic_v3_and_below.sort_by_key(|topic| topic.name.clone());
     world.note("one of two topics", &answer);
     open(world, TOPIC, &hidden);
@@ -589,7 +589,7 @@ fn producer(world: &mut World, user: &str, broker: i32, init: &InitProducerIdReq
     let answer = world.until("a producer id", |world| {
         let mut connection = world.stranger(broker);
         connection.authenticate(user, &format!("{user}-secret"));
-        let answer = connection.ask(4, init).expect("an answer");
+        let answer = connection.request(4, init).expect("an answer");
         // Kafka's coordinator loads, and fetches a block of ids, at first.
         (![14, 15, 16].contains(&answer.error_code)).then_some(answer)
     });
@@ -620,7 +620,7 @@ fn acls_quotas_users(world: &mut World) {
             .with_pattern_type_filter(1)
             .with_operation(1)
             .with_permission_type(1);
-        world.ask_as("alice", 1, 3, &any);
+        world.request_as("alice", 1, 3, &any);
         let acl = AclCreation::default()
             .with_resource_type(TOPIC)
             .with_resource_name(text("x"))
@@ -629,22 +629,22 @@ fn acls_quotas_users(world: &mut World) {
             .with_host(text("*"))
             .with_operation(3)
             .with_permission_type(3);
-        world.ask_as("alice", 1, 3, &CreateAclsRequest::default().with_creations(vec![acl]));
+        world.request_as("alice", 1, 3, &CreateAclsRequest::default().with_creations(vec![acl]));
         let filter = DeleteAclsFilter::default()
             .with_resource_type_filter(TOPIC)
             .with_pattern_type_filter(1)
             .with_operation(1)
             .with_permission_type(1);
-        world.ask_as("alice", 1, 3, &DeleteAclsRequest::default().with_filters(vec![filter]));
-        world.ask_as("alice", 1, 1, &DescribeClientQuotasRequest::default());
+        world.request_as("alice", 1, 3, &DeleteAclsRequest::default().with_filters(vec![filter]));
+        world.request_as("alice", 1, 1, &DescribeClientQuotasRequest::default());
         let entity = EntityData::default().with_entity_type(text("user")).with_entity_name(Some(text("x")));
         let operation = OpData::default().with_key(text("producer_byte_rate")).with_remove(true);
         let entry = EntryData::default().with_entity(vec![entity]).with_ops(vec![operation]);
-        world.ask_as("alice", 1, 1, &AlterClientQuotasRequest::default().with_entries(vec![entry]));
-        world.ask_as("alice", 1, 0, &DescribeUserScramCredentialsRequest::default());
+        world.request_as("alice", 1, 1, &AlterClientQuotasRequest::default().with_entries(vec![entry]));
+        world.request_as("alice", 1, 0, &DescribeUserScramCredentialsRequest::default());
         let deletion = ScramCredentialDeletion::default().with_name(text("x")).with_mechanism(1);
         let request = AlterUserScramCredentialsRequest::default().with_deletions(vec![deletion]);
-        world.ask_as("alice", 1, 0, &request);
+        world.request_as("alice", 1, 0, &request);
     });
 }
 
@@ -662,24 +662,24 @@ fn the_cluster(world: &mut World) {
                 .with_include_cluster_authorized_operations(true);
             let mut connection = world.stranger(1);
             connection.authenticate(user, &format!("{user}-secret"));
-            let mut answer = connection.ask(1, &request).expect("an answer");
+            let mut answer = connection.request(1, &request).expect("an answer");
             answer.brokers.sort_by_key(|broker| broker.broker_id);
             answer.controller_id = 1.into();
             world.note(user, &answer);
         }
-        world.ask_as("alice", 1, 2, &DescribeQuorumRequest::default());
-        world.ask_as("alice", 1, 2, &UpdateFeaturesRequest::default().with_validate_only(true));
-        world.ask_as("alice", 1, 4, &DescribeLogDirsRequest::default().with_topics(Some(Vec::new())));
+        world.request_as("alice", 1, 2, &DescribeQuorumRequest::default());
+        world.request_as("alice", 1, 2, &UpdateFeaturesRequest::default().with_validate_only(true));
+        world.request_as("alice", 1, 4, &DescribeLogDirsRequest::default().with_topics(Some(Vec::new())));
         let topic = TopicPartitions::default().with_topic(world.topic("shown")).with_partitions(vec![0]);
-        world.ask_as("alice", 1, 2, &ElectLeadersRequest::default().with_topic_partitions(Some(vec![topic])));
+        world.request_as("alice", 1, 2, &ElectLeadersRequest::default().with_topic_partitions(Some(vec![topic])));
         let partition = reassign::ReassignablePartition::default().with_replicas(None);
         let topic =
             reassign::ReassignableTopic::default().with_name(world.topic("shown")).with_partitions(vec![partition]);
         let request = AlterPartitionReassignmentsRequest::default().with_topics(vec![topic]);
-        world.ask_as("alice", 1, 0, &request);
-        world.ask_as("alice", 1, 0, &ListPartitionReassignmentsRequest::default().with_topics(None));
+        world.request_as("alice", 1, 0, &request);
+        world.request_as("alice", 1, 0, &ListPartitionReassignmentsRequest::default().with_topics(None));
         let topic = TopicRequest::default().with_name(world.topic("hidden")).with_partition_indexes(vec![0]);
-        world.ask_as("alice", 1, 0, &DescribeProducersRequest::default().with_topics(vec![topic]));
+        world.request_as("alice", 1, 0, &DescribeProducersRequest::default().with_topics(vec![topic]));
     });
     open(world, TOPIC, &hidden);
 }
@@ -703,7 +703,7 @@ fn authorized_operations(world: &mut World) {
         grant(world, TOPIC, &orders, grants);
         let mut connection = world.stranger(1);
         connection.authenticate("alice", "alice-secret");
-        let answer = connection.ask(9, &request).expect("an answer");
+        let answer = connection.request(9, &request).expect("an answer");
         let told = (answer.topics[0].error_code, answer.topics[0].topic_authorized_operations);
         world.note(&format!("{grants:?}"), &told);
         open(world, TOPIC, &orders);
@@ -715,9 +715,9 @@ fn deny_outweighs_allow(world: &mut World) {
     let orders = world.name("orders");
     grant(world, TOPIC, &orders, &[("alice", 2, 3), ("*", 4, 2)]);
     let request = super::produce::request(world, "orders", 0, Batch::of(&["a"]).bytes());
-    world.ask_as("alice", 1, 11, &request);
+    world.request_as("alice", 1, 11, &request);
     open(world, TOPIC, &orders);
     grant(world, TOPIC, &orders, &[("*", 4, 3)]);
-    world.ask_as("alice", 1, 11, &request);
+    world.request_as("alice", 1, 11, &request);
     open(world, TOPIC, &orders);
 }

@@ -97,7 +97,7 @@ fn fetch_refused(world: &mut World) {
     let good = fetch(&group, &[topic], 0);
     let requests = [good.clone().with_share_session_epoch(5), good.with_member_id(Some(text("")))];
     for request in requests {
-        world.ask(1, 1, &request);
+        world.request(1, 1, &request);
     }
 }
 
@@ -106,22 +106,22 @@ fn acquired_and_acknowledged(world: &mut World) {
     let mut epoch = acquired(world, &group, broker, topic);
     // Accepted, given back, refused for good.
     for batch in [(0, 0, &[1][..]), (1, 1, &[2]), (2, 2, &[3])] {
-        world.ask(1, 1, &acknowledge(&group, topic, epoch, batch));
+        world.request(1, 1, &acknowledge(&group, topic, epoch, batch));
         epoch += 1;
     }
-    world.ask(1, 1, &fetch(&group, &[topic], epoch));
-    world.ask(1, 1, &acknowledge(&group, topic, epoch + 1, (0, 1, &[1])));
-    world.ask(1, 1, &fetch(&group, &[], -1));
+    world.request(1, 1, &fetch(&group, &[topic], epoch));
+    world.request(1, 1, &acknowledge(&group, topic, epoch + 1, (0, 1, &[1])));
+    world.request(1, 1, &fetch(&group, &[], -1));
 }
 
 fn acknowledge_refused(world: &mut World) {
     let (group, broker, topic) = prepared(world);
-    world.ask(1, 1, &acknowledge(&group, topic, 1, (0, 0, &[1])));
-    world.ask(1, 1, &acknowledge(&group, topic, 0, (0, 0, &[1])));
+    world.request(1, 1, &acknowledge(&group, topic, 1, (0, 0, &[1])));
+    world.request(1, 1, &acknowledge(&group, topic, 0, (0, 0, &[1])));
     let mut epoch = acquired(world, &group, broker, topic);
     let batches = [(0, 2, &[9][..]), (2, 1, &[1]), (0, 2, &[1, 1]), (7, 9, &[1]), (-1, 0, &[1]), (0, 0, &[])];
     for batch in batches {
-        let response = world.ask(1, 1, &acknowledge(&group, topic, epoch, batch));
+        let response = world.request(1, 1, &acknowledge(&group, topic, epoch, batch));
         epoch += i32::from(response.error_code == 0);
     }
 }

@@ -46,28 +46,28 @@ fn configured(name: &TopicName, configs: &[(&str, Option<&str>)]) -> CreatableTo
 fn by_assignment(world: &mut World) {
     let name = world.topic("orders");
     let topic = assigned(&name, &[(0, &[1, 2, 3]), (1, &[3])]);
-    world.ask_sorted(1, 7, &request(vec![topic.clone()]), |response| {
+    world.request_sorted(1, 7, &request(vec![topic.clone()]), |response| {
         for topic in &mut response.topics {
             topic.configs.iter_mut().for_each(|configs| configs.sort_by_key(|config| config.name.clone()));
         }
     });
-    world.ask(2, 7, &request(vec![topic]));
+    world.request(2, 7, &request(vec![topic]));
 }
 
 fn names_that_are_refused(world: &mut World) {
     let long = "x".repeat(250);
     for name in ["", ".", "..", "a b", "a/b", "ä", &long, "__cluster_metadata"] {
-        world.ask(1, 7, &request(vec![topic(&TopicName(text(name)), 1, 1)]));
+        world.request(1, 7, &request(vec![topic(&TopicName(text(name)), 1, 1)]));
     }
     let (dot, dash) = (world.topic("a.b"), world.topic("a_b"));
     world.quiet(1, 7, &request(vec![topic(&dot, 1, 1)]));
-    world.ask(1, 7, &request(vec![topic(&dash, 1, 1)]));
+    world.request(1, 7, &request(vec![topic(&dash, 1, 1)]));
 }
 
 fn counts_that_are_refused(world: &mut World) {
     let name = world.topic("orders");
     for (partitions, factor) in [(0, 1), (-2, 1), (1, 0), (1, -2), (1, 4), (1, 100), (-3, -3)] {
-        world.ask(1, 7, &request(vec![topic(&name, partitions, factor)]));
+        world.request(1, 7, &request(vec![topic(&name, partitions, factor)]));
     }
 }
 
@@ -85,10 +85,10 @@ fn assignments_that_are_refused(world: &mut World) {
         &[(0, &[-1])],
     ];
     for partitions in wrong {
-        world.ask(1, 7, &request(vec![assigned(&name, partitions)]));
+        world.request(1, 7, &request(vec![assigned(&name, partitions)]));
     }
-    world.ask(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_num_partitions(1)]));
-    world.ask(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_replication_factor(1)]));
+    world.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_num_partitions(1)]));
+    world.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_replication_factor(1)]));
 }
 
 fn configs_that_are_refused(world: &mut World) {
@@ -110,14 +110,14 @@ fn configs_that_are_refused(world: &mut World) {
         &[("min.compaction.lag.ms", Some("9")), ("max.compaction.lag.ms", Some("5"))],
     ];
     for configs in wrong {
-        world.ask(1, 7, &request(vec![configured(&name, configs)]));
+        world.request(1, 7, &request(vec![configured(&name, configs)]));
     }
 }
 
 fn twice_in_one_request(world: &mut World) {
     let (one, two) = (world.topic("one"), world.topic("two"));
     let topics = vec![topic(&one, 1, 1), topic(&two, 1, 1), topic(&one, 2, 1)];
-    world.ask_sorted(1, 7, &request(topics), |response| {
+    world.request_sorted(1, 7, &request(topics), |response| {
         response.topics.sort_by_key(|topic| topic.name.clone());
         response.topics.iter_mut().for_each(|topic| topic.configs = None);
     });
@@ -131,6 +131,6 @@ fn validate_only(world: &mut World) {
             topic.configs.iter_mut().for_each(|configs| configs.retain(|config| &*config.name == "retention.ms"));
         }
     };
-    world.ask_sorted(1, 7, &check, short);
-    world.ask_sorted(1, 7, &check, short);
+    world.request_sorted(1, 7, &check, short);
+    world.request_sorted(1, 7, &check, short);
 }

@@ -197,7 +197,7 @@ fn fetch(id: uuid::Uuid, offset: i64) -> FetchRequest {
 
 /// Fetches, and writes the answer down with batches that two clusters can share.
 fn read(world: &mut World, version: i16, request: &FetchRequest) {
-    world.ask_sorted(1, version, request, |response| {
+    world.request_sorted(1, version, request, |response| {
         for partition in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
             partition.records = partition.records.take().map(|records| unmarked(&records));
         }
@@ -225,28 +225,28 @@ fn unmarked(records: &[u8]) -> Bytes {
 fn initialised_in_every_version(world: &mut World) {
     let known = producer(world, "id");
     for version in 0..=5 {
-        world.ask(known.broker, version, &init(&known.id));
-        world.ask(1, version, &init(&known.id).with_transactional_id(None));
+        world.request(known.broker, version, &init(&known.id));
+        world.request(1, version, &init(&known.id).with_transactional_id(None));
         let (new, broker) = transactional(world, &format!("new-{version}"));
-        world.ask(broker, version, &init(&new));
+        world.request(broker, version, &init(&new));
     }
 }
 
 fn init_refused(world: &mut World) {
     let known = producer(world, "id");
     for timeout in [0, -1, 900_000, 900_001] {
-        world.ask(known.broker, 4, &init(&known.id).with_transaction_timeout_ms(timeout));
+        world.request(known.broker, 4, &init(&known.id).with_transaction_timeout_ms(timeout));
     }
-    world.ask(known.broker, 4, &init(&TransactionalId(text(""))));
+    world.request(known.broker, 4, &init(&TransactionalId(text(""))));
     for other in 1..=2 {
-        world.ask((known.broker + other - 1) % 3 + 1, 4, &init(&known.id));
+        world.request((known.broker + other - 1) % 3 + 1, 4, &init(&known.id));
     }
     // An id without an epoch, and the other way round.
-    world.ask(known.broker, 4, &init(&known.id).with_producer_id(known.number.into()));
-    world.ask(known.broker, 4, &init(&known.id).with_producer_epoch(1));
+    world.request(known.broker, 4, &init(&known.id).with_producer_id(known.number.into()));
+    world.request(known.broker, 4, &init(&known.id).with_producer_epoch(1));
     let bare = init(&known.id).with_transactional_id(None);
-    world.ask(1, 4, &bare.clone().with_producer_id(known.number.into()).with_producer_epoch(3));
-    world.ask(1, 4, &bare.with_transaction_timeout_ms(-1));
+    world.request(1, 4, &bare.clone().with_producer_id(known.number.into()).with_producer_epoch(3));
+    world.request(1, 4, &bare.with_transaction_timeout_ms(-1));
 }
 
 fn initialised_with_epoch(world: &mut World) {
@@ -254,11 +254,11 @@ fn initialised_with_epoch(world: &mut World) {
     let request = |epoch| init(&known.id).with_producer_id(known.number.into()).with_producer_epoch(epoch);
     // The current one, the same once more (a retry), an older one, one that never was.
     for epoch in [0, 0, 1, 0, 9] {
-        world.ask(known.broker, 4, &request(epoch));
+        world.request(known.broker, 4, &request(epoch));
     }
-    world.ask(known.broker, 4, &request(0).with_producer_id(987_654.into()));
+    world.request(known.broker, 4, &request(0).with_producer_id(987_654.into()));
     let (new, broker) = transactional(world, "new");
-    world.ask(broker, 4, &init(&new).with_producer_id(987_654.into()).with_producer_epoch(3));
+    world.request(broker, 4, &init(&new).with_producer_id(987_654.into()).with_producer_epoch(3));
 }
 
 fn init_fences(world: &mut World) {
@@ -273,17 +273,17 @@ fn init_fences(world: &mut World) {
     world.note("InitProducerId", &response);
     let request = add(&old, vec![topic(world, "orders", &[0])]);
     for version in [1, 3] {
-        world.ask(old.broker, version, &request);
+        world.request(old.broker, version, &request);
     }
     for version in [1, 4, 5] {
-        world.ask(old.broker, version, &end(&old, true));
+        world.request(old.broker, version, &end(&old, true));
     }
     let late = produce(world, &old, &batch(&old, 1, "late"));
-    world.ask(1, 11, &late);
-    world.ask(1, 12, &late);
+    world.request(1, 11, &late);
+    world.request(1, 12, &late);
     let with_epoch = init(&old.id).with_producer_id(old.number.into()).with_producer_epoch(old.epoch);
     for version in [3, 4] {
-        world.ask(old.broker, version, &with_epoch);
+        world.request(old.broker, version, &with_epoch);
     }
 }
 
@@ -296,7 +296,7 @@ fn added_in_every_version(world: &mut World) {
             0..=3 => add(&producer, topics),
             _ => AddPartitionsToTxnRequest::default().with_transactions(vec![adding(&producer, topics)]),
         };
-        world.ask_sorted(producer.broker, version, &request, in_order);
+        world.request_sorted(producer.broker, version, &request, in_order);
     }
     ended(world, 4, &producer, &end(&producer, false));
 }
@@ -306,21 +306,21 @@ fn add_refused(world: &mut World) {
     let known = producer(world, "id");
     for version in [1, 3] {
         let unknown = vec![topic(world, "orders", &[0, 7, -1]), topic(world, "nowhere", &[0])];
-        world.ask_sorted(known.broker, version, &add(&known, unknown), in_order);
+        world.request_sorted(known.broker, version, &add(&known, unknown), in_order);
         let orders = || vec![AddPartitionsToTxnTopic::default()];
-        world.ask(known.broker, version, &add(&known, orders()));
+        world.request(known.broker, version, &add(&known, orders()));
         let topics = vec![topic(world, "orders", &[0])];
         for epoch in [known.epoch + 1, known.epoch - 1] {
-            world.ask(known.broker, version, &add(&Producer { epoch, ..known.clone() }, topics.clone()));
+            world.request(known.broker, version, &add(&Producer { epoch, ..known.clone() }, topics.clone()));
         }
-        world.ask(known.broker, version, &add(&Producer { number: 987_654, ..known.clone() }, topics.clone()));
+        world.request(known.broker, version, &add(&Producer { number: 987_654, ..known.clone() }, topics.clone()));
         let nobody = Producer { id: TransactionalId(text("")), ..known.clone() };
-        world.ask(known.broker, version, &add(&nobody, topics.clone()));
-        world.ask(known.broker % 3 + 1, version, &add(&known, topics.clone()));
+        world.request(known.broker, version, &add(&nobody, topics.clone()));
+        world.request(known.broker % 3 + 1, version, &add(&known, topics.clone()));
         let (id, broker) = transactional(world, "never-seen");
-        world.ask(broker, version, &add(&Producer { id, broker, ..known.clone() }, topics));
+        world.request(broker, version, &add(&Producer { id, broker, ..known.clone() }, topics));
     }
-    world.ask(known.broker, 3, &add(&known, vec![]));
+    world.request(known.broker, 3, &add(&known, vec![]));
 }
 
 fn added_in_batches(world: &mut World) {
@@ -330,18 +330,18 @@ fn added_in_batches(world: &mut World) {
         let orders = vec![topic(world, "orders", &[0])];
         let verify = adding(&known, orders.clone()).with_verify_only(true);
         let request = AddPartitionsToTxnRequest::default().with_transactions(vec![verify]);
-        world.ask(known.broker, version, &request);
+        world.request(known.broker, version, &request);
         let unknown = adding(&known, vec![topic(world, "nowhere", &[0])]);
         let request = AddPartitionsToTxnRequest::default().with_transactions(vec![unknown]);
-        world.ask(known.broker, version, &request);
+        world.request(known.broker, version, &request);
         let old = adding(&Producer { epoch: 7, ..known.clone() }, orders.clone());
         let request = AddPartitionsToTxnRequest::default().with_transactions(vec![old]);
-        world.ask(known.broker, version, &request);
+        world.request(known.broker, version, &request);
     }
     begin(world, &known);
     let verify = adding(&known, vec![topic(world, "orders", &[0])]).with_verify_only(true);
     let request = AddPartitionsToTxnRequest::default().with_transactions(vec![verify]);
-    world.ask(known.broker, 5, &request);
+    world.request(known.broker, 5, &request);
     ended(world, 4, &known, &end(&known, false));
 }
 
@@ -357,14 +357,14 @@ fn offsets_added(world: &mut World) {
     let (group, _) = group(world, "group");
     let known = producer(world, "id");
     for version in 0..=4 {
-        world.ask(known.broker, version, &add_offsets(&known, &group));
+        world.request(known.broker, version, &add_offsets(&known, &group));
     }
     for version in [1, 3] {
-        world.ask(known.broker, version, &add_offsets(&Producer { epoch: 7, ..known.clone() }, &group));
+        world.request(known.broker, version, &add_offsets(&Producer { epoch: 7, ..known.clone() }, &group));
     }
-    world.ask(known.broker, 3, &add_offsets(&Producer { number: 987_654, ..known.clone() }, &group));
-    world.ask(known.broker, 3, &add_offsets(&known, &GroupId(text(""))));
-    world.ask(known.broker % 3 + 1, 3, &add_offsets(&known, &group));
+    world.request(known.broker, 3, &add_offsets(&Producer { number: 987_654, ..known.clone() }, &group));
+    world.request(known.broker, 3, &add_offsets(&known, &GroupId(text(""))));
+    world.request(known.broker % 3 + 1, 3, &add_offsets(&known, &group));
     ended(world, 4, &known, &end(&known, true));
 }
 
@@ -387,14 +387,14 @@ fn offsets_committed(world: &mut World) {
     world.create("orders", &[&[1, 2]], &[]);
     let (group, coordinator) = group(world, "group");
     let known = producer(world, "id");
-    world.ask(known.broker, 3, &add_offsets(&known, &group));
+    world.request(known.broker, 3, &add_offsets(&known, &group));
     for version in 0..=5 {
-        world.ask(coordinator, version, &commit_offsets(world, &known, &group, i64::from(version)));
+        world.request(coordinator, version, &commit_offsets(world, &known, &group, i64::from(version)));
     }
-    world.ask(coordinator, 9, &offsets::fetch(&group, None));
+    world.request(coordinator, 9, &offsets::fetch(&group, None));
     ended(world, 4, &known, &end(&known, true));
     settled(world, &known);
-    world.ask(coordinator, 9, &offsets::fetch(&group, None));
+    world.request(coordinator, 9, &offsets::fetch(&group, None));
 }
 
 fn offset_commit_refused(world: &mut World) {
@@ -403,27 +403,27 @@ fn offset_commit_refused(world: &mut World) {
     let known = producer(world, "id");
     // Of a group that was not added.
     let request = commit_offsets(world, &known, &group, 1);
-    world.ask(coordinator, 3, &request);
-    world.ask(coordinator, 4, &request);
-    world.ask(known.broker, 3, &add_offsets(&known, &group));
+    world.request(coordinator, 3, &request);
+    world.request(coordinator, 4, &request);
+    world.request(known.broker, 3, &add_offsets(&known, &group));
     for (generation, member) in [(1, "nobody"), (-1, "nobody"), (1, "")] {
-        world.ask(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
+        world.request(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
     }
     let only = alone(world, coordinator, &group, &[]);
     for (generation, member) in [(1, &*only.id), (2, &*only.id), (1, "nobody"), (-1, "")] {
-        world.ask(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
+        world.request(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
     }
-    world.ask(coordinator, 4, &request.clone().with_group_instance_id(Some(text("one"))));
-    world.ask(coordinator % 3 + 1, 4, &request);
-    world.ask(coordinator, 4, &request.clone().with_producer_epoch(7));
+    world.request(coordinator, 4, &request.clone().with_group_instance_id(Some(text("one"))));
+    world.request(coordinator % 3 + 1, 4, &request);
+    world.request(coordinator, 4, &request.clone().with_producer_epoch(7));
     let mut wrong = request.clone();
     wrong.topics[0].partitions[0].partition_index = 7;
-    world.ask(coordinator, 4, &wrong);
+    world.request(coordinator, 4, &wrong);
     wrong.topics[0].partitions[0].partition_index = 0;
     wrong.topics[0].partitions[0].committed_metadata = Some(text(&"m".repeat(4097)));
-    world.ask(coordinator, 4, &wrong);
+    world.request(coordinator, 4, &wrong);
     wrong.topics[0].name = world.topic("nowhere");
-    world.ask(coordinator, 4, &wrong);
+    world.request(coordinator, 4, &wrong);
 }
 
 fn pending_offsets(world: &mut World) {
@@ -435,16 +435,16 @@ fn pending_offsets(world: &mut World) {
             let response = world.quiet(known.broker, 3, &add_offsets(&known, &group));
             (response.error_code == 0).then_some(())
         });
-        world.ask(coordinator, 3, &commit_offsets(world, &known, &group, offset));
+        world.request(coordinator, 3, &commit_offsets(world, &known, &group, offset));
         for stable in [true, false] {
             for topic in [Some((world.topic("orders"), &[0, 1][..])), None] {
                 let request = offsets::fetch(&group, topic).with_require_stable(stable);
-                world.ask_sorted(coordinator, 9, &request, offsets::in_order);
+                world.request_sorted(coordinator, 9, &request, offsets::in_order);
             }
         }
         ended(world, 4, &known, &end(&known, committed));
         settled(world, &known);
-        world.ask(coordinator, 9, &offsets::fetch(&group, None).with_require_stable(true));
+        world.request(coordinator, 9, &offsets::fetch(&group, None).with_require_stable(true));
     }
 }
 
@@ -490,15 +490,15 @@ fn end_refused(world: &mut World) {
     for version in [1, 4, 5] {
         for (producer, epoch) in [(known.number, 7), (known.number, -1), (987_654, known.epoch)] {
             let wrong = Producer { number: producer, epoch, ..known.clone() };
-            world.ask(known.broker, version, &end(&wrong, true));
+            world.request(known.broker, version, &end(&wrong, true));
         }
-        world.ask(known.broker % 3 + 1, version, &end(&known, true));
+        world.request(known.broker % 3 + 1, version, &end(&known, true));
         let (id, broker) = transactional(world, "never-seen");
-        world.ask(broker, version, &end(&Producer { id, ..known.clone() }, true));
-        world.ask(known.broker, version, &end(&Producer { id: TransactionalId(text("")), ..known.clone() }, true));
+        world.request(broker, version, &end(&Producer { id, ..known.clone() }, true));
+        world.request(known.broker, version, &end(&Producer { id: TransactionalId(text("")), ..known.clone() }, true));
     }
     for (version, committed) in [(4, true), (4, false), (5, true)] {
-        world.ask(known.broker, version, &end(&known, committed));
+        world.request(known.broker, version, &end(&known, committed));
     }
 }
 
@@ -529,23 +529,23 @@ fn records_without_partition(world: &mut World) {
     let known = producer(world, "id");
     // Kafka holds a sequence that failed here against the producer from then on, so it is another one's.
     let hasty = producer(world, "hasty");
-    world.ask(1, 11, &produce(world, &hasty, &batch(&hasty, 0, "a")));
+    world.request(1, 11, &produce(world, &hasty, &batch(&hasty, 0, "a")));
     // A plain record of the same producer, inside and outside.
     let plain = Batch::of(&["plain"]).by(known.number, known.epoch, 0);
-    world.ask(1, 11, &produce(world, &known, &plain));
+    world.request(1, 11, &produce(world, &known, &plain));
     begin(world, &known);
-    world.ask(1, 11, &produce(world, &known, &batch(&known, 1, "b")));
-    world.ask(1, 11, &produce(world, &known, &batch(&known, 2, "c")));
-    world.ask(1, 11, &produce(world, &known, &batch(&known, 2, "c")));
-    world.ask(1, 11, &produce(world, &known, &batch(&known, 9, "gap")));
-    world.ask(1, 11, &produce(world, &known, &Batch::of(&["plain"]).by(known.number, known.epoch, 3)));
+    world.request(1, 11, &produce(world, &known, &batch(&known, 1, "b")));
+    world.request(1, 11, &produce(world, &known, &batch(&known, 2, "c")));
+    world.request(1, 11, &produce(world, &known, &batch(&known, 2, "c")));
+    world.request(1, 11, &produce(world, &known, &batch(&known, 9, "gap")));
+    world.request(1, 11, &produce(world, &known, &Batch::of(&["plain"]).by(known.number, known.epoch, 3)));
     let wrong = Producer { id: TransactionalId(text(&world.name("other"))), ..known.clone() };
-    world.ask(1, 11, &produce(world, &wrong, &batch(&known, 3, "d")));
+    world.request(1, 11, &produce(world, &wrong, &batch(&known, 3, "d")));
     let ahead = Producer { epoch: 5, ..known.clone() };
-    world.ask(1, 11, &produce(world, &ahead, &batch(&ahead, 0, "e")));
+    world.request(1, 11, &produce(world, &ahead, &batch(&ahead, 0, "e")));
     ended(world, 4, &known, &end(&known, true));
     settled(world, &known);
-    world.ask(1, 11, &produce(world, &known, &batch(&known, 4, "f")));
+    world.request(1, 11, &produce(world, &known, &batch(&known, 4, "f")));
 }
 
 fn read_while_open(world: &mut World) {
@@ -588,7 +588,7 @@ fn offsets_while_open(world: &mut World) {
                 let request = ListOffsetsRequest::default().with_replica_id((-1).into());
                 let request = request.with_isolation_level(isolation).with_topics(vec![topic]);
                 world.note(&format!("{timestamp} with isolation {isolation}, open {open}"), &());
-                world.ask(1, 8, &request);
+                world.request(1, 8, &request);
             }
         }
         if open {
@@ -602,20 +602,20 @@ fn described(world: &mut World) {
     world.create("orders", &[&[1, 2], &[2, 1]], &[]);
     let known = producer(world, "id");
     let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![known.id.clone()]);
-    world.ask(known.broker, 0, &request);
+    world.request(known.broker, 0, &request);
     let partitions = add(&known, vec![topic(world, "orders", &[0, 1])]);
-    world.ask_sorted(known.broker, 3, &partitions, in_order);
-    world.ask_sorted(known.broker, 0, &request, |response| {
+    world.request_sorted(known.broker, 3, &partitions, in_order);
+    world.request_sorted(known.broker, 0, &request, |response| {
         response.transaction_states[0].topics[0].partitions.sort_unstable();
     });
-    world.ask(known.broker % 3 + 1, 0, &request);
+    world.request(known.broker % 3 + 1, 0, &request);
     ended(world, 4, &known, &end(&known, false));
     settled(world, &known);
-    world.ask(known.broker, 0, &request);
+    world.request(known.broker, 0, &request);
     let (never, broker) = transactional(world, "never-seen");
-    world.ask(broker, 0, &DescribeTransactionsRequest::default().with_transactional_ids(vec![never]));
+    world.request(broker, 0, &DescribeTransactionsRequest::default().with_transactional_ids(vec![never]));
     let empty = vec![TransactionalId(text(""))];
-    world.ask(1, 0, &DescribeTransactionsRequest::default().with_transactional_ids(empty));
+    world.request(1, 0, &DescribeTransactionsRequest::default().with_transactional_ids(empty));
 }
 
 fn listed(world: &mut World) {
@@ -647,7 +647,7 @@ fn listed(world: &mut World) {
             (2, pattern("(")),
         ];
         for (version, request) in requests {
-            world.ask_sorted(known.broker, version, &request, |response| {
+            world.request_sorted(known.broker, version, &request, |response| {
                 response.transaction_states.retain(|state| state.transactional_id == known.id);
             });
         }
@@ -663,22 +663,22 @@ fn producers_described(world: &mut World) {
     };
     let one = DescribeProducersRequest::default().with_topics(vec![topic("orders", &[0])]);
     let wrong = DescribeProducersRequest::default().with_topics(vec![topic("orders", &[7]), topic("nowhere", &[0])]);
-    world.ask(1, 0, &one);
+    world.request(1, 0, &one);
     begin(world, &known);
     put(world, &known, 0, "a");
     put(world, &known, 1, "b");
-    world.ask(1, 0, &one);
+    world.request(1, 0, &one);
     ended(world, 4, &known, &end(&known, true));
     settled(world, &known);
     // How often the coordinator's log changed its leader is the cluster's own.
-    world.ask_sorted(1, 0, &one, |response| {
+    world.request_sorted(1, 0, &one, |response| {
         response.topics[0].partitions[0].active_producers[0].coordinator_epoch = 0;
     });
     for broker in [1, 2, 3] {
-        world.ask(broker, 0, &wrong);
+        world.request(broker, 0, &wrong);
     }
     for broker in [2, 3] {
-        world.ask(broker, 0, &one);
+        world.request(broker, 0, &one);
     }
 }
 
@@ -707,10 +707,10 @@ fn markers_refused(world: &mut World) {
         marker(&known, "orders", &[0], 99),
     ];
     for request in requests {
-        world.ask(1, 1, &request);
+        world.request(1, 1, &request);
     }
-    world.ask(2, 1, &marker_elsewhere(world, &known));
-    world.ask(1, 1, &WriteTxnMarkersRequest::default());
+    world.request(2, 1, &marker_elsewhere(world, &known));
+    world.request(1, 1, &WriteTxnMarkersRequest::default());
 }
 
 /// A marker for partition 0 of `orders`, for a broker that does not lead it.

@@ -11,16 +11,18 @@ use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{Offset, TopicPartitionList};
 use serde_json::json;
+use topology_tests::cluster::Cluster;
 use topology_tests::poll;
+use topology_tests::registry::Registry;
 
-use super::super::servers::{Cluster, Registry};
+use super::super::servers::{send_json, start_cluster, start_registry};
 use super::{AVRO, AVRO_2, GROUPS, JSON, METADATA, MOMENT, MONEY, PROTOBUF};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Stores everything in an empty folder.
 pub(super) fn tell(folder: &Path) {
-    let cluster = Cluster::start(folder);
+    let cluster = start_cluster(folder);
     topics(&cluster);
     let plain = producer(&cluster, None);
     send(&plain, "orders", "o-1", Some("tea"));
@@ -43,7 +45,7 @@ pub(super) fn tell(folder: &Path) {
     send(&plain, "prices", "cups", Some("9"));
     plain.flush(PATIENCE).expect("the cluster runs");
     groups(&cluster);
-    schemas(&Registry::start(&cluster));
+    schemas(&start_registry(&cluster, "_schemas"));
 
     let open = producer(&cluster, Some("open"));
     open.begin_transaction().expect("it is ready");
@@ -113,7 +115,7 @@ fn groups(cluster: &Cluster) {
 }
 
 fn schemas(registry: &Registry) {
-    let register = |subject: &str, body| registry.send("POST", &format!("/subjects/{subject}/versions"), &body);
+    let register = |subject: &str, body| send_json(registry, "POST", &format!("/subjects/{subject}/versions"), &body);
     register("orders-value", json!({ "schema": AVRO }));
     register("orders-value", json!({ "schema": AVRO_2 }));
     register("money.proto", json!({ "schema": MONEY, "schemaType": "PROTOBUF" }));
@@ -121,11 +123,11 @@ fn schemas(registry: &Registry) {
     register("bills-value", json!({ "schema": PROTOBUF, "schemaType": "PROTOBUF", "references": references }));
     register("clicks-value", json!({ "schema": JSON, "schemaType": "JSON" }));
     register("gone-value", json!({ "schema": "\"string\"" }));
-    registry.send("DELETE", "/subjects/gone-value", &json!({}));
+    send_json(registry, "DELETE", "/subjects/gone-value", &json!({}));
     register("lost-value", json!({ "schema": "\"long\"" }));
-    registry.send("DELETE", "/subjects/lost-value", &json!({}));
-    registry.send("DELETE", "/subjects/lost-value?permanent=true", &json!({}));
-    registry.send("PUT", "/config/orders-value", &json!({ "compatibility": "FULL" }));
-    registry.send("PUT", "/mode/clicks-value", &json!({ "mode": "READONLY" }));
-    registry.send("POST", "/subjects/:.staging:orders-value/versions", &json!({ "schema": AVRO }));
+    send_json(registry, "DELETE", "/subjects/lost-value", &json!({}));
+    send_json(registry, "DELETE", "/subjects/lost-value?permanent=true", &json!({}));
+    send_json(registry, "PUT", "/config/orders-value", &json!({ "compatibility": "FULL" }));
+    send_json(registry, "PUT", "/mode/clicks-value", &json!({ "mode": "READONLY" }));
+    send_json(registry, "POST", "/subjects/:.staging:orders-value/versions", &json!({ "schema": AVRO }));
 }

@@ -1,0 +1,118 @@
+//! The two setups of this suite: registries on a cluster that the test controls, and a registry with its own cluster.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use serde_json::json;
+use tempfile::TempDir;
+use topology_tests::cluster::Cluster;
+use topology_tests::registry::Registry;
+use topology_tests::{poll, ports};
+
+use crate::client::{Answer, Ask};
+use crate::security;
+
+/// A minimal container has no CA certificates, and a registry that does not use TLS must not need any.
+const NO_CA_CERTIFICATES: [(&str, &str); 2] = [("SSL_CERT_FILE", "/nonexistent"), ("SSL_CERT_DIR", "/nonexistent")];
+
+/// Starts a registry without the system's CA certificates, and waits until it is ready.
+pub(crate) fn start_registry(servers: &str, flags: &[&str]) -> Registry {
+    let registry = spawn_registry(servers, flags);
+    registry.wait_ready();
+    registry
+}
+
+/// Like [`start_registry`], without waiting.
+pub(crate) fn spawn_registry(servers: &str, flags: &[&str]) -> Registry {
+    Registry::spawn_at(ports::free_address(), servers, flags, &NO_CA_CERTIFICATES)
+}
+
+/// Waits until a registry that serves TLS is ready. The client trusts only the CA certificate in `authority`.
+pub(crate) fn wait_ready_over_tls(registry: &Registry, authority: &Path) {
+    let port = registry.address.port();
+    poll::until("the registry is ready", 60, || match security::status("/health/ready", authority, port) {
+        Ok(200) => Ok(()),
+        other => Err(format!("{other:?}\n{}", registry.log())),
+    });
+}
+
+/// An Avro record schema with this name.
+pub(crate) fn record(name: &str) -> String {
+    json!({ "type": "record", "name": name, "fields": [{ "name": "a", "type": ["null", "int"], "default": null }] })
+        .to_string()
+}
+
+/// A registry on a cluster of one in-memory broker. Its requests use the raw HTTP client, and may return any status.
+#[derive(Debug)]
+pub(crate) struct Standalone {
+    pub(crate) address: SocketAddr,
+    registry: Registry,
+    cluster: Arc<(Cluster, TempDir)>,
+}
+
+/// The registry that concurrent tests share. It runs as long as one of them holds it.
+pub(crate) fn shared() -> Arc<Standalone> {
+    static SHARED: Mutex<Weak<Standalone>> = Mutex::new(Weak::new());
+    let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
+    shared.upgrade().unwrap_or_else(|| {
+        let registry = Arc::new(Standalone::start(&[]));
+        *shared = Arc::downgrade(&registry);
+        registry
+    })
+}
+
+impl Standalone {
+    /// Starts a cluster and a registry with these flags, and waits until the registry is ready.
+    pub(crate) fn start(flags: &[&str]) -> Self {
+        Self::listening(flags).ready()
+    }
+
+    /// Like [`start`](Self::start), but waits only until the registry listens, because the flags may enable TLS.
+    pub(crate) fn listening(flags: &[&str]) -> Self {
+        let data = tempfile::tempdir().expect("a temporary directory can be created");
+        Self::on(Arc::new((Cluster::in_memory(data.path()), data)), flags)
+    }
+
+    /// Starts a second registry on the same cluster, and waits until it is ready.
+    pub(crate) fn start_peer(&self, flags: &[&str]) -> Self {
+        Self::on(Arc::clone(&self.cluster), flags).ready()
+    }
+
+    fn on(cluster: Arc<(Cluster, TempDir)>, flags: &[&str]) -> Self {
+        let registry = Registry::spawn(&cluster.0.servers, flags);
+        registry.wait_listening();
+        Self { address: registry.address, registry, cluster }
+    }
+
+    fn ready(self) -> Self {
+        poll::until("the registry is ready", 60, || match self.get("/health/ready") {
+            ready if ready.status == 200 => Ok(()),
+            not_ready => Err(not_ready.body),
+        });
+        self
+    }
+
+    /// The bootstrap servers of the cluster.
+    pub(crate) fn servers(&self) -> &str {
+        &self.cluster.0.servers
+    }
+
+    pub(crate) fn url(&self) -> &str {
+        &self.registry.url
+    }
+
+    pub(crate) fn resident_megabytes(&self) -> u64 {
+        self.registry.process.resident_megabytes()
+    }
+
+    #[track_caller]
+    pub(crate) fn get(&self, path: &str) -> Answer {
+        Ask::new("GET", path).of(self.address)
+    }
+
+    #[track_caller]
+    pub(crate) fn post(&self, path: &str, body: &str) -> Answer {
+        Ask::new("POST", path).json(body).of(self.address)
+    }
+}
