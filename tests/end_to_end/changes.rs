@@ -30,7 +30,7 @@ pub(crate) fn a_change_is_planned_applied_and_gone(story: &mut Story) {
     edit(&manifest, "partitions: 12", "partitions: 14");
 }
 
-pub(crate) fn an_expression_that_rustc_rejects_is_shown(story: &mut Story) {
+pub(crate) fn an_expression_that_rustc_rejects_is_shown_in_the_manifest(story: &mut Story) {
     story.up();
     let shop = story.shop();
     let before = status(&shop);

@@ -8,11 +8,11 @@ use crate::audit::python;
 use crate::faults::failed;
 use crate::story::{PARCELS, Story, started};
 
-pub(crate) fn records_of_every_format_come_and_go(story: &mut Story) {
+pub(crate) fn parcels_of_every_format_come_from_and_go_to_a_foreign_client(story: &mut Story) {
     goes_through(story.parcels(), &["first"]);
 }
 
-pub(crate) fn bytes_that_do_not_fit_are_skipped(story: &mut Story) {
+pub(crate) fn parcels_whose_bytes_do_not_fit_are_skipped_and_counted(story: &mut Story) {
     let parcels = story.parcels();
     let metrics = ["helpdesk", "desk"].map(|service| parcels.http(service) + "/metrics");
     let before = metrics.each_ref().map(|metrics| failed(metrics));
@@ -26,19 +26,19 @@ pub(crate) fn bytes_that_do_not_fit_are_skipped(story: &mut Story) {
     goes_through(parcels, &["after-poison"]);
 }
 
-pub(crate) fn a_record_of_a_wrong_schema_is_refused(story: &mut Story) {
+pub(crate) fn parcels_of_a_wrong_schema_are_refused_by_the_broker(story: &mut Story) {
     let refused = python(story.parcels(), "parcels.py", &["refused"]);
     assert_eq!(refused["errors"], json!(vec!["INVALID_RECORD"; 5]));
 }
 
-pub(crate) fn services_read_newer_records(story: &mut Story) {
+pub(crate) fn parcels_newer_than_the_services_are_read(story: &mut Story) {
     let parcels = story.parcels();
     let grown = python(parcels, "parcels.py", &["evolve"]);
     assert_eq!(grown["versions"], json!([2, 2, 2]));
     goes_through(parcels, &["newer", "2"]);
 }
 
-pub(crate) fn services_read_older_records(story: &mut Story) {
+pub(crate) fn parcels_older_than_the_services_are_read(story: &mut Story) {
     let parcels = story.parcels();
     let schemas = parcels.shop().join("schemas");
     edit(&schemas.join("dispatch.proto"), "  oneof contact {", "  bool insured = 8;\n  oneof contact {");
@@ -60,7 +60,7 @@ pub(crate) fn services_read_older_records(story: &mut Story) {
     up.stop();
 }
 
-pub(crate) fn records_of_every_format_pass_apache_kafka(_: &mut Story) {
+pub(crate) fn parcels_of_every_format_pass_apache_kafka(_: &mut Story) {
     let folder = example("parcels", PARCELS);
     let mut parcels = Story::of(folder.clone(), started(&folder, &["--env", "kafka"]));
     goes_through(&mut parcels, &["first"]);

@@ -55,7 +55,7 @@ pub(crate) fn a_system_becomes_a_project_whose_plan_is_empty(story: &mut Story) 
     assert!(copy.join("schemas").is_dir(), "the schemas are there");
 }
 
-pub(crate) fn a_service_is_moved_while_it_is_down_and_runs_again(story: &mut Story) {
+pub(crate) fn a_service_is_moved_while_it_is_down(story: &mut Story) {
     story.status_until("billing has committed what it handled", 60, |status| {
         let groups = status["groups"].as_array().into_iter().flatten();
         let partitions =
@@ -101,7 +101,7 @@ pub(crate) fn a_console_that_is_stopped_during_a_reset_restarts_the_service(stor
     nothing_is_lost(story);
 }
 
-pub(crate) fn a_record_that_stops_a_service_is_skipped_and_the_service_goes_on(story: &mut Story) {
+pub(crate) fn a_record_that_stops_a_service_is_skipped(story: &mut Story) {
     story.up();
     let manifest = story.shop().join("topology.yaml");
     let text = std::fs::read_to_string(&manifest).expect("the manifest is there");
@@ -136,7 +136,7 @@ pub(crate) fn a_record_that_stops_a_service_is_skipped_and_the_service_goes_on(s
     nothing_is_lost(story);
 }
 
-pub(crate) fn dead_letters_go_back_to_the_service_that_gave_them_up(story: &mut Story) {
+pub(crate) fn dead_letters_go_back(story: &mut Story) {
     story.up();
     produce_poison(story);
     let letters = letters_until(story, 3);

@@ -51,7 +51,7 @@ fn any_instance_tells_what_one_has_counted(story: &mut Story, word: &str) {
     story.status_until("one instance is left", 60, |status| members(status, "shop-report") == Some(1));
 }
 
-pub(crate) fn a_processor_forgets_what_it_has_counted_when_it_is_told_to(story: &mut Story) {
+pub(crate) fn a_processor_forgets_what_it_has_counted(story: &mut Story) {
     story.status_until("the report is ready", 60, |status| phase_in(status, "report") == "ready");
     let records = poll::until("words are counted", 60, || {
         let records = told(story)?;

@@ -142,7 +142,7 @@ fn expect_empty(service: &Service, changelog: &str) {
     });
 }
 
-pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes() {
+pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_on_apache_kafka() {
     let kafka = Kafka::single(&[("group.min.session.timeout.ms", "1000")]);
     let state = prepare(&kafka);
     // The session outlasts the pause of the broker.

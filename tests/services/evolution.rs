@@ -184,7 +184,7 @@ fn checksum(visitors: &[u32]) -> Option<usize> {
 }
 
 /// Instances of both versions take partitions from each other. `TOPOLOGY_TEST_KILLS` makes the run longer.
-pub(crate) fn a_rolling_upgrade_converts_state() {
+pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     let ([old, new], kills) = (versions(), number("TOPOLOGY_TEST_KILLS", 6));
     let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
     old.apply(&kafka);

@@ -12,7 +12,7 @@ use crate::process::Service;
 /// As the W3C's recommendation has it: version, trace, parent, flags.
 const TRACE: &str = "traceparent=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
-pub(crate) fn kcat_finds_the_traceparent_that_it_wrote() {
+pub(crate) fn kcat_finds_the_traceparent_that_it_wrote_behind_two_services() {
     let cluster = admin::cluster();
     for topic in ["orders", "copies", "invoices"] {
         admin::create(&cluster, topic, 1, &[]);
@@ -37,7 +37,7 @@ fn kcat(cluster: &dyn Servers, arguments: &[&str], input: &str) -> String {
     String::from_utf8(output.stdout).expect("it is text")
 }
 
-pub(crate) fn a_record_of_ten_megabytes_and_one_without_its_key() {
+pub(crate) fn a_record_of_ten_megabytes_passes_and_one_without_its_key_does_not() {
     let cluster = admin::cluster();
     let size = [("max.message.bytes", "11000000")];
     admin::create(&cluster, "scans", 1, &size);

@@ -9,7 +9,7 @@ use crate::admin;
 use crate::process::Service;
 use crate::roles::GATE;
 
-pub(crate) fn a_handler_that_hangs_is_named() {
+pub(crate) fn a_handler_that_hangs_is_named_until_it_comes_back() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -47,7 +47,7 @@ pub(crate) fn handlers_that_block_every_thread_are_named() {
     assert_eq!(service.end(), 0);
 }
 
-pub(crate) fn a_header_whose_name_is_no_text() {
+pub(crate) fn a_header_whose_name_is_no_text_is_handled_and_passed_on() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::create(&cluster, "copies", 1, &[]);

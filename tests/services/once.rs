@@ -71,7 +71,7 @@ pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() 
     each_is_there_once(&cluster, "copies", &values);
 }
 
-pub(crate) fn a_copier_that_was_frozen_doubles_nothing() {
+pub(crate) fn a_copier_that_was_frozen_while_another_took_over_doubles_nothing() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "500")]);
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);

@@ -149,7 +149,7 @@ pub(crate) fn what_is_committed_in_sqlite_comes_once_and_in_order() {
     survive::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()), 4);
 }
 
-pub(crate) fn a_relay_fences_its_late_commits() {
+pub(crate) fn an_outbox_relay_fences_its_late_commits() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let world = World::new::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()));
     payments::<Sqlite>(&world.url);

@@ -7,7 +7,7 @@ use crate::admin;
 use crate::counts::BY_CUSTOMER;
 use crate::process::Service;
 
-pub(crate) fn a_refused_purge_is_reported() {
+pub(crate) fn a_refused_purge_of_a_repartition_topic_is_reported() {
     let cluster = admin::cluster();
     for topic in ["orders", "counts", "rates", BY_CUSTOMER.name()] {
         admin::create(&cluster, topic, 1, &[]);

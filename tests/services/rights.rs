@@ -94,7 +94,7 @@ struct Guarded {
     sasl: String,
 }
 
-pub(crate) fn services_need_each_right_and_no_other() {
+pub(crate) fn services_need_each_right_that_is_derived_and_no_other() {
     let listener = |protocol| Listener::new(protocol);
     let builder = Cluster::builder()
         .brokers(1)
@@ -107,7 +107,7 @@ pub(crate) fn services_need_each_right_and_no_other() {
     prove(&guarded, &apply(&guarded));
 }
 
-pub(crate) fn services_need_each_right_on_apache_kafka() {
+pub(crate) fn services_need_each_derived_right_on_apache_kafka() {
     let users: String = names().map(|name| format!(" user_{name}=\"{name}\"")).collect();
     let login = format!("org.apache.kafka.common.security.plain.PlainLoginModule required{users};");
     let kafka = Kafka::single(&[

@@ -4,7 +4,7 @@ use crate::admin::{self, Servers};
 use crate::process::Service;
 use crate::roles::WRITE;
 
-pub(crate) fn records_of_a_refused_batch_are_written() {
+pub(crate) fn records_of_a_refused_batch_are_written_but_for_the_one_too_large() {
     let cluster = admin::cluster();
     // The service knows nothing of this limit, as when somebody has lowered it by hand.
     admin::create(&cluster, "orders", 1, &[("max.message.bytes", "20000")]);
@@ -24,7 +24,7 @@ pub(crate) fn records_may_be_as_large_as_their_topic_says() {
     assert_eq!(service.end(), 0);
 }
 
-pub(crate) fn a_lower_limit_costs_only_records_above_it(cluster: &dyn Servers) {
+pub(crate) fn a_lower_limit_costs_only_the_records_above_it(cluster: &dyn Servers) {
     for role in ["copier", "copier once"] {
         admin::create(cluster, "orders", 1, &[]);
         admin::create(cluster, "copies", 1, &[]);

@@ -10,7 +10,7 @@ const BACKLOG: u64 = 60_000;
 /// How much memory the backlog may cost, in megabytes: what is fetched ahead for four partitions, and what that takes.
 const ALLOWED: u64 = 40;
 
-pub(crate) fn a_handler_slower_than_the_stream() {
+pub(crate) fn a_handler_slower_than_the_stream_keeps_its_memory_and_its_partitions() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
     admin::create(&cluster, "orders", 4, &[]);
     let service = Service::start("slow", &cluster, &SESSION);

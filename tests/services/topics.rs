@@ -22,9 +22,9 @@ pub(crate) fn topics_change_under_services_on_apache_kafka() {
         new_partitions_are_counted_read_and_written,
         a_topic_made_anew_is_read_whole_and_committed,
         a_topic_made_anew_is_copied_once,
-        records_deleted_before_they_are_read_are_passed_over,
-        records_deleted_under_a_transaction_are_passed_over,
-        sizes::a_lower_limit_costs_only_records_above_it,
+        records_that_are_deleted_before_they_are_read_are_passed_over,
+        records_that_are_deleted_under_a_transaction_are_passed_over,
+        sizes::a_lower_limit_costs_only_the_records_above_it,
     ];
     for claim in claims {
         claim(&cluster);
@@ -152,7 +152,7 @@ pub(crate) fn a_topic_made_anew_is_copied_once(cluster: &dyn Servers) {
     each_is_there_once(cluster, "copies", &copied);
 }
 
-pub(crate) fn records_deleted_under_a_transaction_are_passed_over(cluster: &dyn Servers) {
+pub(crate) fn records_that_are_deleted_under_a_transaction_are_passed_over(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
     admin::create(cluster, "copies", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -177,7 +177,7 @@ pub(crate) fn records_deleted_under_a_transaction_are_passed_over(cluster: &dyn 
     each_is_there_once(cluster, "copies", &copies);
 }
 
-pub(crate) fn records_deleted_before_they_are_read_are_passed_over(cluster: &dyn Servers) {
+pub(crate) fn records_that_are_deleted_before_they_are_read_are_passed_over(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
@@ -199,7 +199,7 @@ pub(crate) fn records_deleted_before_they_are_read_are_passed_over(cluster: &dyn
     assert_eq!(reader.end(), 0);
 }
 
-pub(crate) fn who_begins_at_the_end_says_so() {
+pub(crate) fn who_begins_at_the_end_says_so_and_misses_no_new_partition() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["before"]);

@@ -10,7 +10,7 @@ use topology_tests::{binary, poll, ports};
 use super::pki::Authority;
 use super::{CLOSED, Counters, Project, SECRET, get, run_admin_commands, service_reports, spawn_quietly};
 
-pub(crate) fn tokens_outlast_an_outage() {
+pub(crate) fn tokens_outlast_an_outage_of_the_oidc_provider() {
     let (project, authority) = (Project::new(), Authority::new("shop"));
     authority.install(&project);
     authority.issue(&project, "deployer", 2100);

@@ -34,7 +34,7 @@ fn wait_until_stopped(cluster: &dyn Servers, version: &Version, arguments: &[&st
 }
 
 /// From 4 to 8 to 24 partitions, with state in two schemas. `TOPOLOGY_TEST_KILLS` makes the run longer.
-pub(crate) fn state_follows_its_keys_into_added_partitions() {
+pub(crate) fn state_follows_its_keys_into_added_partitions_on_apache_kafka() {
     let ([old, new], kills) = (versions(), number("TOPOLOGY_TEST_KILLS", 3));
     let (kafka, mut visits) = (Kafka::shared_exclusively(SharedCluster::Single), Visits::new());
     old.apply(&kafka);

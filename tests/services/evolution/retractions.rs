@@ -27,7 +27,7 @@ impl Servers for WithRegistry {
 }
 
 /// Instances of both versions exchange rows. Most rows do not change afterwards, and must still follow the rows that they refer to.
-pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows() {
+pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kafka() {
     let [old, new] = [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
         let folder = project::fixture("retractions", &format!("services-retractions-{name}"));
         project::edit(&folder.join("tally.avsc"), "[", fields);

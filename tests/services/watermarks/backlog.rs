@@ -8,7 +8,7 @@ use super::{GROUP, Project, expect_results, late_records, producer, write};
 use crate::admin;
 use crate::fleet::Fleet;
 
-pub(crate) fn a_day_of_backlog_has_the_results_of_a_batch() {
+pub(crate) fn a_day_of_backlog_has_the_results_of_a_batch_on_apache_kafka() {
     let project = Project::shared();
     let kafka = Kafka::shared_exclusively(SharedCluster::Single);
     project.apply(&kafka);

@@ -26,7 +26,7 @@ use super::{Project, difference, late_records, metric, producer, rows};
 use crate::admin;
 use crate::process::Service;
 
-pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election() {
+pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka() {
     let (old, new) = (&release::build(), &Project::shared().program);
     let mut kafka = Kafka::start();
     create_replicated_topics(&kafka);
