@@ -1,50 +1,68 @@
-//! Every scenario, by area.
+//! Lists the scenarios by subject, in the order in which they run.
 
 mod admin;
+mod alter_configs;
+mod authorization;
 mod clients;
 mod cluster;
 mod configs;
 mod consumer_groups;
 mod control;
+mod coordinators;
 mod fetch;
+mod group_admin;
 mod groups;
 mod migration;
 mod offsets;
 mod produce;
 mod quotas;
-mod security;
+mod sasl;
 mod share;
 mod topics;
 mod transactions;
 
 use crate::Scenario;
 
-/// All of them.
+/// The scenarios that need a SASL listener.
+const WITH_SASL: [&[Scenario]; 5] = [
+    sasl::SCENARIOS,
+    authorization::topics::SCENARIOS,
+    authorization::groups::SCENARIOS,
+    authorization::transactions::SCENARIOS,
+    authorization::cluster::SCENARIOS,
+];
+
+/// All scenarios.
 pub(crate) fn all() -> impl Iterator<Item = Scenario> {
-    [
+    let before = [
         cluster::SCENARIOS,
         configs::SCENARIOS,
+        alter_configs::SCENARIOS,
         admin::SCENARIOS,
         control::SCENARIOS,
         quotas::SCENARIOS,
-        security::SCENARIOS,
+    ];
+    let after = [
         topics::SCENARIOS,
         produce::SCENARIOS,
         fetch::SCENARIOS,
+        coordinators::SCENARIOS,
         groups::SCENARIOS,
+        group_admin::SCENARIOS,
         consumer_groups::SCENARIOS,
         migration::SCENARIOS,
         offsets::SCENARIOS,
         share::SCENARIOS,
-        transactions::SCENARIOS,
+        transactions::begin::SCENARIOS,
+        transactions::offsets::SCENARIOS,
+        transactions::end::SCENARIOS,
+        transactions::admin::SCENARIOS,
         clients::SCENARIOS,
-    ]
-    .into_iter()
-    .flatten()
-    .copied()
+    ];
+    before.into_iter().chain(WITH_SASL).chain(after).flatten().copied()
 }
 
-/// Whether a scenario needs a listener at which clients say who they are.
+/// Whether the scenario with this name needs a SASL listener.
 pub(crate) fn need_sasl(name: &str) -> bool {
-    security::SCENARIOS.iter().any(|(known, _)| *known == name)
+    WITH_SASL.into_iter().flatten().any(|(known, _)| *known == name)
 }

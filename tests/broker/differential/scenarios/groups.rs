@@ -1,23 +1,21 @@
-//! Classic groups: joining, syncing, leaving, and what is said about them.
+//! Membership in classic groups: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 
 use bytes::Bytes;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
 use kafka_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId,
-    HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, ListGroupsRequest, SyncGroupRequest,
+    DeleteGroupsRequest, DescribeGroupsRequest, GroupId, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse,
+    LeaveGroupRequest, SyncGroupRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 use topology_tests::protocol::Connection;
 
-use super::transactions::coordinator_of;
+use super::coordinators::coordinator_of;
 use crate::Scenario;
 use crate::world::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
-    ("find coordinator: of every kind in every version", every_kind),
-    ("find coordinator: what it refuses", coordinators_refused),
     ("join group: in every version", joined_in_every_version),
     ("join group: what it refuses", join_refused),
     ("join group: a member that is not known", unknown_member_joins),
@@ -32,9 +30,6 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("leave group: in every version", left_in_every_version),
     ("leave group: several at once", several_leave),
     ("groups: at a broker that does not coordinate", wrong_coordinator),
-    ("describe groups: in every state", described),
-    ("list groups: by state and by type", listed),
-    ("delete groups: in every state", deleted),
 ];
 
 /// A classic group's member: what it sends all the time.
@@ -144,62 +139,6 @@ fn joined(world: &mut World, about: &str, connection: &mut Connection) -> JoinGr
 
 fn by_metadata(response: &mut JoinGroupResponse) {
     response.members.sort_by_key(|member| member.metadata.clone());
-}
-
-/// Where it is differs between clusters; that there is one does not.
-fn anywhere(response: &mut FindCoordinatorResponse) {
-    if response.node_id.0 > 0 {
-        (response.node_id, response.host, response.port) = (1.into(), text(""), 1);
-    }
-    for found in &mut response.coordinators {
-        if found.node_id.0 > 0 {
-            (found.node_id, found.host, found.port) = (1.into(), text(""), 1);
-        }
-    }
-}
-
-fn every_kind(world: &mut World) {
-    for kind in [0, 1] {
-        let key = world.name("key");
-        coordinator_of(world, &key, kind);
-        for version in 0..=6 {
-            if version == 0 && kind == 1 {
-                continue;
-            }
-            let request = FindCoordinatorRequest::default().with_key_type(kind);
-            let request = match version {
-                0..=3 => request.with_key(text(&key)),
-                _ => request.with_coordinator_keys(vec![text(&key), text(&world.name("other"))]),
-            };
-            world.request_sorted(1, version, &request, anywhere);
-        }
-    }
-}
-
-fn coordinators_refused(world: &mut World) {
-    for (kind, key) in [(0, ""), (1, ""), (2, ""), (2, "no-topic"), (2, "group:topic:0"), (3, "key"), (-1, "key")] {
-        let single = FindCoordinatorRequest::default().with_key_type(kind).with_key(text(key));
-        let answer = world.connect(1).request(3, &single);
-        world.note(
-            &format!("kind {kind} of '{key}' v3"),
-            &answer.map(|mut answer| {
-                anywhere(&mut answer);
-                answer
-            }),
-        );
-        for version in [5, 6] {
-            let request = FindCoordinatorRequest::default().with_key_type(kind).with_coordinator_keys(vec![text(key)]);
-            let answer = world.connect(1).request(version, &request);
-            world.note(
-                &format!("kind {kind} of '{key}' v{version}"),
-                &answer.map(|mut answer| {
-                    anywhere(&mut answer);
-                    answer
-                }),
-            );
-        }
-    }
-    world.request(1, 6, &FindCoordinatorRequest::default());
 }
 
 fn joined_in_every_version(world: &mut World) {
@@ -434,74 +373,4 @@ fn wrong_coordinator(world: &mut World) {
     world.request(other, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
     world.request(other, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
     super::offsets::at_the_wrong_broker(world, other, &group);
-}
-
-fn described(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let request = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
-    for version in [0, 5, 6] {
-        world.request(broker, version, &request);
-    }
-    // Kafka shows a new group only once something of it is in its log, so this one has had a member.
-    let before = alone(world, broker, &group, &[]);
-    world.quiet(broker, 5, &leave(&group, &[(&before.id, None)]));
-    let first = world.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
-    world.request(broker, 6, &request);
-    let first = member(&group, &first, Some("one"));
-    let assigned = vec![assignment(&first.id, b"all")];
-    world.quiet(broker, 5, &sync(&first).with_assignments(assigned));
-    for version in 0..=6 {
-        let request = request.clone().with_include_authorized_operations(version >= 3);
-        world.request(broker, version, &request);
-    }
-    world.quiet(broker, 5, &leave(&group, &[("", Some("one"))]));
-    world.request(broker, 6, &request);
-    world.request(broker, 6, &DescribeGroupsRequest::default());
-}
-
-fn listed(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let only = alone(world, broker, &group, &[]);
-    let filters: [(&[&str], &[&str]); 9] = [
-        (&[], &[]),
-        (&["Stable"], &[]),
-        (&["stable", "Empty"], &[]),
-        (&["Empty"], &[]),
-        (&["Nonsense"], &[]),
-        (&[], &["classic"]),
-        (&[], &["Consumer", "share"]),
-        (&[], &["nonsense"]),
-        (&["Stable"], &["Classic"]),
-    ];
-    for state in ["stable", "empty"] {
-        for (states, types) in filters {
-            for version in [0, 3, 4, 5] {
-                if (version < 4 && !states.is_empty()) || (version < 5 && !types.is_empty()) {
-                    continue;
-                }
-                let request = ListGroupsRequest::default()
-                    .with_states_filter(states.iter().map(|state| text(state)).collect())
-                    .with_types_filter(types.iter().map(|kind| text(kind)).collect());
-                world.note(&format!("{state}, {states:?}, {types:?}"), &());
-                world.request_sorted(broker, version, &request, |response| {
-                    response.groups.retain(|listed| listed.group_id == group);
-                });
-            }
-        }
-        world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
-    }
-}
-
-fn deleted(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let request = DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]);
-    world.request(broker, 2, &request);
-    let only = alone(world, broker, &group, &[]);
-    world.request(broker, 0, &request);
-    world.request(broker, 2, &request);
-    world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
-    world.request(broker, 2, &request);
-    world.request(broker, 2, &request);
-    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));
-    world.request(broker, 2, &DeleteGroupsRequest::default());
 }

@@ -286,7 +286,7 @@ fn transactional_without_transaction(world: &mut World) {
     let init =
         InitProducerIdRequest::default().with_transactional_id(Some(id.clone())).with_transaction_timeout_ms(60_000);
     let init = init.with_producer_id((-1).into()).with_producer_epoch(-1);
-    let coordinator = super::transactions::coordinator(world, &id.0);
+    let coordinator = super::coordinators::coordinator(world, &id.0);
     let known = world.until("a producer id", |world| {
         let response = world.quiet(coordinator, 4, &init);
         (response.error_code == 0).then_some(response)

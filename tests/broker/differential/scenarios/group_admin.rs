@@ -1,0 +1,83 @@
+//! DescribeGroups, ListGroups and DeleteGroups on classic groups.
+
+use kafka_protocol::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
+
+use super::groups::{alone, assignment, group, join, leave, member, sync};
+use crate::Scenario;
+use crate::world::{World, text};
+
+pub(crate) const SCENARIOS: &[Scenario] = &[
+    ("describe groups: in every state", described),
+    ("list groups: by state and by type", listed),
+    ("delete groups: in every state", deleted),
+];
+
+fn described(world: &mut World) {
+    let (group, broker) = group(world, "group");
+    let request = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
+    for version in [0, 5, 6] {
+        world.request(broker, version, &request);
+    }
+    // Kafka shows a new group only once something of it is in its log, so this one has had a member.
+    let before = alone(world, broker, &group, &[]);
+    world.quiet(broker, 5, &leave(&group, &[(&before.id, None)]));
+    let first = world.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
+    world.request(broker, 6, &request);
+    let first = member(&group, &first, Some("one"));
+    let assigned = vec![assignment(&first.id, b"all")];
+    world.quiet(broker, 5, &sync(&first).with_assignments(assigned));
+    for version in 0..=6 {
+        let request = request.clone().with_include_authorized_operations(version >= 3);
+        world.request(broker, version, &request);
+    }
+    world.quiet(broker, 5, &leave(&group, &[("", Some("one"))]));
+    world.request(broker, 6, &request);
+    world.request(broker, 6, &DescribeGroupsRequest::default());
+}
+
+fn listed(world: &mut World) {
+    let (group, broker) = group(world, "group");
+    let only = alone(world, broker, &group, &[]);
+    let filters: [(&[&str], &[&str]); 9] = [
+        (&[], &[]),
+        (&["Stable"], &[]),
+        (&["stable", "Empty"], &[]),
+        (&["Empty"], &[]),
+        (&["Nonsense"], &[]),
+        (&[], &["classic"]),
+        (&[], &["Consumer", "share"]),
+        (&[], &["nonsense"]),
+        (&["Stable"], &["Classic"]),
+    ];
+    for state in ["stable", "empty"] {
+        for (states, types) in filters {
+            for version in [0, 3, 4, 5] {
+                if (version < 4 && !states.is_empty()) || (version < 5 && !types.is_empty()) {
+                    continue;
+                }
+                let request = ListGroupsRequest::default()
+                    .with_states_filter(states.iter().map(|state| text(state)).collect())
+                    .with_types_filter(types.iter().map(|kind| text(kind)).collect());
+                world.note(&format!("{state}, {states:?}, {types:?}"), &());
+                world.request_sorted(broker, version, &request, |response| {
+                    response.groups.retain(|listed| listed.group_id == group);
+                });
+            }
+        }
+        world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
+    }
+}
+
+fn deleted(world: &mut World) {
+    let (group, broker) = group(world, "group");
+    let request = DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]);
+    world.request(broker, 2, &request);
+    let only = alone(world, broker, &group, &[]);
+    world.request(broker, 0, &request);
+    world.request(broker, 2, &request);
+    world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
+    world.request(broker, 2, &request);
+    world.request(broker, 2, &request);
+    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));
+    world.request(broker, 2, &DeleteGroupsRequest::default());
+}
