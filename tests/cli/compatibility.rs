@@ -11,8 +11,9 @@
 //! [`topology_tests::json_fields`].
 
 mod cluster;
-mod documents;
+mod command_line;
 mod examples;
+mod json_output;
 mod library_paths;
 mod manifest;
 mod names;
@@ -21,7 +22,6 @@ mod routes;
 mod runtime_paths;
 mod servers;
 mod services;
-mod surface;
 
 use std::collections::BTreeSet;
 use std::fs;

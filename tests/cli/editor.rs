@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use topology_tests::{binary, project};
 
-use crate::manual::Page;
+use crate::docs::manual::Page;
 
 const ROOT: &str =
     "topology: shop\nversion: 1\ninclude: teams/*.yaml\ntopics:\n  orders: { value: string, partitions: 6 }\n";

@@ -2,51 +2,37 @@
 //!
 //! Snapshots hold whole runs: exit code, stdout, stderr. Temporary paths are filtered.
 
-mod folder;
-
-mod acls;
+mod abandoned_offsets;
 mod checkouts;
 mod cluster;
 mod commands;
+mod compatibility;
 mod composition;
 mod cost;
+mod docs;
 mod editor;
-mod edits;
 mod export;
-mod external;
+mod folder;
 mod formats;
 mod generate;
 mod hostile;
 mod import;
 mod languages;
 mod librdkafka;
-mod links;
 mod lint;
 mod manifest_schema;
-mod manual;
 mod mermaid;
-mod owners;
-mod permissions;
-mod prefixes;
-mod progress;
-mod compatibility;
-mod registered;
-mod rename;
-mod replicas;
+mod provision;
+mod registered_schemas;
+mod renamed_services;
 mod review;
-mod risks;
 mod schema;
-mod sequences;
-mod silence;
 mod sql;
 mod startup;
 mod state;
-mod target;
+mod symlinks;
 mod teams;
-mod throttles;
-mod tutorial;
 mod up;
-mod users;
 mod workflows;
 
 use std::path::Path;

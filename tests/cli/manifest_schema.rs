@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use topology_tests::binary;
 
-use crate::manual;
+use crate::docs::manual;
 
 fn printed() -> String {
     binary::run(&binary::repository(), &["manifest-schema"]).expect_code(0).stdout

@@ -7,7 +7,7 @@ use serde_json::Value;
 use topology_tests::{binary, poll};
 
 use crate::clients::values;
-use crate::story::Story;
+use crate::scenario::Story;
 
 /// Asserts that every order that is paid by now becomes a payment, and returns the number of orders.
 pub(crate) fn nothing_is_lost(story: &mut Story) -> usize {

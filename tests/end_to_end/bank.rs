@@ -6,7 +6,7 @@ use serde_json::Value;
 use topology_tests::project::{edit, example};
 use topology_tests::{json_fields, poll};
 
-use crate::story::{Story, started};
+use crate::scenario::{Story, started};
 
 /// Its tests pass; commands have the effect that their senders are told, once, also when the accounts were killed; and a change of the
 /// rules shows what it would change.

@@ -2,7 +2,7 @@
 
 use topology_tests::project::edit;
 
-use crate::story::{Story, pid_in, status};
+use crate::scenario::{Story, pid_in, status};
 
 pub(crate) fn a_change_is_planned_applied_and_gone(story: &mut Story) {
     story.up();

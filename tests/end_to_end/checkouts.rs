@@ -3,7 +3,7 @@
 use topology_tests::binary;
 use topology_tests::project::{edit, example};
 
-use crate::story::Story;
+use crate::scenario::Story;
 
 pub(crate) fn a_build_takes_nothing_from_another_checkout(_: &mut Story) {
     let [one, other] = ["checkout-one", "checkout-other"].map(|name| example("parcels", name));

@@ -17,7 +17,7 @@ use rdkafka::{Message as _, Offset, TopicPartitionList};
 use serde_json::Value;
 use topology_tests::poll;
 
-use crate::story::Story;
+use crate::scenario::Story;
 
 /// The timeout for reading a topic to its end, or for producing one record.
 const TIMEOUT: Duration = Duration::from_secs(30);

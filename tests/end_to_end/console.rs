@@ -9,7 +9,7 @@ use topology_tests::poll;
 
 pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
 use crate::audit::nothing_is_lost;
-use crate::story::Story;
+use crate::scenario::Story;
 
 /// The pages that every system has.
 const COMMON_PAGES: [&str; 12] = [

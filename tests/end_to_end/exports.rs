@@ -14,7 +14,7 @@ use topology_tests::deployed::{Process, Specification, items, text};
 use topology_tests::registry::Registry;
 use topology_tests::{binary, poll};
 
-use crate::story::Story;
+use crate::scenario::Story;
 
 const PROGRAMS: [&str; 6] = ["checkout", "revenue", "report", "billing", "board", "console"];
 /// The value of every secret.

@@ -4,7 +4,7 @@ use topology_tests::poll;
 
 use crate::audit::nothing_is_lost;
 use crate::clients::{produce_order, produce_poison};
-use crate::story::Story;
+use crate::scenario::Story;
 
 pub(crate) fn poison_records_are_given_up_and_counted(story: &mut Story) {
     let metrics = story.http("billing") + "/metrics";

@@ -6,7 +6,7 @@ use serde_json::Value;
 use topology_tests::{binary, kafka, poll};
 
 use crate::audit::{nothing_is_lost, python, python_finds_nothing_lost};
-use crate::story::{Story, pid_in, process};
+use crate::scenario::{Story, pid_in, process};
 
 const PROCESSES: [&str; 8] = ["billing", "board", "checkout", "cluster", "console", "registry", "report", "revenue"];
 

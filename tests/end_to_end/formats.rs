@@ -6,7 +6,7 @@ use topology_tests::{binary, poll};
 
 use crate::audit::python;
 use crate::faults::failed;
-use crate::story::{PARCELS, Story, started};
+use crate::scenario::{PARCELS, Story, started};
 
 pub(crate) fn parcels_of_every_format_come_from_and_go_to_a_foreign_client(story: &mut Story) {
     goes_through(story.parcels(), &["first"]);

@@ -7,7 +7,7 @@ use std::path::Path;
 use topology_tests::poll;
 use topology_tests::project::fixture;
 
-use crate::story::{Story, started};
+use crate::scenario::{Story, started};
 
 /// How many steps there are: the default of the setting in the manifest.
 const STEPS: usize = 4000;

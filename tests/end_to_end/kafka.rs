@@ -11,7 +11,7 @@ use crate::audit::{nothing_is_lost, python_finds_nothing_lost};
 use crate::console::the_console_shows_it;
 use crate::faults::orders_flow_again;
 use crate::replicas::replicas_come_and_go;
-use crate::story::{SHOP, Story, started_with_console};
+use crate::scenario::{SHOP, Story, started_with_console};
 
 pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Story) {
     let shop = project::shop(SHOP);

@@ -10,28 +10,28 @@ mod changes;
 mod checkouts;
 mod clients;
 mod console;
-mod ends;
 mod exports;
 mod faults;
 mod flow;
 mod formats;
 mod handlers;
 mod kafka;
+mod manifest_tests;
 mod operations;
 mod processors;
 mod replicas;
+mod scenario;
 mod services;
-mod starts;
+mod shutdown;
+mod startup;
 mod storefront;
-mod story;
-mod tables;
-mod tests;
+mod warehouse;
 
 use std::sync::{Mutex, PoisonError};
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-use story::Story;
+use scenario::Story;
 
 /// The name of a test function, and the function.
 type TestCase = (&'static str, fn(&mut Story));
@@ -44,15 +44,15 @@ macro_rules! scenarios {
 }
 
 const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
-    starts {
-        starts::up_says_who_has_a_port_that_is_taken,
-        starts::up_on_kafka_without_java_says_what_was_looked_for,
-        starts::up_on_an_unwritable_folder_says_so,
+    startup {
+        startup::up_says_who_has_a_port_that_is_taken,
+        startup::up_on_kafka_without_java_says_what_was_looked_for,
+        startup::up_on_an_unwritable_folder_says_so,
     }
     shop {
         // These two need no running system.
-        tests::tests_of_the_manifest_pass_or_show_what_came,
-        tests::tests_of_services_pass,
+        manifest_tests::tests_of_the_manifest_pass_or_show_what_came,
+        manifest_tests::tests_of_services_pass,
         flow::up_brings_orders_from_the_producer_to_the_handler,
         flow::status_shows_every_process_ready_and_the_lag,
         flow::logs_follow_one_service,
@@ -82,11 +82,11 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
         faults::a_cluster_killed_while_orders_flow_loses_nothing,
         faults::a_registry_that_is_killed_comes_back_with_its_ids,
         faults::a_service_that_is_killed_loses_nothing,
-        ends::ctrl_c_leaves_no_process_and_keeps_the_data,
-        ends::up_continues_where_it_was,
-        ends::orphans_of_a_killed_supervisor_are_ended,
-        ends::purge_removes_the_data,
-        ends::ctrl_c_in_every_phase_leaves_nothing,
+        shutdown::ctrl_c_leaves_no_process_and_keeps_the_data,
+        shutdown::up_continues_where_it_was,
+        shutdown::orphans_of_a_killed_supervisor_are_ended,
+        shutdown::purge_removes_the_data,
+        shutdown::ctrl_c_in_every_phase_leaves_nothing,
     }
     shop_clients {
         flow::a_second_client_library_exchanges_records,
@@ -108,12 +108,12 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
         formats::parcels_older_than_the_services_are_read,
     }
     parcels_kafka { formats::parcels_of_every_format_pass_apache_kafka }
-    warehouse { tables::rows_find_those_that_they_refer_to }
+    warehouse { warehouse::rows_find_those_that_they_refer_to }
     bank { bank::accounts_are_what_their_history_says }
     handlers { handlers::handlers_write_once_run_side_by_side_and_take_many }
     storefront { storefront::an_application_produces_through_a_generated_client }
     checkouts { checkouts::a_build_takes_nothing_from_another_checkout }
-    new_project { ends::a_new_project_runs_without_java }
+    new_project { shutdown::a_new_project_runs_without_java }
 };
 
 fn main() {

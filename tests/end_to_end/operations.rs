@@ -12,7 +12,7 @@ use topology_tests::{binary, poll};
 
 use crate::audit::nothing_is_lost;
 use crate::clients::produce_poison;
-use crate::story::{Story, phase_in, pid_in, send};
+use crate::scenario::{Story, phase_in, pid_in, send};
 
 pub(crate) fn a_service_has_more_instances_until_the_next_up(story: &mut Story) {
     let first = story.pid("billing");

@@ -4,7 +4,7 @@ use serde_json::Value;
 use topology_tests::poll;
 
 use crate::operations::members;
-use crate::story::{Story, phase_in};
+use crate::scenario::{Story, phase_in};
 
 /// The words of the shop's notes with their counts, as they were told.
 fn told(story: &mut Story) -> Result<Vec<Value>, String> {

@@ -11,7 +11,7 @@ use rdkafka::producer::{FutureProducer, FutureRecord};
 use topology_tests::poll;
 use topology_tests::project::edit;
 
-use crate::story::Story;
+use crate::scenario::Story;
 
 const TOPIC: &str = "ledger";
 

@@ -5,7 +5,7 @@ use serde_json::Value;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 
-use crate::story::{Story, phase_in, pid_in, send, status};
+use crate::scenario::{Story, phase_in, pid_in, send, status};
 
 pub(crate) fn a_consumer_that_was_stopped_starts_again(story: &mut Story) {
     send(story.pid("billing"), Signal::TERM);

@@ -3,7 +3,7 @@
 use topology_tests::up::Up;
 use topology_tests::{binary, project};
 
-use crate::story::{COLD, Story};
+use crate::scenario::{COLD, Story};
 
 pub(crate) fn an_application_produces_through_a_generated_client(_: &mut Story) {
     let folder = project::example("storefront", "live-storefront");

@@ -2,7 +2,7 @@
 //!
 //! * A module for each kind of operator has flows as generated code has them, and the topologies that they must agree with.
 //! * `compare` runs both and shows the shortest input that tells them apart; `oracle` is Kafka Streams' own test driver.
-//! * `records` are what goes in and comes out, and `totals` what they come to.
+//! * `records` are what goes in and comes out, and `aggregates` what they come to.
 //! * `updates` compares whole generated flows with batch computations instead.
 //!
 //! Where we differ on purpose:
@@ -20,16 +20,16 @@
 
 #![expect(clippy::ref_option, clippy::unnecessary_wraps, reason = "the steps of flows have one signature")]
 
+mod aggregates;
 mod compare;
-mod held;
+mod foreign_key_join;
 mod oracle;
-mod pairs;
 mod records;
-mod references;
 mod sessions;
 mod sliding;
+mod stream_join;
+mod suppress;
 mod tables;
-mod totals;
 mod updates;
-mod versions;
+mod versioned_table;
 mod windows;

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::compare::{Alike, agree};
 use crate::records::{LEFT, OUT, Random};
-use crate::totals::Total;
+use crate::aggregates::Total;
 use crate::windows::named;
 
 struct Kept<const REACH: i64, const GRACE: i64>(Sliding<Utf8, Collect<String>>);

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::compare::{Alike, agree};
 use crate::records::{LEFT, OUT, Random, digit};
-use crate::totals::Total;
+use crate::aggregates::Total;
 
 struct Kept<T, const SIZE: i64, const EVERY: i64, const GRACE: i64>(Windows<Utf8, T>);
 

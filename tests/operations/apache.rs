@@ -9,7 +9,7 @@ use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::console::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 #[test]
 fn records_and_positions_on_apache_kafka() {

@@ -17,7 +17,7 @@ use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-use crate::site::Site;
+use crate::project::Site;
 
 /// A console of a site, on a port of its own.
 pub(crate) struct Console {

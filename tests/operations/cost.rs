@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 
-use crate::site::Site;
+use crate::project::Site;
 
 #[test]
 fn what_a_cluster_carries_has_a_price() {

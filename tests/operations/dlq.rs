@@ -12,7 +12,7 @@ use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 
 use crate::console::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 /// A record that billing has given up: where it was, how it failed, and its bytes.
 struct Failed<'a> {

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use topology_tests::project::edit;
 
-use crate::site::Site;
+use crate::project::Site;
 
 /// One field of every record in a topic.
 fn tailed(site: &Site, topic: &str, pointer: &str) -> Vec<Value> {

@@ -9,7 +9,7 @@ mod dlq;
 mod gaps;
 mod input;
 mod offsets;
+mod project;
 mod replay;
-mod site;
 mod state;
 mod topic;

@@ -8,7 +8,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
 use topology_tests::poll;
 
-use crate::site::Site;
+use crate::project::Site;
 
 /// A processor that hands records on to itself, before the consumers.
 const COUNT: &str = "processors:

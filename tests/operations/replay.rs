@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use topology_tests::latin1_header;
 
-use crate::site::Site;
+use crate::project::Site;
 
 #[test]
 fn a_service_goes_back_and_never_ahead() {

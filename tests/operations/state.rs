@@ -8,7 +8,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
 use topology_tests::project::edit;
 
-use crate::site::Site;
+use crate::project::Site;
 
 /// It keeps the notes, and puts orders beside them.
 const PROCESSOR: &str = "\

@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use topology_tests::binary;
 
-use crate::site::{Site, feed};
+use crate::project::{Site, feed};
 
 #[test]
 fn records_of_every_format_are_written_and_read_as_json() {

@@ -11,7 +11,7 @@ use topology_tests::registry::Registry;
 
 use crate::clients::{Guard, Place};
 use crate::fixtures::{spawn_registry, wait_ready_over_tls};
-use crate::secured::serves_behind_a_login;
+use crate::secured_cluster::serves_behind_a_login;
 use crate::{clients, converter, crash, security};
 
 /// A guarded registry with a log of its own, and the way to a context of it.

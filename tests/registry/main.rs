@@ -5,25 +5,25 @@
 //! are its own too.
 
 mod apache;
-mod archive;
+mod apply_cluster_faults;
+mod apply_registry_faults;
+mod backup;
 mod client;
 mod clients;
 mod converter;
 mod crash;
-mod encrypted;
-mod every_call;
-mod every_request;
-mod exported;
 mod fault_proxy;
 mod faults;
 mod fixtures;
-mod foreign;
+mod foreign_logs;
 mod fuzz;
 mod http;
+mod kubernetes_job;
 mod limits;
 mod ownership;
+mod peer_tls;
 mod permissions;
 mod plans;
 mod runs;
-mod secured;
+mod secured_cluster;
 mod security;

@@ -11,7 +11,7 @@ use topology_tests::poll;
 
 use crate::admin;
 use crate::process::Service;
-use crate::roles::GATE;
+use crate::fixtures::GATE;
 
 const DEAD_LETTERS: &str = "fragile-dead-letters";
 

@@ -5,9 +5,9 @@ use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
-use crate::once::each_is_there_once;
+use crate::exactly_once::each_is_there_once;
 use crate::process::Service;
-use crate::roles::GATE;
+use crate::fixtures::GATE;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
 

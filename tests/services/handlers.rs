@@ -7,7 +7,7 @@ use topology_tests::{latin1_header, poll};
 
 use crate::admin;
 use crate::process::Service;
-use crate::roles::GATE;
+use crate::fixtures::GATE;
 
 pub(crate) fn a_handler_that_hangs_is_named_until_it_comes_back() {
     let cluster = admin::cluster();

@@ -16,7 +16,7 @@ use crate::admin::{self, Servers};
 use crate::clusters::{self, Embedded, Mortal};
 use crate::fleet::Fleet;
 use crate::load::Load;
-use crate::once::each_is_there_once;
+use crate::exactly_once::each_is_there_once;
 
 /// The roles that read `orders`, and their groups. The first and the last write in transactions, the last two set aside what
 /// they cannot handle.

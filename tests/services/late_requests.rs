@@ -5,7 +5,7 @@ use topology_tests::late_requests::{Proxy, Symptom};
 
 use crate::admin::{self, Servers};
 use crate::load::Load;
-use crate::once::each_is_there_once;
+use crate::exactly_once::each_is_there_once;
 use crate::process::Service;
 
 /// Starts exactly-once copiers behind a proxy, and the load for them.

@@ -1,9 +1,11 @@
 //! Runs services on the runtime, each in its own process, against clusters that inject the faults of real ones.
 //!
-//! This binary has both sides: if its environment names a role, it is one of the services in `roles`; otherwise it runs the
+//! This binary has both sides: if its environment names a role, it is one of the services in `fixtures`; otherwise it runs the
 //! tests. Tests that kill processes are short, unless `TOPOLOGY_TEST_KILLS` sets the number of kills: see `kills`.
 
 mod accounts;
+#[cfg(feature = "tls")]
+mod acls;
 mod added_partitions;
 mod admin;
 #[cfg(feature = "tls")]
@@ -14,13 +16,14 @@ mod clusters;
 mod commands;
 mod counts;
 mod embedding;
-mod ends;
 mod evolution;
+mod exactly_once;
 mod executables;
+mod exit_codes;
 mod failures;
+mod fixtures;
 mod fleet;
 mod flow_settings;
-mod foreign;
 mod gaps;
 mod group_protocol;
 mod handlers;
@@ -31,26 +34,23 @@ mod load;
 mod mock_registry;
 #[cfg(feature = "tls")]
 mod networks;
-mod once;
+mod other_clients;
 mod outbox;
 mod postgres;
+mod process;
 mod purge;
 mod queueing;
-mod process;
+mod record_sizes;
 mod recovery;
 mod refusals;
 #[cfg(feature = "tls")]
 mod refusing_server;
 mod replays;
 #[cfg(feature = "tls")]
-mod rights;
-mod roles;
-#[cfg(feature = "tls")]
-mod secured;
+mod scram;
 #[cfg(feature = "tls")]
 mod secrets;
-mod sizes;
-mod slow;
+mod slow_handler;
 mod tokens;
 mod topics;
 mod traces;
@@ -85,7 +85,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         commands_in_any_partition_reach_the_one_aggregate_of_their_key,
     }
     #[cfg(feature = "tls")]
-    rights as "" {
+    acls as "" {
         services_need_each_right_that_is_derived_and_no_other,
         services_need_each_derived_right_on_apache_kafka,
     }
@@ -155,7 +155,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     evolution::retractions as "evolution::" {
         a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kafka,
     }
-    once as "" {
+    exactly_once as "" {
         an_output_is_seen_while_the_next_record_is_in_work,
         a_copier_that_is_killed_again_and_again_copies_each_record_once,
         a_copier_that_was_frozen_while_another_took_over_doubles_nothing,
@@ -164,7 +164,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         of_two_copiers_with_one_identity_the_later_stays,
         a_copier_whose_transaction_timed_out_goes_on,
     }
-    ends as "" {
+    exit_codes as "" {
         a_setting_that_is_not_understood_ends_a_service,
         a_reader_that_was_fenced_ends,
         an_instance_that_is_back_in_time_has_its_partitions_again,
@@ -219,7 +219,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         errors_name_the_proxy_and_loopback_needs_none,
         a_service_raises_its_limit_of_open_files,
     }
-    foreign as "" {
+    other_clients as "" {
         a_record_of_ten_megabytes_passes_and_one_without_its_key_does_not,
         kcat_finds_the_traceparent_that_it_wrote_behind_two_services,
     }
@@ -237,7 +237,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         what_is_queued_arrives_as_it_was_given,
         a_queued_record_that_is_lost_is_reported,
     }
-    sizes as "" {
+    record_sizes as "" {
         records_of_a_refused_batch_are_written_but_for_the_one_too_large,
         records_may_be_as_large_as_their_topic_says,
         a_lower_limit_costs_only_the_records_above_it(&admin::cluster()),
@@ -264,10 +264,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_admin_error_is_a_reply_only_if_the_cli_accepts_one,
     }
     #[cfg(feature = "tls")]
-    secured as "" { services_work_over_tls_with_scram }
+    scram as "" { services_work_over_tls_with_scram }
     #[cfg(feature = "tls")]
     secrets as "secrets::" { a_marker_appears_nowhere }
-    slow as "" { a_handler_slower_than_the_stream_keeps_its_memory_and_its_partitions }
+    slow_handler as "" { a_handler_slower_than_the_stream_keeps_its_memory_and_its_partitions }
     tokens as "tokens::" { state_and_commands_need_the_token }
     topics as "" {
         records_that_are_deleted_before_they_are_read_are_passed_over(&admin::cluster()),
@@ -322,7 +322,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
 
 fn main() -> ExitCode {
     if let Ok(role) = std::env::var(process::ROLE) {
-        return roles::run(&role);
+        return fixtures::run(&role);
     }
     let trials = TEST_CASES.iter().copied().flatten().map(|(name, test)| {
         Trial::test(*name, move || {

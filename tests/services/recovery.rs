@@ -9,7 +9,7 @@ use topology_tests::poll;
 use crate::admin;
 use crate::fleet::SESSION;
 use crate::load::Load;
-use crate::once::each_is_there_once;
+use crate::exactly_once::each_is_there_once;
 use crate::process::Service;
 
 const REPLACED: &str = "the transactional producer has failed and is replaced";

@@ -7,10 +7,10 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::clusters;
-use crate::once::each_is_there_once;
+use crate::exactly_once::each_is_there_once;
 use crate::process::Service;
-use crate::roles::WRITE;
-use crate::sizes;
+use crate::fixtures::WRITE;
+use crate::record_sizes;
 
 /// What "within seconds" means, on a machine that does other things too.
 const SECONDS: Duration = Duration::from_secs(30);
@@ -24,7 +24,7 @@ pub(crate) fn topics_change_under_services_on_apache_kafka() {
         a_topic_made_anew_is_copied_once,
         records_that_are_deleted_before_they_are_read_are_passed_over,
         records_that_are_deleted_under_a_transaction_are_passed_over,
-        sizes::a_lower_limit_costs_only_the_records_above_it,
+        record_sizes::a_lower_limit_costs_only_the_records_above_it,
     ];
     for claim in claims {
         claim(&cluster);
@@ -38,7 +38,7 @@ pub(crate) fn new_partitions_are_counted_read_and_written(cluster: &dyn Servers)
     admin::create(cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_for("owns orders[0]", 1);
     admin::grow(cluster, "orders", 2);
     // Nothing of the new partition is ever committed before its lag is looked at.
@@ -59,7 +59,7 @@ pub(crate) fn what_waits_behind_a_full_queue_is_counted() {
     admin::create(&cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", &cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", &cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_ready();
     // A partition with 10,000 records in its queue is not fetched from.
     let mut many = vec!["next"; 12_001];
@@ -157,7 +157,7 @@ pub(crate) fn records_that_are_deleted_under_a_transaction_are_passed_over(clust
     admin::create(cluster, "copies", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let copier = Service::start("patient once", cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let copier = Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     copier.wait_ready();
     let mut many: Vec<String> = (0..30_000).map(|number| format!("order-{number}")).collect();
     "wait".clone_into(&mut many[0]);
@@ -181,7 +181,7 @@ pub(crate) fn records_that_are_deleted_before_they_are_read_are_passed_over(clus
     admin::create(cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_ready();
     // More than the reader fetches ahead, so that it finds its next record gone.
     let mut many = vec!["next"; 30_000];

@@ -5,8 +5,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use similar::{ChangeTag, TextDiff};
 
 use crate::clusters::{Addresses, Clusters};
-use crate::explained;
-use crate::world::World;
+use crate::known_differences;
+use crate::recording_client::World;
 
 /// How many equal lines are shown around a difference.
 const CONTEXT: usize = 12;
@@ -39,7 +39,7 @@ fn attempted(clusters: &Clusters, name: &'static str, scenario: fn(&mut World), 
         let join = |handle: std::thread::ScopedJoinHandle<'_, String>| handle.join().unwrap_or_default();
         (join(ours), join(kafka))
     });
-    let (ours, kafka) = (explained::strip(name, &ours), explained::strip(name, &kafka));
+    let (ours, kafka) = (known_differences::strip(name, &ours), known_differences::strip(name, &kafka));
     if kafka.contains("!! ") {
         return Err(format!("the scenario does not work on Apache Kafka itself:\n{kafka}"));
     }

@@ -1,9 +1,9 @@
 //! The embedded cluster against Apache Kafka 4.3: every scenario runs on both, and the answers are compared field by
 //! field.
 //!
-//! A scenario is a function that talks to a [`World`](world::World) and so writes a transcript: each answer with all its
+//! A scenario is a function that talks to a [`World`](recording_client::World) and so writes a transcript: each answer with all its
 //! fields, with what no two clusters share (ids, ports, times) replaced by names. The two transcripts must be equal,
-//! except for lines that [`EXPLAINED`](explained::EXPLAINED) lists with the reason.
+//! except for lines that [`EXPLAINED`](known_differences::EXPLAINED) lists with the reason.
 //!
 //! `TOPOLOGY_TEST_KAFKA=host:port,…` uses a cluster that runs already, with the settings of [`kafka`](topology_tests::kafka), instead of a new one;
 //! the scenarios that need its listener with SASL are then ignored.
@@ -13,16 +13,16 @@
 mod batch;
 mod clusters;
 mod compare;
-mod explained;
 mod java;
-mod normal;
+mod known_differences;
+mod normalize;
+mod recording_client;
 mod scenarios;
-mod world;
 
 use libtest_mimic::{Arguments, Trial};
 
 use crate::clusters::Clusters;
-use crate::world::World;
+use crate::recording_client::World;
 
 /// A scenario: its name says what is asked.
 pub(crate) type Scenario = (&'static str, fn(&mut World));

@@ -7,7 +7,6 @@ mod clients;
 mod cluster;
 mod configs;
 mod consumer_groups;
-mod control;
 mod coordinators;
 mod fetch;
 mod group_admin;
@@ -16,6 +15,7 @@ mod migration;
 mod offsets;
 mod produce;
 mod quotas;
+mod reassignments;
 mod sasl;
 mod share;
 mod topics;
@@ -39,7 +39,7 @@ pub(crate) fn all() -> impl Iterator<Item = Scenario> {
         configs::SCENARIOS,
         alter_configs::SCENARIOS,
         admin::SCENARIOS,
-        control::SCENARIOS,
+        reassignments::SCENARIOS,
         quotas::SCENARIOS,
     ];
     let after = [

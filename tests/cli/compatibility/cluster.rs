@@ -1,6 +1,6 @@
 //! A data folder of the released embedded cluster, opened by this build.
 
-mod story;
+mod recording;
 
 use std::time::Duration;
 
@@ -33,7 +33,7 @@ const JSON: &str = r#"{"type":"object","properties":{"page":{"type":"string"}}}"
 fn a_released_cluster_opens_with_its_records_transactions_offsets_and_schemas() {
     if is_recording() {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        story::tell(folder.path());
+        recording::tell(folder.path());
         return pack(folder.path(), "cluster.tar.gz");
     }
     for archive in released("cluster.tar.gz") {

@@ -13,7 +13,7 @@ use topology_tests::cluster::Cluster;
 use topology_tests::console::Console;
 use topology_tests::{binary, poll, project};
 
-use super::documents::Told;
+use super::json_output::Told;
 use super::servers::{start_cluster, start_registry};
 use super::{assert_kept, check_kept, is_recording};
 

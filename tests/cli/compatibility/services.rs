@@ -9,7 +9,7 @@ use topology_tests::project::{self, RuntimeFeatures, copy};
 use topology_tests::up::Up;
 use topology_tests::{binary, poll};
 
-use super::documents::Told;
+use super::json_output::Told;
 use super::{assert_kept, evidence, is_recording, pack, released, unpack};
 
 /// What the services say about the records of the only order, whatever its offset is.

@@ -7,7 +7,7 @@ use topology_tests::console::Console;
 use super::{COMMON_PAGES, SHOP_PAGES, are_sound, click, wait_for_text};
 use crate::audit::python;
 use crate::operations::letters_until;
-use crate::story::{Story, send};
+use crate::scenario::{Story, send};
 
 /// Suspends a process until it is dropped, so that a failed test does not leave it suspended.
 struct Suspended(u32);

@@ -4,7 +4,7 @@ use serde_json::Value;
 use topology_tests::poll;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 /// The data of the first chart of a page; null if it has none.
 fn chart(console: &Console, path: &str) -> Value {

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 /// The start tag and the content of a node's link.
 fn node<'a>(page: &'a str, name: &str) -> Option<&'a str> {

@@ -4,7 +4,7 @@ use serde_json::Value;
 use topology_tests::project::edit;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 #[test]
 fn the_drift_page_shows_the_warnings_of_a_schema_change() {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use topology_tests::poll;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 const DEAD_LETTERS: &str = "shop-billing-dead-letters";
 

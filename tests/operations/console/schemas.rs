@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use topology_tests::project::edit;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 /// The path and the type of each field.
 fn fields(console: &Console, path: &str) -> Vec<String> {

@@ -8,7 +8,7 @@ use topology_tests::mock_server::{MockServer, Response};
 use topology_tests::poll;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 /// A service instance that consumes 100 records per second, and fails on 10.
 struct FakeInstance {

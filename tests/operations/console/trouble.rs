@@ -11,7 +11,7 @@ use topology_tests::poll;
 use topology_tests::project::edit;
 
 use super::Console;
-use crate::site::Site;
+use crate::project::Site;
 
 /// A name that would be an element, and how pages have it.
 const MARKUP: &str = "<img src=x>";

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("create partitions: more of them", more_partitions),

@@ -6,7 +6,7 @@ use kafka_protocol::messages::{
 
 use super::configs::{BROKER, GROUP, LOGGER, METRICS, TOPIC, change, describe, incremental, resource, settled, tell};
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("alter configs: a topic", alter_a_topic),

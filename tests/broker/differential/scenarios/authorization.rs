@@ -11,7 +11,7 @@ use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 const TOPIC: i8 = 2;
 const GROUP: i8 = 3;

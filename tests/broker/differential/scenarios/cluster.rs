@@ -5,7 +5,7 @@ use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, TopicName};
 use uuid::Uuid;
 
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("api versions: a version that is not served", api_versions_of_an_unknown_version),

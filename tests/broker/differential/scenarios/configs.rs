@@ -8,7 +8,7 @@ use kafka_protocol::messages::{
 };
 
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("describe configs: of a topic in every version", topic_in_every_version),

@@ -7,7 +7,7 @@ use kafka_protocol::messages::{
 
 use super::groups::{alone, group};
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("consumer groups: join and leave", joined_and_left),

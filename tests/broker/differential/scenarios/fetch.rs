@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::produce::request as produce_request;
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::world::World;
+use crate::recording_client::World;
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("fetch: in every version", in_every_version),
@@ -256,7 +256,7 @@ fn a_session_forgets(world: &mut World) {
 fn by_rack(world: &mut World) {
     let topic = orders(world, &[&["a"]]);
     for rack in ["az-1", "az-2", "az-3", "az-9"] {
-        let request = fit(request(world, topic, vec![partition(0, 0)]).with_rack_id(crate::world::text(rack)), 16);
+        let request = fit(request(world, topic, vec![partition(0, 0)]).with_rack_id(crate::recording_client::text(rack)), 16);
         let response = world.until("the follower is in sync", |world| {
             let response = world.quiet(1, 16, &request);
             let wanted = if rack == "az-2" { 2 } else { -1 };

@@ -4,7 +4,7 @@ use kafka_protocol::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListG
 
 use super::groups::{alone, assignment, group, join, leave, member, sync};
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("describe groups: in every state", described),

@@ -13,7 +13,7 @@ use topology_tests::protocol::Connection;
 
 use super::coordinators::coordinator_of;
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("join group: in every version", joined_in_every_version),

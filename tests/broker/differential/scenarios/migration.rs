@@ -10,7 +10,7 @@ use super::consumer_groups::{alive, in_order, join as join_new};
 use super::groups::{Member, group, heartbeat, join, leave, member, subscription, sync};
 use super::offsets::{commit, delete, partition};
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("migration: to the new protocol and back", there_and_back),

@@ -11,7 +11,7 @@ use kafka_protocol::messages::{
 
 use super::groups::{alone, group};
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("offset commit: in every version", committed_in_every_version),

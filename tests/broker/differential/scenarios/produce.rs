@@ -6,7 +6,7 @@ use kafka_protocol::messages::{InitProducerIdRequest, ProduceRequest, ProduceRes
 
 use crate::Scenario;
 use crate::batch::{Batch, Entry};
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("produce: in every version", in_every_version),

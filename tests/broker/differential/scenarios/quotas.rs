@@ -15,7 +15,7 @@ use kafka_protocol::messages::{
 };
 
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("quotas: set described and removed", quotas_set_and_removed),

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::groups::group;
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("share fetch: what it refuses", fetch_refused),

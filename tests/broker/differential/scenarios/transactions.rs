@@ -13,7 +13,7 @@ use kafka_protocol::messages::{
 
 use super::coordinators::coordinator;
 use crate::batch::Batch;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 /// `CONCURRENT_TRANSACTIONS`: the last transaction is still being ended.
 const CONCURRENT: i16 = 51;

@@ -12,7 +12,7 @@ use kafka_protocol::messages::{
 use super::{TOPIC, closed_cluster, grant, open, two_topics};
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("denied: acls quotas and users", acls_quotas_users),

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
 use super::{GROUP, TOPIC, close, open, two_topics};
 use crate::Scenario;
 use crate::scenarios::coordinators::coordinator_of;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("denied: joining a group", joining_a_group),

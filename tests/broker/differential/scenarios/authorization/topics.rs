@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
 use super::{GROUP, TOPIC, close, closed_cluster, grant, open, two_topics};
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("denied: metadata hides topics", metadata_hides_topics),

@@ -10,7 +10,7 @@ use super::{TOPIC, TRANSACTIONAL_ID, close, closed_cluster, open, two_topics};
 use crate::Scenario;
 use crate::batch::Batch;
 use crate::scenarios::coordinators::coordinator_of;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] =
     &[("denied: transactions", transactions), ("denied: idempotent write", idempotent_write)];

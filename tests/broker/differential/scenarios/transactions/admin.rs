@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
 
 use super::{Producer, add, begin, end, ended, in_order, producer, put, settled, topic, transactional};
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("transactions: described", described),

@@ -7,7 +7,7 @@ use super::{
     CONCURRENT, Producer, add, batch, begin, end, ended, in_order, init, produce, producer, put, topic, transactional,
 };
 use crate::Scenario;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("init producer id: in every version", initialised_in_every_version),

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{FetchRequest, ListOffsetsRequest, TransactionalId
 use super::{Producer, batch, begin, end, ended, produce, producer, put, settled, transactional};
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("end txn: commit and abort", committed_and_aborted),

@@ -9,7 +9,7 @@ use super::{Producer, end, ended, producer, settled};
 use crate::Scenario;
 use crate::scenarios::groups::{alone, group};
 use crate::scenarios::offsets;
-use crate::world::{World, text};
+use crate::recording_client::{World, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("add offsets: of a group", offsets_added),

@@ -11,7 +11,7 @@ use provision::{Connection, Desired};
 use serde_json::{Value, json};
 
 use crate::client::Ask;
-use crate::every_call::{apply, connection, desired, finish, plan};
+use crate::apply_cluster_faults::{apply, connection, desired, finish, plan};
 use crate::fault_proxy::{FaultEffect, FaultProxy};
 use crate::fixtures::shared;
 

@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
 };
 
 use crate::Scenario;
-use crate::world::World;
+use crate::recording_client::World;
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("reassignments: what is refused", refused),

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use crate::clusters::Addresses;
 use crate::java;
-use crate::normal::Names;
+use crate::normalize::Names;
 
 /// One cluster under a scenario.
 pub(crate) struct World {

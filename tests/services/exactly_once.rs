@@ -14,7 +14,7 @@ use crate::admin::{self, Servers};
 use crate::fleet::SESSION;
 use crate::load::Load;
 use crate::process::Service;
-use crate::roles::GATE;
+use crate::fixtures::GATE;
 
 /// How many records are copied, and how often the copier is killed meanwhile.
 const RECORDS: usize = 30_000;

@@ -8,7 +8,7 @@ use topology_tests::project::lock;
 use topology_tests::up::Up;
 
 use crate::audit::nothing_is_lost;
-use crate::story::{COLD, Story, all_gone, processes, started, status};
+use crate::scenario::{COLD, Story, all_gone, processes, started, status};
 
 pub(crate) fn ctrl_c_leaves_no_process_and_keeps_the_data(story: &mut Story) {
     let mut up = story.take_up();

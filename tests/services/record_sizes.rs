@@ -2,7 +2,7 @@
 
 use crate::admin::{self, Servers};
 use crate::process::Service;
-use crate::roles::WRITE;
+use crate::fixtures::WRITE;
 
 pub(crate) fn records_of_a_refused_batch_are_written_but_for_the_one_too_large() {
     let cluster = admin::cluster();

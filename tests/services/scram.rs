@@ -9,7 +9,7 @@ use topology_tests::kafka::{Kafka, distribution};
 
 use crate::admin;
 use crate::process::Service;
-use crate::roles::WRITE;
+use crate::fixtures::WRITE;
 
 const PASSWORD: &str = "alice-secret";
 

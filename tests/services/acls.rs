@@ -26,7 +26,7 @@ use topology_tests::{binary, poll, project, protocol};
 
 use crate::mock_registry::MockRegistry;
 use crate::process::Service;
-use crate::roles::WRITE;
+use crate::fixtures::WRITE;
 use crate::{admin, outbox};
 
 const PATIENCE: Duration = Duration::from_secs(10);

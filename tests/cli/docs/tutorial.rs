@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use topology_tests::up::Up;
 use topology_tests::{binary, poll, project};
 
-use crate::manual::{Block, Page};
+use super::manual::{Block, Page};
 
 /// The timeout of `up`, in seconds. It builds at low priority and shares cargo's lock with other tests.
 const UP_TIMEOUT: u64 = 1200;

@@ -6,7 +6,7 @@ use std::process::Command;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::project::edit;
 
-use crate::story::Story;
+use crate::scenario::Story;
 
 /// A processor with dead letters, and a test whose records are one of each kind.
 const LETTERS: &str = "\

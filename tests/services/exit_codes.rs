@@ -4,7 +4,7 @@ use broker::{Fault, Mishap, RequestFault};
 
 use crate::admin;
 use crate::process::Service;
-use crate::roles::WRITE;
+use crate::fixtures::WRITE;
 
 pub(crate) fn a_setting_that_is_not_understood_ends_a_service() {
     let cluster = admin::cluster();

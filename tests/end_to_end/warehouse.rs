@@ -4,7 +4,7 @@ use serde_json::Value;
 use topology_tests::poll;
 use topology_tests::project::example;
 
-use crate::story::{Story, started};
+use crate::scenario::{Story, started};
 
 /// Its tests pass, and on a cluster a row that changes reaches those that refer to it, also after its processor was killed.
 pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Story) {

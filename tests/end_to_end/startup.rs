@@ -5,7 +5,7 @@ use std::net::TcpListener;
 
 use topology_tests::{binary, project};
 
-use crate::story::Story;
+use crate::scenario::Story;
 
 pub(crate) fn up_says_who_has_a_port_that_is_taken(_: &mut Story) {
     let shop = project::shop("live-ports");

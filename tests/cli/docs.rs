@@ -1,0 +1,4 @@
+//! Checks the documentation against the binary.
+
+pub(crate) mod manual;
+mod tutorial;
