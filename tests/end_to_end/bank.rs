@@ -6,15 +6,15 @@ use serde_json::Value;
 use topology_tests::project::{edit, example};
 use topology_tests::{json_fields, poll};
 
-use crate::scenario::{Story, started};
+use crate::scenario::{Scenario, started};
 
 /// Its tests pass; commands have the effect that their senders are told, once, also when the accounts were killed; and a change of the
 /// rules shows what it would change.
-pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
+pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
     let folder = example("bank", "live-bank");
-    let mut bank = Story::of(folder.clone(), started(&folder, &[]));
+    let mut bank = Scenario::of(folder.clone(), started(&folder, &[]));
     bank.run(&["test"]).expect_code(0);
-    let send = |bank: &mut Story, command: &str, words: &[&str]| {
+    let send = |bank: &mut Scenario, command: &str, words: &[&str]| {
         let words = [&["aggregates", "send", "account", "eve", command], words].concat();
         bank.run(&words)
     };
@@ -38,11 +38,11 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     });
     json_fields::assert_released("history", &history);
     let events = history["events"].as_array().expect("it is a list");
-    let story: Vec<String> = events
+    let summaries: Vec<String> = events
         .iter()
         .map(|event| format!("{} {} {}", event["version"], event["name"], event["state"]["balance"]))
         .collect();
-    assert_eq!(story, [r#"1 "Opened" 0"#, r#"2 "Deposited" 500"#, r#"3 "Sent" 380"#, r#"4 "Deposited" 500"#]);
+    assert_eq!(summaries, [r#"1 "Opened" 0"#, r#"2 "Deposited" 500"#, r#"3 "Sent" 380"#, r#"4 "Deposited" 500"#]);
     crate::console::the_console_shows_the_bank(&mut bank);
     for at in ["2", events[1]["time"].as_str().expect("it has a time")] {
         let then = bank.run(&["history", "account", "eve", "--at", at]).expect_code(0).stdout;
@@ -111,7 +111,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
 }
 
 /// `rules` is a line of the aggregate's declaration.
-fn plan_refuses_an_incompatible_state_schema(bank: &mut Story, folder: &std::path::Path, rules: &str) {
+fn plan_refuses_an_incompatible_state_schema(bank: &mut Scenario, folder: &std::path::Path, rules: &str) {
     let (schema, owner, other) = (
         folder.join("schemas/account.avdl"),
         "union { null, string } owner = null;",
@@ -128,7 +128,7 @@ fn plan_refuses_an_incompatible_state_schema(bank: &mut Story, folder: &std::pat
 }
 
 /// What `replay` of the ledger says of its rows.
-fn replayed(bank: &mut Story, words: &[&str]) -> Value {
+fn replayed(bank: &mut Scenario, words: &[&str]) -> Value {
     let replay = bank.run(&[&["replay", "ledger", "--format", "json"], words].concat()).expect_code(0);
     serde_json::from_str(&replay.stdout).unwrap_or_else(|_| panic!("{}", replay.transcript()))
 }
@@ -142,8 +142,8 @@ fn differing(replayed: &Value) -> u64 {
 
 /// Somebody finds out that deposits count double, and mends the ledger. It gets what it would have had without the mistake, and until
 /// then it has what it had: nobody sees anything between the two.
-fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Story, folder: &Path) {
-    let kept = |bank: &mut Story| {
+fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Scenario, folder: &Path) {
+    let kept = |bank: &mut Scenario| {
         let answer = bank.run(&["query", "ledger", "balances", "eve", "--format", "json"]);
         let answer: Value = serde_json::from_str(&answer.stdout).unwrap_or_default();
         answer["rows"][0]["value"].as_i64()

@@ -3,9 +3,9 @@
 use topology_tests::binary;
 use topology_tests::project::{edit, example};
 
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
-pub(crate) fn a_build_takes_nothing_from_another_checkout(_: &mut Story) {
+pub(crate) fn a_build_takes_nothing_from_another_checkout(_: &mut Scenario) {
     let [one, other] = ["checkout-one", "checkout-other"].map(|name| example("parcels", name));
     edit(&other.join("schemas/sent.avsc"), "A parcel is on its way.", "A parcel is elsewhere.");
     // What cargo built last is newer than every file of the first checkout.

@@ -1,6 +1,6 @@
 //! Reads and writes the shop's topics with librdkafka and `apache-avro`, which share no code with the runtime's serialization.
 //!
-//! These clients run in the test's own process, so the claims that use them need no other program.
+//! These clients run in the test's own process, so the test cases that use them need no other program.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -17,14 +17,14 @@ use rdkafka::{Message as _, Offset, TopicPartitionList};
 use serde_json::Value;
 use topology_tests::poll;
 
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
 /// The timeout for reading a topic to its end, or for producing one record.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Produces one paid order, and returns the id of its schema.
-pub(crate) fn produce_order(story: &mut Story, id: &str) -> u32 {
-    let (schema_id, schema) = latest_schema(story, "orders");
+pub(crate) fn produce_order(scenario: &mut Scenario, id: &str) -> u32 {
+    let (schema_id, schema) = latest_schema(scenario, "orders");
     let now = UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
     let fields = [
         ("id", Avro::String(id.to_owned())),
@@ -40,35 +40,35 @@ pub(crate) fn produce_order(story: &mut Story, id: &str) -> u32 {
     let writer = GenericDatumWriter::builder(&schema).build().expect("the schema resolves");
     let mut payload = framed(schema_id, &[]);
     writer.write_value(&mut payload, order).expect("the order matches its schema");
-    produce(config(story).set("partitioner", "murmur2_random"), "orders", &[(id, payload)]);
+    produce(config(scenario).set("partitioner", "murmur2_random"), "orders", &[(id, payload)]);
     schema_id
 }
 
 /// Produces three payments that no consumer can deserialize.
-pub(crate) fn produce_poison(story: &mut Story) {
-    let (schema_id, _) = latest_schema(story, "payments");
+pub(crate) fn produce_poison(scenario: &mut Scenario) {
+    let (schema_id, _) = latest_schema(scenario, "payments");
     let records = [
         ("not framed", b"hello".to_vec()),
         ("unknown id", framed(999_999, &[0])),
         ("cut off", framed(schema_id, b"\x08ab")),
     ];
-    produce(&config(story), "payments", &records);
+    produce(&config(scenario), "payments", &records);
 }
 
 /// The committed values of a topic as JSON, without those that its latest schema cannot deserialize.
-pub(crate) fn values(story: &mut Story, topic: &str) -> Result<Vec<Value>, String> {
-    let (schema_id, schema) = latest_schema(story, topic);
+pub(crate) fn values(scenario: &mut Scenario, topic: &str) -> Result<Vec<Value>, String> {
+    let (schema_id, schema) = latest_schema(scenario, topic);
     let reader = GenericDatumReader::builder(&schema).build().expect("the schema resolves");
     let prefix = framed(schema_id, &[]);
     let decode = |payload: Vec<u8>| {
         let mut datum = payload.strip_prefix(prefix.as_slice())?;
         Value::try_from(reader.read_value(&mut datum).ok()?).ok()
     };
-    Ok(payloads(story, topic)?.into_iter().filter_map(decode).collect())
+    Ok(payloads(scenario, topic)?.into_iter().filter_map(decode).collect())
 }
 
-fn payloads(story: &mut Story, topic: &str) -> Result<Vec<Vec<u8>>, String> {
-    let mut config = config(story);
+fn payloads(scenario: &mut Scenario, topic: &str) -> Result<Vec<Vec<u8>>, String> {
+    let mut config = config(scenario);
     config.set("group.id", "audit").set("enable.auto.commit", "false");
     config.set("enable.partition.eof", "true").set("fetch.wait.max.ms", "50");
     let consumer: BaseConsumer = config.create().expect("a client can be created");
@@ -104,15 +104,15 @@ fn produce(config: &ClientConfig, topic: &str, records: &[(&str, Vec<u8>)]) {
     }
 }
 
-fn config(story: &mut Story) -> ClientConfig {
+fn config(scenario: &mut Scenario) -> ClientConfig {
     let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", story.endpoint("bootstrap_servers"));
+    config.set("bootstrap.servers", scenario.endpoint("bootstrap_servers"));
     config
 }
 
 /// The id and the definition of the latest schema of a topic's values.
-fn latest_schema(story: &mut Story, topic: &str) -> (u32, Schema) {
-    let url = format!("{}/subjects/{topic}-value/versions/latest", story.endpoint("schema_registry"));
+fn latest_schema(scenario: &mut Scenario, topic: &str) -> (u32, Schema) {
+    let url = format!("{}/subjects/{topic}-value/versions/latest", scenario.endpoint("schema_registry"));
     let latest: Value = poll::until("the registry answers", 60, || {
         let response = ureq::get(&url).call();
         response.and_then(|mut response| response.body_mut().read_json()).map_err(|error| error.to_string())

@@ -9,7 +9,7 @@ use topology_tests::poll;
 
 pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
 use crate::audit::nothing_is_lost;
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
 /// The pages that every system has.
 const COMMON_PAGES: [&str; 12] = [
@@ -61,10 +61,10 @@ const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
   new MutationObserver((records) => records.forEach((record) => seen[draws(record) ? 'drawn' : 'changed']++))
     .observe(document.querySelector('.picture'), { subtree: true, childList: true, characterData: true, attributes: true });";
 
-pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
+pub(crate) fn the_console_works_in_a_browser(scenario: &mut Scenario) {
     // The pages need payments to show.
-    nothing_is_lost(story);
-    let (console, mut browser) = (&address(story), Browser::start());
+    nothing_is_lost(scenario);
+    let (console, mut browser) = (&address(scenario), Browser::start());
     let pages = [&COMMON_PAGES[..], &SHOP_PAGES, &ACTION_PAGES].concat();
     are_sound(&mut browser, console, &pages, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
     the_search_opens_with_a_slash(&mut browser, console);
@@ -77,8 +77,8 @@ pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
 }
 
 /// The pages over another cluster, whose overview says this of its controller. Colours and widths do not depend on the cluster.
-pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
-    let console = address(story);
+pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
+    let console = address(scenario);
     poll::until("the overview names the controller", 30, || {
         let page = ureq::get(&console).call().and_then(|mut page| page.body_mut().read_to_string());
         let page = page.map_err(|error| error.to_string())?;
@@ -89,7 +89,7 @@ pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
 }
 
 /// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
-pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
+pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
     let (console, mut browser) = (Console::start(&bank.shop(), &[], &[]), Browser::start());
     let entity = "/services/account?tab=events&id=eve";
     let pages = [&COMMON_PAGES[..], &["/topics/account-events", "/services/account", entity]].concat();
@@ -117,9 +117,9 @@ fn wait_for_text(browser: &mut Browser, text: &str) {
     browser.wait_until(&format!("document.querySelector('main').innerText.includes({})", json!(text)));
 }
 
-fn address(story: &mut Story) -> String {
+fn address(scenario: &mut Scenario) -> String {
     let status =
-        story.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
+        scenario.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
     status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
 }
 

@@ -14,7 +14,7 @@ use topology_tests::deployed::{Process, Specification, items, text};
 use topology_tests::registry::Registry;
 use topology_tests::{binary, poll};
 
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
 const PROGRAMS: [&str; 6] = ["checkout", "revenue", "report", "billing", "board", "console"];
 /// The value of every secret.
@@ -29,9 +29,9 @@ struct Infrastructure {
     project: TempDir,
 }
 
-pub(crate) fn the_shop_starts_from_its_kubernetes_export(story: &mut Story) {
-    let infrastructure = Infrastructure::start(story);
-    let exported = story.run(&["export", "kubernetes", "--namespace", "shop", "--console"]).expect_code(0).stdout;
+pub(crate) fn the_shop_starts_from_its_kubernetes_export(scenario: &mut Scenario) {
+    let infrastructure = Infrastructure::start(scenario);
+    let exported = scenario.run(&["export", "kubernetes", "--namespace", "shop", "--console"]).expect_code(0).stdout;
     let all: Vec<Value> = exported.split("\n---\n").skip(1).map(yaml).collect();
     for topic in all.iter().filter(|resource| resource["kind"] == "KafkaTopic") {
         let (spec, plain) = (&topic["spec"], |value: &Value| value.to_string().replace('"', ""));
@@ -56,9 +56,9 @@ pub(crate) fn the_shop_starts_from_its_kubernetes_export(story: &mut Story) {
     infrastructure.orders_flow(&processes);
 }
 
-pub(crate) fn the_shop_starts_from_its_compose_export(story: &mut Story) {
-    let infrastructure = Infrastructure::start(story);
-    let file = yaml(&story.run(&["export", "compose", "--console"]).expect_code(0).stdout);
+pub(crate) fn the_shop_starts_from_its_compose_export(scenario: &mut Scenario) {
+    let infrastructure = Infrastructure::start(scenario);
+    let file = yaml(&scenario.run(&["export", "compose", "--console"]).expect_code(0).stdout);
     let config = |name: &str| text(&file["configs"][name]["content"]).replace("$$", "$");
     for line in config("topics").lines().filter_map(|line| line.strip_prefix("create ")) {
         infrastructure.create_topic(line.split(' ').step_by(2).map(str::to_owned));
@@ -90,9 +90,9 @@ pub(crate) fn the_shop_starts_from_its_compose_export(story: &mut Story) {
     infrastructure.orders_flow(&infrastructure.run_all(|name| (name.to_owned(), container(name)), hosts));
 }
 
-pub(crate) fn the_shop_starts_from_its_systemd_export(story: &mut Story) {
-    let infrastructure = Infrastructure::start(story);
-    let exported = story.run(&["export", "systemd", "--console"]).expect_code(0).stdout;
+pub(crate) fn the_shop_starts_from_its_systemd_export(scenario: &mut Scenario) {
+    let infrastructure = Infrastructure::start(scenario);
+    let exported = scenario.run(&["export", "systemd", "--console"]).expect_code(0).stdout;
     infrastructure.topology(&["apply", "--yes"]);
     let unit = |name: &str| {
         let unit =
@@ -119,11 +119,11 @@ fn yaml(text: &str) -> Value {
 }
 
 impl Infrastructure {
-    fn start(story: &mut Story) -> Self {
+    fn start(scenario: &mut Scenario) -> Self {
         // This builds the services, unless an earlier test has.
-        story.up();
-        let (shop, project) = (story.shop(), tempfile::tempdir().expect("a temporary directory can be created"));
-        let dockerfile = story.run(&["export", "dockerfile", "--console"]).expect_code(0).stdout;
+        scenario.up();
+        let (shop, project) = (scenario.shop(), tempfile::tempdir().expect("a temporary directory can be created"));
+        let dockerfile = scenario.run(&["export", "dockerfile", "--console"]).expect_code(0).stdout;
         let copy = dockerfile.split_once("cd /context && ").and_then(|(_, rest)| rest.split_once("/project\n"));
         let script = format!("{} \"$0\"", copy.expect("it copies the project").0);
         let copied = Command::new("sh").args(["-c", &script]).arg(project.path()).current_dir(&shop).status();

@@ -4,26 +4,26 @@ use topology_tests::poll;
 
 use crate::audit::nothing_is_lost;
 use crate::clients::{produce_order, produce_poison};
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
-pub(crate) fn poison_records_are_given_up_and_counted(story: &mut Story) {
-    let metrics = story.http("billing") + "/metrics";
+pub(crate) fn poison_records_are_given_up_and_counted(scenario: &mut Scenario) {
+    let metrics = scenario.http("billing") + "/metrics";
     let before = failed(&metrics);
-    produce_poison(story);
+    produce_poison(scenario);
     poll::until("three poison records are counted", 30, || {
         let now = failed(&metrics);
         if now - before >= 3.0 { Ok(()) } else { Err(format!("{now} failed, {before} before")) }
     });
-    let log = story.run(&["logs", "billing", "-n", "100000"]).stdout;
+    let log = scenario.run(&["logs", "billing", "-n", "100000"]).stdout;
     for reason in ["payments", "999999"] {
         assert!(log.contains(reason), "the log does not name {reason}");
     }
-    nothing_is_lost(story);
+    nothing_is_lost(scenario);
 }
 
-pub(crate) fn an_expression_that_panics_costs_one_record(story: &mut Story) {
-    story.up();
-    let manifest = story.shop().join("topology.yaml");
+pub(crate) fn an_expression_that_panics_costs_one_record(scenario: &mut Scenario) {
+    scenario.up();
+    let manifest = scenario.shop().join("topology.yaml");
     let text = std::fs::read_to_string(&manifest).expect("the manifest is there");
     let panics = text
         .replace("status == Status::Paid && amount", "assert_marker(id) && status == Status::Paid && amount")
@@ -34,10 +34,10 @@ pub(crate) fn an_expression_that_panics_costs_one_record(story: &mut Story) {
         );
     assert_ne!(text, panics, "the manifest has the filter");
     std::fs::write(&manifest, panics).expect("the manifest is writable");
-    story.run(&["up"]).expect_code(0);
-    produce_order(story, "panics-1");
-    produce_order(story, "passes-1");
-    let shop = story.shop();
+    scenario.run(&["up"]).expect_code(0);
+    produce_order(scenario, "panics-1");
+    produce_order(scenario, "passes-1");
+    let shop = scenario.shop();
     poll::until("the processor says which record its expression panicked on, and goes on", 60, || {
         let revenue = topology_tests::binary::run(&shop, &["logs", "revenue", "-n", "100000"]).stdout;
         let billing = topology_tests::binary::run(&shop, &["logs", "billing", "-n", "100000"]).stdout;
@@ -48,48 +48,48 @@ pub(crate) fn an_expression_that_panics_costs_one_record(story: &mut Story) {
         }
     });
     std::fs::write(&manifest, text).expect("the manifest is writable");
-    story.run(&["up"]).expect_code(0);
+    scenario.run(&["up"]).expect_code(0);
     // The record that the expression refused is handled by nobody again: it was skipped and committed. Hand it in anew.
-    produce_order(story, "panics-1");
-    nothing_is_lost(story);
+    produce_order(scenario, "panics-1");
+    nothing_is_lost(scenario);
 }
 
-pub(crate) fn a_broker_stopped_while_orders_flow_loses_nothing(story: &mut Story) {
-    let before = nothing_is_lost(story);
-    story.run(&["cluster", "fault", "stop", "2"]).expect_code(0);
-    let status = story.run(&["cluster", "status"]).expect_code(0);
+pub(crate) fn a_broker_stopped_while_orders_flow_loses_nothing(scenario: &mut Scenario) {
+    let before = nothing_is_lost(scenario);
+    scenario.run(&["cluster", "fault", "stop", "2"]).expect_code(0);
+    let status = scenario.run(&["cluster", "status"]).expect_code(0);
     assert!(status.stdout.contains("stopped"), "{}", status.transcript());
-    orders_flow_again(story, before);
-    story.run(&["cluster", "fault", "start", "2"]).expect_code(0);
+    orders_flow_again(scenario, before);
+    scenario.run(&["cluster", "fault", "start", "2"]).expect_code(0);
 }
 
-pub(crate) fn a_cluster_killed_while_orders_flow_loses_nothing(story: &mut Story) {
-    let before = nothing_is_lost(story);
-    story.kill("cluster");
-    orders_flow_again(story, before);
+pub(crate) fn a_cluster_killed_while_orders_flow_loses_nothing(scenario: &mut Scenario) {
+    let before = nothing_is_lost(scenario);
+    scenario.kill("cluster");
+    orders_flow_again(scenario, before);
 }
 
 /// Orders flow, none is missing, and there are twenty more than before.
-pub(crate) fn orders_flow_again(story: &mut Story, before: usize) {
+pub(crate) fn orders_flow_again(scenario: &mut Scenario, before: usize) {
     poll::until("orders flow again", 60, || {
-        let now = nothing_is_lost(story);
+        let now = nothing_is_lost(scenario);
         if now > before + 20 { Ok(()) } else { Err(format!("{now} after {before}")) }
     });
 }
 
-pub(crate) fn a_registry_that_is_killed_comes_back_with_its_ids(story: &mut Story) {
-    let before = produce_order(story, "registry-1");
-    story.kill("registry");
-    let after = produce_order(story, "registry-2");
+pub(crate) fn a_registry_that_is_killed_comes_back_with_its_ids(scenario: &mut Scenario) {
+    let before = produce_order(scenario, "registry-1");
+    scenario.kill("registry");
+    let after = produce_order(scenario, "registry-2");
     assert_eq!(before, after);
-    nothing_is_lost(story);
+    nothing_is_lost(scenario);
 }
 
-pub(crate) fn a_service_that_is_killed_loses_nothing(story: &mut Story) {
+pub(crate) fn a_service_that_is_killed_loses_nothing(scenario: &mut Scenario) {
     for name in ["revenue", "billing", "checkout"] {
-        story.kill(name);
+        scenario.kill(name);
     }
-    nothing_is_lost(story);
+    nothing_is_lost(scenario);
 }
 
 /// How many tries have failed, by the metrics of a service.

@@ -6,23 +6,23 @@ use serde_json::Value;
 use topology_tests::{binary, kafka, poll};
 
 use crate::audit::{nothing_is_lost, python, python_finds_nothing_lost};
-use crate::scenario::{Story, pid_in, process};
+use crate::scenario::{Scenario, pid_in, process};
 
 const PROCESSES: [&str; 8] = ["billing", "board", "checkout", "cluster", "console", "registry", "report", "revenue"];
 
-pub(crate) fn up_brings_orders_from_the_producer_to_the_handler(story: &mut Story) {
-    let up = story.up();
+pub(crate) fn up_brings_orders_from_the_producer_to_the_handler(scenario: &mut Scenario) {
+    let up = scenario.up();
     let started = up.lines().len();
     up.wait_for("billing  | ", started, 30);
     for part in ["Checked", "Cluster", "Built", "Services", "brokers", "registry", "console"] {
         assert!(up.text().contains(part), "`up` does not say {part}:\n{}", up.text());
     }
-    nothing_is_lost(story);
+    nothing_is_lost(scenario);
 }
 
-pub(crate) fn status_shows_every_process_ready_and_the_lag(story: &mut Story) {
+pub(crate) fn status_shows_every_process_ready_and_the_lag(scenario: &mut Scenario) {
     let has_lag = |group: &Value| group["lag"].is_u64() && group["members"].as_u64() == Some(1);
-    let status = story.status_until("every process is ready and every group has a lag", 60, |status| {
+    let status = scenario.status_until("every process is ready and every group has a lag", 60, |status| {
         let ready = PROCESSES.iter().all(|name| process(status, name).is_some_and(|found| found["phase"] == "ready"));
         ready && status["groups"].as_array().is_some_and(|groups| groups.len() == 4 && groups.iter().all(has_lag))
     });
@@ -46,24 +46,24 @@ pub(crate) fn status_shows_every_process_ready_and_the_lag(story: &mut Story) {
         let is_told = has_rows && has_lines && report["metrics"]["topology_records_consumed_total"].is_object();
         if is_told { Ok(()) } else { Err(format!("{report:#}")) }
     });
-    let text = story.run(&["status"]).expect_code(0).stdout;
+    let text = scenario.run(&["status"]).expect_code(0).stdout;
     for expected in ["shop-billing", "shop-revenue", "payments", "LAG", "broker-3"] {
         assert!(text.contains(expected), "{expected}:\n{text}");
     }
 }
 
-pub(crate) fn logs_follow_one_service(story: &mut Story) {
-    story.up();
+pub(crate) fn logs_follow_one_service(scenario: &mut Scenario) {
+    scenario.up();
     poll::until("billing has logged more than five lines", 60, || {
-        let log = story.run(&["logs", "billing", "-n", "6"]).stdout;
+        let log = scenario.run(&["logs", "billing", "-n", "6"]).stdout;
         if log.lines().count() > 5 { Ok(()) } else { Err(log) }
     });
-    let outcome = story.run(&["logs", "billing", "-n", "5"]).expect_code(0);
+    let outcome = scenario.run(&["logs", "billing", "-n", "5"]).expect_code(0);
     assert_eq!(outcome.stdout.lines().count(), 5, "{}", outcome.transcript());
-    let unknown = story.run(&["logs", "biling"]).expect_code(2);
+    let unknown = scenario.run(&["logs", "biling"]).expect_code(2);
     assert!(unknown.stderr.contains("billing"), "{}", unknown.transcript());
 
-    let shop = story.shop();
+    let shop = scenario.shop();
     let mut follow = binary::command();
     follow.args(["logs", "billing", "--follow", "-n", "0"]).current_dir(&shop).stdout(std::process::Stdio::piped());
     let mut child = follow.spawn().expect("the binary starts");
@@ -72,8 +72,8 @@ pub(crate) fn logs_follow_one_service(story: &mut Story) {
     child.kill().and_then(|()| child.wait()).expect("the follower ends");
 }
 
-pub(crate) fn kafkas_own_tool_sees_the_topics_as_declared(story: &mut Story) {
-    let status = story.status_until("the endpoints are known", 30, |status| status["endpoints"].is_object());
+pub(crate) fn kafkas_own_tool_sees_the_topics_as_declared(scenario: &mut Scenario) {
+    let status = scenario.status_until("the endpoints are known", 30, |status| status["endpoints"].is_object());
     let servers = status["endpoints"]["bootstrap_servers"].as_str().expect("brokers are known");
     let kafka = kafka::distribution();
     let mut tool = Command::new(&kafka.java.program);
@@ -89,22 +89,22 @@ pub(crate) fn kafkas_own_tool_sees_the_topics_as_declared(story: &mut Story) {
     }
 }
 
-pub(crate) fn a_plan_after_up_is_empty(story: &mut Story) {
-    story.up();
-    story.run(&["plan", "--detailed-exitcode"]).expect_code(0);
-    let json = story.run(&["plan", "--format", "json"]).expect_code(0).stdout;
+pub(crate) fn a_plan_after_up_is_empty(scenario: &mut Scenario) {
+    scenario.up();
+    scenario.run(&["plan", "--detailed-exitcode"]).expect_code(0);
+    let json = scenario.run(&["plan", "--format", "json"]).expect_code(0).stdout;
     let plan: Value = serde_json::from_str(&json).expect("the plan is JSON");
     assert_eq!(plan["steps"].as_array().map(Vec::len), Some(0), "{plan:#}");
 }
 
-pub(crate) fn a_second_client_library_exchanges_records(story: &mut Story) {
-    let sent = python(story, "order.py", &["python-1"]);
+pub(crate) fn a_second_client_library_exchanges_records(scenario: &mut Scenario) {
+    let sent = python(scenario, "order.py", &["python-1"]);
     assert_eq!(sent["unsent"], 0, "{sent}");
-    let shop = story.shop();
+    let shop = scenario.shop();
     poll::until("billing handles the payment of the order from python", 30, || {
         let log = binary::run(&shop, &["logs", "billing", "-n", "100000"]).stdout;
         if log.contains("python-1") { Ok(()) } else { Err(log.lines().rev().take(3).collect()) }
     });
     // And back: the audit decodes our records with the unmodified Avro deserializer.
-    python_finds_nothing_lost(story);
+    python_finds_nothing_lost(scenario);
 }

@@ -6,14 +6,14 @@ use topology_tests::{binary, poll};
 
 use crate::audit::python;
 use crate::faults::failed;
-use crate::scenario::{PARCELS, Story, started};
+use crate::scenario::{PARCELS, Scenario, started};
 
-pub(crate) fn parcels_of_every_format_come_from_and_go_to_a_foreign_client(story: &mut Story) {
-    goes_through(story.parcels(), &["first"]);
+pub(crate) fn parcels_of_every_format_come_from_and_go_to_a_foreign_client(scenario: &mut Scenario) {
+    goes_through(scenario.parcels(), &["first"]);
 }
 
-pub(crate) fn parcels_whose_bytes_do_not_fit_are_skipped_and_counted(story: &mut Story) {
-    let parcels = story.parcels();
+pub(crate) fn parcels_whose_bytes_do_not_fit_are_skipped_and_counted(scenario: &mut Scenario) {
+    let parcels = scenario.parcels();
     let metrics = ["helpdesk", "desk"].map(|service| parcels.http(service) + "/metrics");
     let before = metrics.each_ref().map(|metrics| failed(metrics));
     let sent = python(parcels, "parcels.py", &["poison"]);
@@ -26,20 +26,20 @@ pub(crate) fn parcels_whose_bytes_do_not_fit_are_skipped_and_counted(story: &mut
     goes_through(parcels, &["after-poison"]);
 }
 
-pub(crate) fn parcels_of_a_wrong_schema_are_refused_by_the_broker(story: &mut Story) {
-    let refused = python(story.parcels(), "parcels.py", &["refused"]);
+pub(crate) fn parcels_of_a_wrong_schema_are_refused_by_the_broker(scenario: &mut Scenario) {
+    let refused = python(scenario.parcels(), "parcels.py", &["refused"]);
     assert_eq!(refused["errors"], json!(vec!["INVALID_RECORD"; 5]));
 }
 
-pub(crate) fn parcels_newer_than_the_services_are_read(story: &mut Story) {
-    let parcels = story.parcels();
+pub(crate) fn parcels_newer_than_the_services_are_read(scenario: &mut Scenario) {
+    let parcels = scenario.parcels();
     let grown = python(parcels, "parcels.py", &["evolve"]);
     assert_eq!(grown["versions"], json!([2, 2, 2]));
     goes_through(parcels, &["newer", "2"]);
 }
 
-pub(crate) fn parcels_older_than_the_services_are_read(story: &mut Story) {
-    let parcels = story.parcels();
+pub(crate) fn parcels_older_than_the_services_are_read(scenario: &mut Scenario) {
+    let parcels = scenario.parcels();
     let schemas = parcels.shop().join("schemas");
     edit(&schemas.join("dispatch.proto"), "  oneof contact {", "  bool insured = 8;\n  oneof contact {");
     edit(&schemas.join("complaint.json"), "\"value\":", "\"photo\": { \"type\": \"string\" },\n    \"value\":");
@@ -60,9 +60,9 @@ pub(crate) fn parcels_older_than_the_services_are_read(story: &mut Story) {
     up.stop();
 }
 
-pub(crate) fn parcels_of_every_format_pass_apache_kafka(_: &mut Story) {
+pub(crate) fn parcels_of_every_format_pass_apache_kafka(_: &mut Scenario) {
     let folder = example("parcels", PARCELS);
-    let mut parcels = Story::of(folder.clone(), started(&folder, &["--env", "kafka"]));
+    let mut parcels = Scenario::of(folder.clone(), started(&folder, &["--env", "kafka"]));
     goes_through(&mut parcels, &["first"]);
     let mut up = parcels.take_up();
     up.stop();
@@ -71,7 +71,7 @@ pub(crate) fn parcels_of_every_format_pass_apache_kafka(_: &mut Story) {
 
 /// Claims that what the other client writes of a parcel, of one version of the schemas, leads to everything that the
 /// services make of it, and that it reads all of that.
-fn goes_through(parcels: &mut Story, words: &[&str]) {
+fn goes_through(parcels: &mut Scenario, words: &[&str]) {
     let number = words[0];
     let sent = python(parcels, "parcels.py", &[&["send"], words].concat());
     assert_eq!(sent["errors"], json!([]), "{sent}");

@@ -7,14 +7,14 @@ use std::path::Path;
 use topology_tests::poll;
 use topology_tests::project::fixture;
 
-use crate::scenario::{Story, started};
+use crate::scenario::{Scenario, started};
 
 /// How many steps there are: the default of the setting in the manifest.
 const STEPS: usize = 4000;
 
-pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Story) {
+pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Scenario) {
     let folder = fixture("handlers", "live-handlers");
-    let mut handlers = Story::of(folder.clone(), started(&folder, &[]));
+    let mut handlers = Scenario::of(folder.clone(), started(&folder, &[]));
     let before = copies(&folder).concat().len();
     handlers.kill("once");
     assert!(before < STEPS, "it was killed in the middle of its work");

@@ -11,20 +11,20 @@ use crate::audit::{nothing_is_lost, python_finds_nothing_lost};
 use crate::console::the_console_shows_it;
 use crate::faults::orders_flow_again;
 use crate::replicas::replicas_come_and_go;
-use crate::scenario::{SHOP, Story, started_with_console};
+use crate::scenario::{SHOP, Scenario, started_with_console};
 
-pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Story) {
+pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Scenario) {
     let shop = project::shop(SHOP);
     let up = started_with_console(&shop, &["--env", "kafka"]);
-    let mut story = Story::of(shop.clone(), up);
-    the_console_shows_it(&mut story, "node");
-    replicas_come_and_go(&mut story, "kafka");
-    let before = nothing_is_lost(&mut story);
+    let mut scenario = Scenario::of(shop.clone(), up);
+    the_console_shows_it(&mut scenario, "node");
+    replicas_come_and_go(&mut scenario, "kafka");
+    let before = nothing_is_lost(&mut scenario);
     a_run_is_remembered_and_undone(&shop);
-    story.kill("broker-2");
-    orders_flow_again(&mut story, before);
-    python_finds_nothing_lost(&mut story);
-    let mut up = story.take_up();
+    scenario.kill("broker-2");
+    orders_flow_again(&mut scenario, before);
+    python_finds_nothing_lost(&mut scenario);
+    let mut up = scenario.take_up();
     up.stop();
     binary::run(&shop, &["down", "--purge", "--env", "kafka"]).expect_code(0);
 }
@@ -42,7 +42,7 @@ fn a_run_is_remembered_and_undone(shop: &Path) {
     run(&["plan", "--detailed-exitcode"]);
 }
 
-pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Story) {
+pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Scenario) {
     let shop = project::shop(SHOP);
     // Only where the manifest decides about rights does `up` give brokers an authorizer.
     edit(&shop.join("topology.yaml"), "\ntopics:\n", "\naccess: {}\ntopics:\n");
@@ -51,10 +51,10 @@ pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Story) {
     up.wait_for("billing  | ", said, 60);
     let text = binary::run(&shop, &["status"]).expect_code(0).stdout;
     assert!(text.contains("zookeeper"), "{text}");
-    let mut story = Story::of(shop.clone(), up);
-    the_console_shows_it(&mut story, "broker");
+    let mut scenario = Scenario::of(shop.clone(), up);
+    the_console_shows_it(&mut scenario, "broker");
     access_and_replicas_come_and_go(&shop);
-    story.take_up().stop();
+    scenario.take_up().stop();
     binary::run(&shop, &["down", "--purge", "--env", "legacy"]).expect_code(0);
 }
 
@@ -98,7 +98,7 @@ topics:
     run(&["plan", "--detailed-exitcode"]);
 }
 
-pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Story) {
+pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Scenario) {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     users::a_user_is_created_changed_and_deleted(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
     ownership::resources_change_owners(&kafka.addresses()[0]);

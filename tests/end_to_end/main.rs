@@ -31,10 +31,10 @@ use std::sync::{Mutex, PoisonError};
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-use scenario::Story;
+use scenario::Scenario;
 
 /// The name of a test function, and the function.
-type TestCase = (&'static str, fn(&mut Story));
+type TestCase = (&'static str, fn(&mut Scenario));
 
 /// Lists the name of each scenario with its test functions.
 macro_rules! scenarios {
@@ -119,15 +119,16 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
 fn main() {
     let mut arguments = Arguments::from_args();
     arguments.test_threads = Some(1);
-    let current: &'static Mutex<(&'static str, Story)> = Box::leak(Box::default());
+    let current: &'static Mutex<(&'static str, Scenario)> = Box::leak(Box::default());
     let mut trials = Vec::new();
-    for &(story, tests) in SCENARIOS {
+    for &(scenario, tests) in SCENARIOS {
         for &(name, test) in tests {
-            trials.push(Trial::test(format!("{story}::{name}"), move || {
+            trials.push(Trial::test(format!("{scenario}::{name}"), move || {
                 let mut current = current.lock().unwrap_or_else(PoisonError::into_inner);
-                if current.0 != story {
-                    // This stops the previous story's system, whose directory the next story may use again.
-                    *current = (story, if story == "shop" { Story::with_few_orders() } else { Story::default() });
+                if current.0 != scenario {
+                    // This stops the previous scenario's system, whose directory the next story may use again.
+                    *current =
+                        (scenario, if scenario == "shop" { Scenario::with_few_orders() } else { Scenario::default() });
                 }
                 std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| test(&mut current.1)))
                     .map_err(|panic| reason(panic.as_ref()))

@@ -6,7 +6,7 @@ use std::process::Command;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::project::edit;
 
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
 /// A processor with dead letters, and a test whose records are one of each kind.
 const LETTERS: &str = "\
@@ -87,8 +87,8 @@ fn verdicts(outcome: &Outcome) -> String {
     format!("exit code: {}\n{}\n", outcome.code, lines.join("\n"))
 }
 
-pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(story: &mut Story) {
-    let manifest = story.shop().join("topology.yaml");
+pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(scenario: &mut Scenario) {
+    let manifest = scenario.shop().join("topology.yaml");
     let written = std::fs::read_to_string(&manifest).expect("the manifest can be read");
     edit(&manifest, "doc: Turns paid orders into payments.\n", LETTERS);
     edit(
@@ -96,7 +96,7 @@ pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(story: &mut Story) {
         "topics:\n",
         "topics:\n  late-payments: { key: string, value: payment }\n  products: { key: string, value: long }\n",
     );
-    std::fs::write(story.shop().join("schemas/buyer.avsc"), BUYER).expect("the folder is writable");
+    std::fs::write(scenario.shop().join("schemas/buyer.avsc"), BUYER).expect("the folder is writable");
     edit(&manifest, "schemas:\n", "schemas:\n  buyer: schemas/buyer.avsc\n");
     edit(&manifest, "topics:\n", "topics:\n  habits: { key: buyer, value: long }\n");
     edit(&manifest, "out:    { from: payment, sink: payments }\n", HABITS);
@@ -106,23 +106,23 @@ pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(story: &mut Story) {
     let left_out = "revenue-per-minute: []";
     let late = "{ revenue-per-minute: [], late-payments: [{ key: EU, value: { order_id: o1 } }] }";
     edit(&manifest, &format!("expect:\n          {left_out}"), &format!("expect: {late}"));
-    insta::assert_snapshot!("passing_tests", verdicts(&story.run(&["test"])));
+    insta::assert_snapshot!("passing_tests", verdicts(&scenario.run(&["test"])));
 
     edit(&manifest, "total: 20, payments: 2", "total: 21, payments: 2");
     edit(&manifest, "revenue-per-minute: []", "revenue-per-minute: [{ key: US, value: { total: 1 } }]");
     edit(&manifest, "tea: 2, and: 1, coffee: null", "tea: 3, and: 1, coffee: 1");
     edit(&manifest, "dead_letters: [{ in: orders, key: o1, error: it is null }]", "dead_letters: []");
-    insta::assert_snapshot!("failing_tests", verdicts(&story.run(&["test"])));
+    insta::assert_snapshot!("failing_tests", verdicts(&scenario.run(&["test"])));
     std::fs::write(&manifest, written).expect("the manifest can be written");
-    story.run(&["generate"]).expect_code(0);
+    scenario.run(&["generate"]).expect_code(0);
 }
 
-pub(crate) fn tests_of_services_pass(story: &mut Story) {
+pub(crate) fn tests_of_services_pass(scenario: &mut Scenario) {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--package", "billing", "--package", "board", "--package", "checkout"]);
     cargo.args(["--package", topology_tests::project::FEATURES_PACKAGE]);
     let output =
-        cargo.current_dir(story.shop()).env("CARGO_TARGET_DIR", binary::target()).output().expect("cargo starts");
+        cargo.current_dir(scenario.shop()).env("CARGO_TARGET_DIR", binary::target()).output().expect("cargo starts");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{stdout}\n{stderr}");
     assert_eq!(stdout.matches(" ... ok").count(), 4, "{stdout}");

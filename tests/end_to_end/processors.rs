@@ -4,11 +4,11 @@ use serde_json::Value;
 use topology_tests::poll;
 
 use crate::operations::members;
-use crate::scenario::{Story, phase_in};
+use crate::scenario::{Scenario, phase_in};
 
 /// The words of the shop's notes with their counts, as they were told.
-fn told(story: &mut Story) -> Result<Vec<Value>, String> {
-    let tail = story.run(&["topic", "tail", "note-words", "--from", "earliest", "--until-end", "--format", "json"]);
+fn told(scenario: &mut Scenario) -> Result<Vec<Value>, String> {
+    let tail = scenario.run(&["topic", "tail", "note-words", "--from", "earliest", "--until-end", "--format", "json"]);
     let records: Vec<Value> = tail.stdout.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
     if records.is_empty() { Err(tail.transcript()) } else { Ok(records) }
 }
@@ -21,13 +21,13 @@ fn beginnings(records: &[Value], word: &Value) -> usize {
 }
 
 /// With a second instance, each of them tells the count of a word, which one of them has.
-fn any_instance_tells_what_one_has_counted(story: &mut Story, word: &str) {
-    story.run(&["scale", "report=2"]).expect_code(0);
+fn any_instance_tells_what_one_has_counted(scenario: &mut Scenario, word: &str) {
+    scenario.run(&["scale", "report=2"]).expect_code(0);
     let mut last = 0;
     for instance in ["report", "report-2"] {
-        let address = story.http(instance).replace("http://", "");
+        let address = scenario.http(instance).replace("http://", "");
         let rows = poll::until(&format!("{instance} answers"), 60, || {
-            let told = story.run(&["query", "report", "counts", word, "--at", &address, "--format", "json"]);
+            let told = scenario.run(&["query", "report", "counts", word, "--at", &address, "--format", "json"]);
             if told.code == 0 { Ok(told.stdout) } else { Err(told.transcript()) }
         });
         let rows: Value = serde_json::from_str(&rows).expect("it is JSON");
@@ -37,50 +37,51 @@ fn any_instance_tells_what_one_has_counted(story: &mut Story, word: &str) {
         last = count;
     }
     poll::until("the topic has the same count", 60, || {
-        let is_told = told(story)?.iter().any(|record| record["key"] == word && record["value"].as_i64() >= Some(last));
+        let is_told =
+            told(scenario)?.iter().any(|record| record["key"] == word && record["value"].as_i64() >= Some(last));
         if is_told { Ok(()) } else { Err(format!("{word}: {last}")) }
     });
     // A task that is still restoring or catching up answers "retry in a moment".
     let listed = poll::until("the stores are listed", 60, || {
-        let listed = story.run(&["query", "report"]);
+        let listed = scenario.run(&["query", "report"]);
         if listed.code == 0 { Ok(listed.stdout) } else { Err(listed.transcript()) }
     });
     assert!(listed.contains("minutes") && listed.contains("counts"), "{listed}");
-    story.run(&["scale", "report=1"]).expect_code(0);
+    scenario.run(&["scale", "report=1"]).expect_code(0);
     // Who goes in the middle of a rebalance is missed only later.
-    story.status_until("one instance is left", 60, |status| members(status, "shop-report") == Some(1));
+    scenario.status_until("one instance is left", 60, |status| members(status, "shop-report") == Some(1));
 }
 
-pub(crate) fn a_processor_forgets_what_it_has_counted(story: &mut Story) {
-    story.status_until("the report is ready", 60, |status| phase_in(status, "report") == "ready");
+pub(crate) fn a_processor_forgets_what_it_has_counted(scenario: &mut Scenario) {
+    scenario.status_until("the report is ready", 60, |status| phase_in(status, "report") == "ready");
     let records = poll::until("words are counted", 60, || {
-        let records = told(story)?;
+        let records = told(scenario)?;
         if records.len() < 50 { Err(format!("{records:?}")) } else { Ok(records) }
     });
     let word = records[0]["key"].clone();
     assert_eq!(beginnings(&records, &word), 1, "{word} was counted on when `orders` got more partitions");
 
-    let described = story.run(&["processors", "describe", "report", "--format", "json"]).expect_code(0).stdout;
+    let described = scenario.run(&["processors", "describe", "report", "--format", "json"]).expect_code(0).stdout;
     let described: Value = serde_json::from_str(&described).expect("it is JSON");
     let topics = described["topics"].as_array().expect("it lists topics");
     let kept = topics.iter().filter(|topic| topic["role"] == "changelog" && topic["offsets"].as_i64() > Some(0));
     assert!(kept.count() > 0 && topics.iter().all(|topic| topic["partitions"].is_u64()), "{described:#}");
 
-    let drawn = story.run(&["processors", "describe", "report", "--format", "mermaid"]).expect_code(0).stdout;
+    let drawn = scenario.run(&["processors", "describe", "report", "--format", "mermaid"]).expect_code(0).stdout;
     assert!(drawn.contains("flowchart") && !drawn.contains("missing"), "{drawn}");
 
-    any_instance_tells_what_one_has_counted(story, word.as_str().expect("a word is a text"));
+    any_instance_tells_what_one_has_counted(scenario, word.as_str().expect("a word is a text"));
 
     // It is the same processor by the name of its group.
     for name in ["report", "shop-report"] {
-        let refused = story.run(&["offsets", "reset", name, "--to", "earliest", "--restart"]).expect_code(2);
+        let refused = scenario.run(&["offsets", "reset", name, "--to", "earliest", "--restart"]).expect_code(2);
         assert!(refused.stderr.contains("topology processors reset report"), "{}", refused.transcript());
     }
-    story.run(&["processors", "reset", "report", "--yes"]).expect_code(3);
+    scenario.run(&["processors", "reset", "report", "--yes"]).expect_code(3);
     // From the beginning on it would soon have counted as many as before.
-    story.run(&["processors", "reset", "report", "--to", "latest", "--yes", "--restart"]).expect_code(0);
+    scenario.run(&["processors", "reset", "report", "--to", "latest", "--yes", "--restart"]).expect_code(0);
     poll::until("the word is counted anew", 60, || {
-        let count = beginnings(&told(story)?, &word);
+        let count = beginnings(&told(scenario)?, &word);
         if count == 2 { Ok(()) } else { Err(format!("{word} has begun {count} times")) }
     });
 }

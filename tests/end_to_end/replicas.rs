@@ -11,20 +11,20 @@ use rdkafka::producer::{FutureProducer, FutureRecord};
 use topology_tests::poll;
 use topology_tests::project::edit;
 
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
 const TOPIC: &str = "ledger";
 
 /// Brings the topic to one replica, three and two, and looks for every record that was acknowledged meanwhile.
-pub(crate) fn replicas_come_and_go(story: &mut Story, environment: &str) {
-    let manifest = story.shop().join("topology.yaml");
+pub(crate) fn replicas_come_and_go(scenario: &mut Scenario, environment: &str) {
+    let manifest = scenario.shop().join("topology.yaml");
     let declared = |replicas: u32| {
         let config = format!("{{ min.insync.replicas: {} }}", replicas.min(2));
         format!("  {TOPIC}: {{ value: string, partitions: 4, replication_factor: {replicas}, config: {config} }}\n")
     };
     edit(&manifest, "\ntopics:\n", &format!("\ntopics:\n{}", declared(1)));
-    story.run(&["apply", "--yes", "--env", environment]).expect_code(0);
-    let status = story.status_until("the brokers are known", 60, |status| status["endpoints"].is_object());
+    scenario.run(&["apply", "--yes", "--env", environment]).expect_code(0);
+    let status = scenario.status_until("the brokers are known", 60, |status| status["endpoints"].is_object());
     let servers = status["endpoints"]["bootstrap_servers"].as_str().expect("brokers have addresses").to_owned();
 
     let is_over = AtomicBool::new(false);
@@ -32,8 +32,8 @@ pub(crate) fn replicas_come_and_go(story: &mut Story, environment: &str) {
         let writer = scope.spawn(|| write_until(&servers, &is_over));
         for (before, after) in [(1, 3), (3, 2)] {
             edit(&manifest, &declared(before), &declared(after));
-            let apply = story.run(&["apply", "--yes", "--throttle", "50MB", "--env", environment]);
-            let left = story.run(&["plan", "--detailed-exitcode", "--env", environment]);
+            let apply = scenario.run(&["apply", "--yes", "--throttle", "50MB", "--env", environment]);
+            let left = scenario.run(&["plan", "--detailed-exitcode", "--env", environment]);
             if (apply.code, left.code) != (0, 0) {
                 is_over.store(true, Ordering::Relaxed);
                 panic!("{before} -> {after}: {}\n{}", apply.transcript(), left.transcript());
@@ -55,11 +55,11 @@ pub(crate) fn replicas_come_and_go(story: &mut Story, environment: &str) {
     });
     // Nobody has anything on a broker that is to go, and the manifest has nothing against that.
     let apart = ["topic", "reassign", TOPIC, "--brokers", "2,3", "--throttle", "50MB", "--env", environment];
-    let moved = story.run(&[&apart[..], &["--yes"]].concat()).expect_code(0);
+    let moved = scenario.run(&[&apart[..], &["--yes"]].concat()).expect_code(0);
     assert!(moved.stderr.contains("already") || moved.stdout.contains("2, 3"), "{}", moved.transcript());
-    let again = story.run(&[&apart[..], &["--dry-run"]].concat()).expect_code(0);
+    let again = scenario.run(&[&apart[..], &["--dry-run"]].concat()).expect_code(0);
     assert!(again.stderr.contains("already"), "{}", again.transcript());
-    story.run(&["plan", "--detailed-exitcode", "--env", environment]).expect_code(0);
+    scenario.run(&["plan", "--detailed-exitcode", "--env", environment]).expect_code(0);
     edit(&manifest, &declared(2), "");
 }
 

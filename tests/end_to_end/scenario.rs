@@ -1,4 +1,4 @@
-//! What the claims share: the copy of the shop, and the `up` that runs it.
+//! What the test cases share: the copy of the shop, and the `up` that runs it.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -13,31 +13,31 @@ use topology_tests::{poll, project};
 /// How long a cold build of the services and the start of the cluster may take, in seconds.
 pub(crate) const COLD: u64 = 900;
 
-/// The directory of every story about the shop. A build in another directory would first clean the shop's packages.
+/// The directory of every scenario about the shop. A build in another directory would first clean the shop's packages.
 pub(crate) const SHOP: &str = "live-shop";
 
-/// The directory of every story about the parcel service, for the same reason.
+/// The directory of every scenario about the parcel service, for the same reason.
 pub(crate) const PARCELS: &str = "live-parcels";
 
 const WITH_CONSOLE: (&str, &str) = ("TOPOLOGY_NO_CONSOLE", "no");
 
-/// The state of the story.
+/// The state of the scenario.
 #[derive(Debug, Default)]
-pub(crate) struct Story {
+pub(crate) struct Scenario {
     shop: Option<PathBuf>,
     up: Option<Up>,
-    parcels: Option<Box<Story>>,
+    parcels: Option<Box<Scenario>>,
     /// The variables of its `up`.
     environment: Vec<(&'static str, &'static str)>,
 }
 
-impl Story {
-    /// A story of its own, about a system that runs.
+impl Scenario {
+    /// A scenario of its own, about a system that runs.
     pub(crate) fn of(shop: PathBuf, up: Up) -> Self {
         Self { shop: Some(shop), up: Some(up), ..Self::default() }
     }
 
-    /// A story whose shop takes fewer orders than by default. Every order costs CPU time, and every audit reads it again.
+    /// A scenario whose shop takes fewer orders than by default. Every order costs CPU time, and every audit reads it again.
     pub(crate) fn with_few_orders() -> Self {
         Self { environment: vec![("ORDERS_PER_SECOND", "3")], ..Self::default() }
     }
@@ -47,27 +47,27 @@ impl Story {
         self.shop.get_or_insert_with(|| project::shop(SHOP)).clone()
     }
 
-    /// The running system; started if a claim runs alone or an earlier one stopped it.
+    /// The running system; started if a test case runs alone or an earlier one stopped it.
     pub(crate) fn up(&mut self) -> &mut Up {
         let shop = self.shop();
-        // It has a console, until a claim runs `up` again.
+        // It has a console, until a test case runs `up` again.
         let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
         self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
     }
 
-    /// The running system, which the claim stops itself.
+    /// The running system, which the test case stops itself.
     pub(crate) fn take_up(&mut self) -> Up {
         self.up();
         self.up.take().expect("it runs")
     }
 
-    /// Makes a system that a claim started the one that runs.
+    /// Makes a system that a test case started the one that runs.
     pub(crate) fn put_up(&mut self, up: Up) {
         self.up = Some(up);
     }
 
-    /// The story of the parcel service, whose system runs; started on first use.
-    pub(crate) fn parcels(&mut self) -> &mut Story {
+    /// The scenario of the parcel service, whose system runs; started on first use.
+    pub(crate) fn parcels(&mut self) -> &mut Scenario {
         self.parcels.get_or_insert_with(|| {
             let folder = project::example("parcels", PARCELS);
             let up = started(&folder, &[]);
@@ -99,13 +99,13 @@ impl Story {
         lines.map(|line| line.expect("it is text") + "\n").collect()
     }
 
-    /// What `status --format json` says, once `claim` holds for it.
-    pub(crate) fn status_until(&mut self, what: &str, seconds: u64, claim: impl Fn(&Value) -> bool) -> Value {
+    /// What `status --format json` says, once `is_expected` holds for it.
+    pub(crate) fn status_until(&mut self, what: &str, seconds: u64, is_expected: impl Fn(&Value) -> bool) -> Value {
         self.up();
         let shop = self.shop();
         poll::until(what, seconds, || {
             let status = status(&shop);
-            if claim(&status) { Ok(status) } else { Err(format!("{status:#}")) }
+            if is_expected(&status) { Ok(status) } else { Err(format!("{status:#}")) }
         })
     }
 
@@ -150,7 +150,7 @@ pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
     ready(Up::start(folder, words))
 }
 
-/// The same with a console, which most claims do without.
+/// The same with a console, which most test cases do without.
 pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
     ready(Up::start_with(folder, words, &[WITH_CONSOLE]))
 }

@@ -5,48 +5,48 @@ use serde_json::Value;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 
-use crate::scenario::{Story, phase_in, pid_in, send, status};
+use crate::scenario::{Scenario, phase_in, pid_in, send, status};
 
-pub(crate) fn a_consumer_that_was_stopped_starts_again(story: &mut Story) {
-    send(story.pid("billing"), Signal::TERM);
+pub(crate) fn a_consumer_that_was_stopped_starts_again(scenario: &mut Scenario) {
+    send(scenario.pid("billing"), Signal::TERM);
     let is_stopped = |status: &Value| phase_in(status, "billing") == "stopped";
-    story.status_until("billing has stopped", 30, is_stopped);
-    let outcome = story.run(&["up"]).expect_code(0);
+    scenario.status_until("billing has stopped", 30, is_stopped);
+    let outcome = scenario.run(&["up"]).expect_code(0);
     assert!(outcome.stderr.contains("Started billing"), "{}", outcome.transcript());
-    assert_eq!(phase_in(&status(&story.shop()), "billing"), "ready");
+    assert_eq!(phase_in(&status(&scenario.shop()), "billing"), "ready");
 
-    story.run(&["stop", "billing"]).expect_code(0);
-    let text = story.run(&["status"]).expect_code(0).stdout;
+    scenario.run(&["stop", "billing"]).expect_code(0);
+    let text = scenario.run(&["status"]).expect_code(0).stdout;
     assert!(text.contains("topology start billing"), "it says what starts it:\n{text}");
-    story.run(&["start", "billing"]).expect_code(0);
-    let before = story.pid("billing");
-    story.run(&["restart", "billing"]).expect_code(0);
-    assert_ne!(story.pid("billing"), before);
-    let unknown = story.run(&["stop", "biling"]).expect_code(2);
+    scenario.run(&["start", "billing"]).expect_code(0);
+    let before = scenario.pid("billing");
+    scenario.run(&["restart", "billing"]).expect_code(0);
+    assert_ne!(scenario.pid("billing"), before);
+    let unknown = scenario.run(&["stop", "biling"]).expect_code(2);
     assert!(unknown.stderr.contains("billing"), "{}", unknown.transcript());
 }
 
-pub(crate) fn a_schema_waits_for_the_services_that_use_it(story: &mut Story) {
-    story.up();
-    let schema = story.shop().join("schemas/order.avsc");
+pub(crate) fn a_schema_waits_for_the_services_that_use_it(scenario: &mut Scenario) {
+    scenario.up();
+    let schema = scenario.shop().join("schemas/order.avsc");
     let text = std::fs::read_to_string(&schema).expect("the schema is there");
     let (before, lines) = text.split_once(r#"    {"name": "lines","#).expect("orders have lines");
     let (_, after) = lines.split_once("\"default\": []},\n").expect("they may have none");
     std::fs::write(&schema, format!("{before}{after}")).expect("the schema is writable");
-    let outcome = story.run(&["up"]).expect_code(1);
+    let outcome = scenario.run(&["up"]).expect_code(1);
     assert!(outcome.stderr.contains("lines"), "the code still sets them: {}", outcome.transcript());
-    let plan = story.run(&["plan", "--detailed-exitcode"]).expect_code(2);
+    let plan = scenario.run(&["plan", "--detailed-exitcode"]).expect_code(2);
     assert!(plan.stdout.contains("orders-value"), "it is not registered: {}", plan.transcript());
     std::fs::write(&schema, text).expect("the schema is writable");
-    story.run(&["up"]).expect_code(0);
+    scenario.run(&["up"]).expect_code(0);
 }
 
-pub(crate) fn partitions_that_up_adds_are_read_within_seconds(story: &mut Story) {
-    story.up();
-    let manifest = story.shop().join("topology.yaml");
+pub(crate) fn partitions_that_up_adds_are_read_within_seconds(scenario: &mut Scenario) {
+    scenario.up();
+    let manifest = scenario.shop().join("topology.yaml");
     edit(&manifest, "    value: payment\n    partitions: 12", "    value: payment\n    partitions: 14");
-    story.run(&["up"]).expect_code(0);
-    let url = format!("{}/metrics", story.http("billing"));
+    scenario.run(&["up"]).expect_code(0);
+    let url = format!("{}/metrics", scenario.http("billing"));
     poll::until("billing reads the new partitions", 30, || {
         let metrics = ureq::get(&url).call().map_err(|error| error.to_string())?.into_body().read_to_string();
         let metrics = metrics.map_err(|error| error.to_string())?;
@@ -57,48 +57,48 @@ pub(crate) fn partitions_that_up_adds_are_read_within_seconds(story: &mut Story)
     });
 }
 
-pub(crate) fn logs_show_every_instance_that_runs(story: &mut Story) {
-    story.up();
-    let manifest = story.shop().join("topology.yaml");
+pub(crate) fn logs_show_every_instance_that_runs(scenario: &mut Scenario) {
+    scenario.up();
+    let manifest = scenario.shop().join("topology.yaml");
     edit(&manifest, "  billing: { ", "  billing: { instances: 2, ");
-    let outcome = story.run(&["up"]).expect_code(0);
+    let outcome = scenario.run(&["up"]).expect_code(0);
     assert!(outcome.stderr.contains("Built 5 services"), "instances are not counted: {}", outcome.transcript());
-    let logs = story.run(&["logs", "billing", "-n", "1"]).expect_code(0).stdout;
+    let logs = scenario.run(&["logs", "billing", "-n", "1"]).expect_code(0).stdout;
     let names: Vec<&str> = logs.lines().filter_map(|line| line.split(" | ").next()).collect();
     assert_eq!(names, ["billing-1", "billing-2"], "not the process before them:\n{logs}");
 
-    story.run(&["stop", "billing"]).expect_code(0);
-    let stopped = status(&story.shop());
+    scenario.run(&["stop", "billing"]).expect_code(0);
+    let stopped = status(&scenario.shop());
     for name in names {
         assert_eq!((phase_in(&stopped, name), pid_in(&stopped, name)), ("stopped", None));
     }
     edit(&manifest, "instances: 2, ", "");
-    story.run(&["up"]).expect_code(0);
-    let alone = story.run(&["logs", "billing", "-n", "1"]).expect_code(0).stdout;
+    scenario.run(&["up"]).expect_code(0);
+    let alone = scenario.run(&["logs", "billing", "-n", "1"]).expect_code(0).stdout;
     assert!(!alone.contains(" | "), "one process needs no name:\n{alone}");
 }
 
-pub(crate) fn a_renamed_service_goes_on_where_it_was(story: &mut Story) {
-    story.up();
-    let shop = story.shop();
+pub(crate) fn a_renamed_service_goes_on_where_it_was(scenario: &mut Scenario) {
+    scenario.up();
+    let shop = scenario.shop();
     let manifest = shop.join("topology.yaml");
     let before = status(&shop);
     edit(&manifest, "  billing: { ", "  invoicing: { group: shop-invoices, ");
-    let asks = story.run(&["up"]).expect_code(1);
+    let asks = scenario.run(&["up"]).expect_code(1);
     assert!(asks.stderr.contains("was: billing"), "{}", asks.transcript());
     assert_eq!(pid_in(&before, "billing"), pid_in(&status(&shop), "billing"), "nothing was stopped");
 
     edit(&manifest, "group: shop-invoices, ", "was: billing, ");
-    story.run(&["up"]).expect_code(0);
+    scenario.run(&["up"]).expect_code(0);
     let after = status(&shop);
     assert!(pid_in(&after, "billing").is_none() && phase_in(&after, "invoicing") == "ready", "{after:#}");
     let groups: Vec<&Value> = after["groups"].as_array().into_iter().flatten().map(|group| &group["group"]).collect();
     assert!(groups.iter().any(|group| *group == "shop-billing"), "its progress is kept: {groups:?}");
 
     edit(&manifest, "  invoicing: { was: billing, ", "  billing: { was: invoicing, group: shop-billing, ");
-    story.run(&["up"]).expect_code(0);
+    scenario.run(&["up"]).expect_code(0);
     edit(&manifest, "was: invoicing, group: shop-billing, ", "");
-    let back = story.run(&["up"]).expect_code(0);
+    let back = scenario.run(&["up"]).expect_code(0);
     assert_eq!(phase_in(&status(&shop), "billing"), "ready", "{}", back.transcript());
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
 }

@@ -8,11 +8,11 @@ use topology_tests::project::lock;
 use topology_tests::up::Up;
 
 use crate::audit::nothing_is_lost;
-use crate::scenario::{COLD, Story, all_gone, processes, started, status};
+use crate::scenario::{COLD, Scenario, all_gone, processes, started, status};
 
-pub(crate) fn ctrl_c_leaves_no_process_and_keeps_the_data(story: &mut Story) {
-    let mut up = story.take_up();
-    let shop = story.shop();
+pub(crate) fn ctrl_c_leaves_no_process_and_keeps_the_data(scenario: &mut Scenario) {
+    let mut up = scenario.take_up();
+    let shop = scenario.shop();
     let running = processes(&status(&shop));
     up.stop();
     all_gone(&running);
@@ -20,16 +20,16 @@ pub(crate) fn ctrl_c_leaves_no_process_and_keeps_the_data(story: &mut Story) {
     assert!(shop.join(".topology/local/cluster").exists(), "the data stays");
 }
 
-pub(crate) fn up_continues_where_it_was(story: &mut Story) {
-    let shop = story.shop();
+pub(crate) fn up_continues_where_it_was(scenario: &mut Scenario) {
+    let shop = scenario.shop();
     let seen = invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log stays"));
     let mut up = started(&shop, &[]);
     let said = up.lines().len();
     up.wait_for("billing  | ", said, 30);
     up.wait_for("invoice to ", said, 60);
-    story.put_up(up);
-    nothing_is_lost(story);
-    let mut up = story.take_up();
+    scenario.put_up(up);
+    nothing_is_lost(scenario);
+    let mut up = scenario.take_up();
     up.stop();
     let all = invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log stays"));
     let again: Vec<&String> = all[seen.len()..].iter().filter(|order| seen.contains(order)).collect();
@@ -37,9 +37,9 @@ pub(crate) fn up_continues_where_it_was(story: &mut Story) {
     assert!(again.is_empty(), "committed before the stop and handled again: {again:?}");
 }
 
-pub(crate) fn orphans_of_a_killed_supervisor_are_ended(story: &mut Story) {
-    let shop = story.shop();
-    let mut up = story.take_up();
+pub(crate) fn orphans_of_a_killed_supervisor_are_ended(scenario: &mut Scenario) {
+    let shop = scenario.shop();
+    let mut up = scenario.take_up();
     let running = processes(&status(&shop));
     up.signal(Signal::KILL);
     assert_eq!(up.wait_exit(10), -1);
@@ -54,17 +54,17 @@ pub(crate) fn orphans_of_a_killed_supervisor_are_ended(story: &mut Story) {
     all_gone(&running);
 }
 
-pub(crate) fn purge_removes_the_data(story: &mut Story) {
-    story.end();
-    let shop = story.shop();
+pub(crate) fn purge_removes_the_data(scenario: &mut Scenario) {
+    scenario.end();
+    let shop = scenario.shop();
     assert!(shop.join(".topology/local/cluster").exists(), "there is data");
     binary::run(&shop, &["down", "--purge"]).expect_code(0);
     assert!(!shop.join(".topology/local").exists(), "the data is gone");
 }
 
-pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(story: &mut Story) {
-    story.end();
-    let shop = story.shop();
+pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(scenario: &mut Scenario) {
+    scenario.end();
+    let shop = scenario.shop();
     for phase in ["Checked", "Generated", "Ready cluster", "Ready registry", "Cluster", "Built", "Topics"] {
         let mut up = Up::start(&shop, &[]);
         let seen = up.wait_for(phase, 0, COLD);
@@ -78,7 +78,7 @@ pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(story: &mut Story) {
     binary::run(&shop, &["down", "--purge"]).expect_code(0);
 }
 
-pub(crate) fn a_new_project_runs_without_java(_: &mut Story) {
+pub(crate) fn a_new_project_runs_without_java(_: &mut Scenario) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     binary::run(folder.path(), &["new", "shop2"]).expect_code(0);
     let shop = folder.path().join("shop2");

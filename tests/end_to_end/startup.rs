@@ -5,9 +5,9 @@ use std::net::TcpListener;
 
 use topology_tests::{binary, project};
 
-use crate::scenario::Story;
+use crate::scenario::Scenario;
 
-pub(crate) fn up_says_who_has_a_port_that_is_taken(_: &mut Story) {
+pub(crate) fn up_says_who_has_a_port_that_is_taken(_: &mut Scenario) {
     let shop = project::shop("live-ports");
     let taken = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let port = taken.local_addr().expect("it is bound").port();
@@ -21,7 +21,7 @@ pub(crate) fn up_says_who_has_a_port_that_is_taken(_: &mut Story) {
     }
 }
 
-pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Story) {
+pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Scenario) {
     let shop = project::shop("live-no-java");
     let empty = tempfile::tempdir().expect("a temporary folder can be made");
     let path = empty.path().to_string_lossy().into_owned();
@@ -35,7 +35,7 @@ pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Story) {
     }
 }
 
-pub(crate) fn up_on_an_unwritable_folder_says_so(_: &mut Story) {
+pub(crate) fn up_on_an_unwritable_folder_says_so(_: &mut Scenario) {
     let shop = project::shop("live-unwritable");
     // Permissions do not stop root, which CI may be; a file in the folder's place stops everyone.
     fs::write(shop.join(".topology"), "").expect("the folder is writable");

@@ -3,9 +3,9 @@
 use topology_tests::up::Up;
 use topology_tests::{binary, project};
 
-use crate::scenario::{COLD, Story};
+use crate::scenario::{COLD, Scenario};
 
-pub(crate) fn an_application_produces_through_a_generated_client(_: &mut Story) {
+pub(crate) fn an_application_produces_through_a_generated_client(_: &mut Scenario) {
     let folder = project::example("storefront", "live-storefront");
     let mut up = Up::start_with(&folder, &[], &[]);
     up.wait_for("in another terminal shows more", 0, COLD);

@@ -4,17 +4,17 @@ use serde_json::Value;
 use topology_tests::poll;
 use topology_tests::project::example;
 
-use crate::scenario::{Story, started};
+use crate::scenario::{Scenario, started};
 
 /// Its tests pass, and on a cluster a row that changes reaches those that refer to it, also after its processor was killed.
-pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Story) {
+pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
     let folder = example("warehouse", "live-warehouse");
-    let mut warehouse = Story::of(folder.clone(), started(&folder, &[]));
+    let mut warehouse = Scenario::of(folder.clone(), started(&folder, &[]));
     warehouse.run(&["test"]).expect_code(0);
-    let produce = |warehouse: &mut Story, topic: &str, key: &str, value: &str| {
+    let produce = |warehouse: &mut Scenario, topic: &str, key: &str, value: &str| {
         warehouse.run(&["topic", "produce", topic, "--key", key, value]).expect_code(0);
     };
-    let offered = |warehouse: &mut Story, expected: &str| {
+    let offered = |warehouse: &mut Scenario, expected: &str| {
         poll::until(&format!("{expected} is offered"), 60, || {
             let offers =
                 warehouse.run(&["topic", "tail", "offers", "--from", "earliest", "--until-end"]).expect_code(0);
@@ -27,7 +27,7 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Story) {
     warehouse.kill("catalogue");
     produce(&mut warehouse, "suppliers", "70000", r#"{"name": "Eve", "days": 3}"#);
     offered(&mut warehouse, r#"{"title":"Salt","supplier":"Eve","days":3}"#);
-    let lines = |warehouse: &mut Story, words: &[&str]| warehouse.run(words).expect_code(0).stdout;
+    let lines = |warehouse: &mut Scenario, words: &[&str]| warehouse.run(words).expect_code(0).stdout;
     let asked = lines(&mut warehouse, &["query", "catalogue", "offers", "salt", "--format", "json"]);
     let asked: Value = serde_json::from_str(&asked).expect("it is JSON");
     let tail = ["topic", "tail", "offers", "--from", "earliest", "--until-end", "--format", "json"];
@@ -49,12 +49,12 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Story) {
 }
 
 /// Its time is that of its value, and passes for a process that has not seen any record.
-fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Story) {
+fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Scenario) {
     let delivery = r#"{"town": "Kiel", "pieces": 3, "left_at": "2026-01-01T00:00:07Z"}"#;
     warehouse
         .run(&["topic", "produce", "deliveries", "--key", "salt", "--header", "carrier=post", delivery])
         .expect_code(0);
-    let records = |warehouse: &mut Story, topic: &str, key: &str| {
+    let records = |warehouse: &mut Scenario, topic: &str, key: &str| {
         poll::until(&format!("{topic} has {key}"), 60, || {
             let tail =
                 warehouse.run(&["topic", "tail", topic, "--from", "earliest", "--until-end", "--format", "json"]);

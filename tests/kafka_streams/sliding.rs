@@ -6,9 +6,9 @@ use runtime::stream::{Part, Reach, Sliding, State, Store};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
+use crate::aggregates::Total;
 use crate::compare::{Alike, agree};
 use crate::records::{LEFT, OUT, Random};
-use crate::aggregates::Total;
 use crate::windows::named;
 
 struct Kept<const REACH: i64, const GRACE: i64>(Sliding<Utf8, Collect<String>>);

@@ -6,9 +6,9 @@ use runtime::stream::{Pace, Part, State, Store, Window, Windows};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
+use crate::aggregates::Total;
 use crate::compare::{Alike, agree};
 use crate::records::{LEFT, OUT, Random, digit};
-use crate::aggregates::Total;
 
 struct Kept<T, const SIZE: i64, const EVERY: i64, const GRACE: i64>(Windows<Utf8, T>);
 

@@ -9,56 +9,56 @@ use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::console::Console;
-use crate::project::Site;
+use crate::project::TestProject;
 
 #[test]
 fn records_and_positions_on_apache_kafka() {
     let kafka = Kafka::shared_exclusively(SharedCluster::Replicated);
-    let site = Site::apache(&kafka);
-    site.run(&["topic", "produce", "orders", "--sample", "10", "--partition", "1"]).expect_code(0);
+    let project = TestProject::apache(&kafka);
+    project.run(&["topic", "produce", "orders", "--sample", "10", "--partition", "1"]).expect_code(0);
     // Brokers compress the notes with zstd.
     for topic in ["refunds", "visits", "notes"] {
-        site.run(&["topic", "produce", topic, "--sample", "2"]).expect_code(0);
-        assert_eq!(site.lines(&["topic", "tail", topic, "--until-end"]).len(), 2);
+        project.run(&["topic", "produce", topic, "--sample", "2"]).expect_code(0);
+        assert_eq!(project.lines(&["topic", "tail", topic, "--until-end"]).len(), 2);
     }
-    assert_eq!(site.lines(&["topic", "tail", "orders", "--from", "-3", "--until-end"]).len(), 3);
+    assert_eq!(project.lines(&["topic", "tail", "orders", "--from", "-3", "--until-end"]).len(), 3);
 
-    site.run(&["offsets", "reset", "billing", "--to", "1h"]).expect_code(0);
-    site.run(&["offsets", "skip", "billing", "orders:1:0"]).expect_code(0);
-    assert_eq!(site.positions("billing"), [0, 1]);
-    site.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
-    site.run(&["replay", "billing", "--from", "earliest", "--to", "latest"]).expect_code(0);
-    assert_eq!(site.lines(&["topic", "tail", "shop-billing-retry", "--until-end"]).len(), 10);
+    project.run(&["offsets", "reset", "billing", "--to", "1h"]).expect_code(0);
+    project.run(&["offsets", "skip", "billing", "orders:1:0"]).expect_code(0);
+    assert_eq!(project.positions("billing"), [0, 1]);
+    project.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
+    project.run(&["replay", "billing", "--from", "earliest", "--to", "latest"]).expect_code(0);
+    assert_eq!(project.lines(&["topic", "tail", "shop-billing-retry", "--until-end"]).len(), 10);
 
     let letter = json!({ "key": "bzE=", "value": "bm8=", "headers": {
         "topology-topic": "orders", "topology-partition": "1", "topology-offset": "4", "topology-kind": "poison" } });
-    site.feed(&["topic", "produce", "shop-billing-dead-letters", "--records"], &letter.to_string()).expect_code(0);
+    project.feed(&["topic", "produce", "shop-billing-dead-letters", "--records"], &letter.to_string()).expect_code(0);
     for expected in [
         "1 dead letter of billing\n",
         "0 dead letters of billing; skipped 1 already replayed, which `--again` includes\n",
     ] {
-        let replayed = site.run(&["dlq", "replay", "billing"]).expect_code(0).stdout;
+        let replayed = project.run(&["dlq", "replay", "billing"]).expect_code(0).stdout;
         assert_eq!(replayed, format!("replayed {expected}"));
     }
-    site.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
-    assert!(site.lines(&["dlq", "list"]).is_empty());
+    project.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
+    assert!(project.lines(&["dlq", "list"]).is_empty());
 
     for (protocol, to) in [("classic", "latest"), ("consumer", "earliest")] {
-        members_are_named(&kafka, &site, protocol, to);
+        members_are_named(&kafka, &project, protocol, to);
     }
-    let wrong = [("SHOP_PASSWORD", "guessed"), ("TOPOLOGY_BOOTSTRAP_SERVERS", &site.servers)];
+    let wrong = [("SHOP_PASSWORD", "guessed"), ("TOPOLOGY_BOOTSTRAP_SERVERS", &project.servers)];
     for words in [&["topic", "tail", "orders", "--until-end"][..], &["console", "--port", "0"]] {
-        let refused = topology_tests::binary::run_with(site.path(), words, &wrong);
+        let refused = topology_tests::binary::run_with(project.path(), words, &wrong);
         assert!(refused.code == 3 && refused.stderr.contains("authentication failed"), "{}", refused.transcript());
     }
-    let controllers = &Console::start(&site, &[]).document("/api/system")["controllers"];
+    let controllers = &Console::start(&project, &[]).document("/api/system")["controllers"];
     assert!(controllers["voters"].as_array().is_some_and(|all| all.contains(&controllers["leader"])), "{controllers}");
     // This needs several brokers, and shares them to save a start.
     topology_tests::scenarios::risks::an_operators_throttle_survives(&kafka.addresses()[0]);
 }
 
 /// Nothing moves while somebody is in the group, by either protocol of groups.
-fn members_are_named(kafka: &Kafka, site: &Site, protocol: &str, to: &str) {
+fn members_are_named(kafka: &Kafka, project: &TestProject, protocol: &str, to: &str) {
     let consumer: BaseConsumer = ClientConfig::new()
         .set("bootstrap.servers", kafka.addresses().join(","))
         .set("group.id", "shop-archive")
@@ -69,17 +69,17 @@ fn members_are_named(kafka: &Kafka, site: &Site, protocol: &str, to: &str) {
     consumer.subscribe(&["notes"]).expect("a client can subscribe");
     poll::until("somebody is in the group", 60, || {
         drop(consumer.poll(Duration::from_millis(100)));
-        let shown = site.run(&["offsets", "show", "archive", "--format", "json"]).stdout;
+        let shown = project.run(&["offsets", "show", "archive", "--format", "json"]).stdout;
         let shown: Value = serde_json::from_str(&shown).map_err(|error| error.to_string())?;
         let member = &shown["groups"][0]["members"][0];
         if member["client_id"] == protocol { Ok(()) } else { Err(format!("{shown:#}")) }
     });
-    let refused = site.run(&["offsets", "reset", "archive", "--to", to]).expect_code(3);
+    let refused = project.run(&["offsets", "reset", "archive", "--to", to]).expect_code(3);
     assert!(refused.stderr.contains(&format!("{protocol} on 127.0.0.1")), "{}", refused.transcript());
     drop(consumer);
     poll::until("the group is empty", 60, || {
-        let shown = site.run(&["offsets", "show", "archive"]).stdout;
+        let shown = project.run(&["offsets", "show", "archive"]).stdout;
         if shown.contains("no active members") { Ok(()) } else { Err(shown) }
     });
-    site.run(&["offsets", "reset", "archive", "--to", to]).expect_code(0);
+    project.run(&["offsets", "reset", "archive", "--to", to]).expect_code(0);
 }

@@ -17,21 +17,21 @@ use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-use crate::project::Site;
+use crate::project::TestProject;
 
-/// A console of a site, on a port of its own.
+/// A console of a project, on a port of its own.
 pub(crate) struct Console {
     process: ChildGuard,
     address: String,
 }
 
 impl Console {
-    pub(crate) fn start(site: &Site, variables: &[(&str, &str)]) -> Self {
-        Self::start_with(site, &[], variables)
+    pub(crate) fn start(project: &TestProject, variables: &[(&str, &str)]) -> Self {
+        Self::start_with(project, &[], variables)
     }
 
-    fn start_with(site: &Site, words: &[&str], variables: &[(&str, &str)]) -> Self {
-        Self::start_in(site.path(), words, &[&site.variables(), variables].concat())
+    fn start_with(project: &TestProject, words: &[&str], variables: &[(&str, &str)]) -> Self {
+        Self::start_in(project.path(), words, &[&project.variables(), variables].concat())
     }
 
     fn start_in(folder: &std::path::Path, words: &[&str], variables: &[(&str, &str)]) -> Self {
@@ -87,20 +87,20 @@ impl Console {
 
 #[test]
 fn the_console_says_which_groups_do_not_keep_up() {
-    let site = Site::start();
-    site.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
-    let console = Console::start_with(&site, &["--allow-writes"], &[]);
+    let project = TestProject::start();
+    project.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
+    let console = Console::start_with(&project, &["--allow-writes"], &[]);
     let (status, page) = console.get("/", None);
     assert!(status == 200 && page.contains(">No problems<"), "{page}");
 
-    site.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
+    project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
     let system = console.billing_is("stopped");
     assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 20");
     assert!(console.get("/", None).1.contains("1 problem needs attention"));
-    has_metrics_for_every_alert(&site, &console);
-    site.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
+    has_metrics_for_every_alert(&project, &console);
+    project.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
     console.billing_is("keeps-up");
-    moves_a_group_once_it_is_confirmed(&site, &console);
+    moves_a_group_once_it_is_confirmed(&project, &console);
     console.billing_is("rewound");
     assert!(console.get("/groups", None).1.contains("lag 20, maximum 20 in the last"));
     let history = &console.document("/api/groups/shop-billing")["group"]["history"];
@@ -110,8 +110,8 @@ fn the_console_says_which_groups_do_not_keep_up() {
 }
 
 /// The page says what would happen, and only its own form makes it happen.
-fn moves_a_group_once_it_is_confirmed(site: &Site, console: &Console) {
-    let before = site.positions("billing");
+fn moves_a_group_once_it_is_confirmed(project: &TestProject, console: &Console) {
+    let before = project.positions("billing");
     let page = console.get("/actions/move?name=billing&to=earliest", None).1;
     for told in
         ["would reset the offsets of billing in 2 of 2 partitions", "topology offsets reset --restart --to=earliest"]
@@ -125,7 +125,7 @@ fn moves_a_group_once_it_is_confirmed(site: &Site, console: &Console) {
         let (status, why) = console.post("/actions/move", origin, &form(token));
         assert!(status == 403 && why.contains("Nothing was done"), "{origin}: {status} {why}");
     }
-    assert_eq!(site.positions("billing"), before);
+    assert_eq!(project.positions("billing"), before);
     let (status, page) = console.post("/actions/move", &console.address, &form(token));
     assert!(status == 200 && page.contains("reset the offsets of billing in 2 of 2 partitions"), "{status} {page}");
     let elect = console.get("/actions/elect?name=orders", None).1;
@@ -138,7 +138,7 @@ fn moves_a_group_once_it_is_confirmed(site: &Site, console: &Console) {
 }
 
 /// What is exported for Grafana and Prometheus asks for nothing that neither the console nor a service tells.
-fn has_metrics_for_every_alert(site: &Site, console: &Console) {
+fn has_metrics_for_every_alert(project: &TestProject, console: &Console) {
     let metrics = console.says("/metrics", "topology_broker_up{");
     for told in [
         "kminion_exporter_up{version=",
@@ -151,11 +151,11 @@ fn has_metrics_for_every_alert(site: &Site, console: &Console) {
         assert!(metrics.contains(told), "{told}: {metrics}");
     }
     assert!(metrics.ends_with("\n# EOF\n"), "{metrics}");
-    site.run(&["export", "grafana", "monitoring"]).expect_code(0);
+    project.run(&["export", "grafana", "monitoring"]).expect_code(0);
     let of_services =
         std::fs::read_to_string(binary::repository().join("docs/reference/services.md")).expect("it is a text");
     for file in ["monitoring/dashboard.json", "monitoring/alerts.yaml"] {
-        let text = std::fs::read_to_string(site.path().join(file)).expect("it was written");
+        let text = std::fs::read_to_string(project.path().join(file)).expect("it was written");
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
         for name in words.filter(|word| word.starts_with("kminion_") || word.starts_with("topology_")) {
             let name = name.trim_end_matches("_bucket");
@@ -167,20 +167,20 @@ fn has_metrics_for_every_alert(site: &Site, console: &Console) {
 
 #[test]
 fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
-    let site = Site::start();
+    let project = TestProject::start();
     let markup = "<script>alert('a')</script>";
-    site.run(&["topic", "produce", "notes", "--key", "<b>", markup]).expect_code(0);
-    site.run(&["topic", "produce", "orders", "--sample", "3"]).expect_code(0);
-    let mut console = Console::start(&site, &[]);
+    project.run(&["topic", "produce", "notes", "--key", "<b>", markup]).expect_code(0);
+    project.run(&["topic", "produce", "orders", "--sample", "3"]).expect_code(0);
+    let mut console = Console::start(&project, &[]);
 
     let page = console.get("/topics/notes", None).1;
     assert!(page.contains("&lt;script&gt;alert('a')&lt;/script&gt;") && !page.contains(markup), "{page}");
     let records = console.document("/api/topics/orders/records?from=earliest&filter=offset%20%3C%2099");
-    let tailed = site.lines(&["topic", "tail", "orders", "--until-end"]);
+    let tailed = project.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!(records["records"].as_array().map(Vec::len), Some(tailed.len()));
     assert!(tailed.iter().all(|record| records["records"].as_array().is_some_and(|all| all.contains(record))));
 
-    new_records_come_by_themselves(&site, &console);
+    new_records_come_by_themselves(&project, &console);
     console.says("/topics?search=orders", " B</td>");
     let page = console.get("/topics?search=note", None).1;
     assert!([">1 topic<", ">archive</a></td>", ">web</a></td>"].iter().all(|text| page.contains(text)), "{page}");
@@ -192,9 +192,9 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
         let page = console.get(path, None).1;
         assert!(page.contains(told), "{page}");
     }
-    let order = site.path().join("schemas/order.avsc");
+    let order = project.path().join("schemas/order.avsc");
     edit(&order, r#""count", "type": "int""#, r#""count", "type": "long""#);
-    site.run(&["apply", "--yes"]).expect_code(0);
+    project.run(&["apply", "--yes"]).expect_code(0);
     let subject = &console.document("/api/schemas/orders-value")["subject"];
     assert_eq!(subject["differences"]["differences"][0]["forward"], "breaks", "{subject:#}");
     let page = console.get("/schemas/orders-value", None).1;
@@ -219,11 +219,11 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
 }
 
 /// A page that shows itself anew has what was written since, the newest first.
-fn new_records_come_by_themselves(site: &Site, console: &Console) {
+fn new_records_come_by_themselves(project: &TestProject, console: &Console) {
     let live = || console.get("/topics/notes?live=yes", None).1;
     let page = live();
     assert!(page.contains("data-live") && page.contains("1 so far") && !page.contains("a later one"), "{page}");
-    site.run(&["topic", "produce", "notes", "--key", "later", "a later one"]).expect_code(0);
+    project.run(&["topic", "produce", "notes", "--key", "later", "a later one"]).expect_code(0);
     poll::until("the new record is there", 10, || {
         let page = live();
         let is_first = page.contains("a later one") && page.find("a later one") < page.find("&lt;script&gt;");
@@ -233,24 +233,24 @@ fn new_records_come_by_themselves(site: &Site, console: &Console) {
 
 #[test]
 fn the_console_lets_others_in_with_a_token_only() {
-    let site = Site::start();
-    let refused = site.run(&["console", "--listen", "0.0.0.0"]).expect_code(2);
+    let project = TestProject::start();
+    let refused = project.run(&["console", "--listen", "0.0.0.0"]).expect_code(2);
     assert!(refused.stderr.contains("TOPOLOGY_CONSOLE_TOKEN"), "{}", refused.transcript());
-    let console = Console::start(&site, &[("TOPOLOGY_CONSOLE_TOKEN", "a token of the tests")]);
+    let console = Console::start(&project, &[("TOPOLOGY_CONSOLE_TOKEN", "a token of the tests")]);
     let (status, page) = console.get("/", None);
     assert!(status == 401 && !page.contains("orders"), "{page}");
     let asked =
         ureq::get(format!("{}/api/system", console.address)).header("Authorization", "Bearer a token of the tests");
     assert_eq!(asked.call().map(|answer| answer.status().as_u16()).ok(), Some(200));
-    encrypts_with_a_certificate(&site);
+    encrypts_with_a_certificate(&project);
 }
 
-fn encrypts_with_a_certificate(site: &Site) {
+fn encrypts_with_a_certificate(project: &TestProject) {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate can be made");
     for (file, text) in [("console.pem", made.cert.pem()), ("console.key", made.signing_key.serialize_pem())] {
-        std::fs::write(site.path().join(file), text).expect("the folder is writable");
+        std::fs::write(project.path().join(file), text).expect("the folder is writable");
     }
-    let console = Console::start_with(site, &["--tls-cert", "console.pem", "--tls-key", "console.key"], &[]);
+    let console = Console::start_with(project, &["--tls-cert", "console.pem", "--tls-key", "console.key"], &[]);
     let roots = RootCerts::new_with_certs(&[Certificate::from_der(made.cert.der()).to_owned()]);
     let tls = TlsConfig::builder().root_certs(roots).build();
     let trusting: ureq::Agent = ureq::Agent::config_builder().tls_config(tls).build().into();

@@ -7,7 +7,7 @@ use rdkafka::client::DefaultClientContext;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
-use crate::project::Site;
+use crate::project::TestProject;
 
 const PROCESSOR: &str = "\
 processors:
@@ -27,11 +27,11 @@ fn at(offset: i64) -> TopicPartitionList {
 
 #[test]
 fn a_gap_is_shown_and_only_a_reset_of_the_processor_forgets_its_changelogs() {
-    let site = Site::start();
-    site.redeclare(&[("consumers:\n", PROCESSOR)]);
-    site.run(&["topic", "produce", "orders", "--sample", "10", "--partition", "0"]).expect_code(0);
+    let project = TestProject::start();
+    project.redeclare(&[("consumers:\n", PROCESSOR)]);
+    project.run(&["topic", "produce", "orders", "--sample", "10", "--partition", "0"]).expect_code(0);
     let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &site.servers);
+    config.set("bootstrap.servers", &project.servers);
     let admin: AdminClient<DefaultClientContext> = config.create().expect("a client can be created");
     let group: BaseConsumer = config.set("group.id", "shop-count").create().expect("a client can be created");
     let offset = at(2);
@@ -44,13 +44,14 @@ fn a_gap_is_shown_and_only_a_reset_of_the_processor_forgets_its_changelogs() {
         committed.elements()[0].metadata().to_owned()
     };
 
-    let shown = || site.run(&["offsets", "show", "count"]).expect_code(0).stdout;
+    let shown = || project.run(&["offsets", "show", "count"]).expect_code(0).stdout;
     assert!(shown().contains("warning: offsets 2 to 5 of orders:0 were deleted before they were read"), "{}", shown());
-    site.run(&["offsets", "reset", "count", "--topic", "orders", "--partition", "0", "--to", "earliest"])
+    project
+        .run(&["offsets", "reset", "count", "--topic", "orders", "--partition", "0", "--to", "earliest"])
         .expect_code(0);
     assert!(!shown().contains("warning"), "{}", shown());
-    site.run(&["offsets", "skip", "count", "orders:0:6"]).expect_code(0);
+    project.run(&["offsets", "skip", "count", "orders:0:6"]).expect_code(0);
     assert_eq!(metadata(), METADATA);
-    site.run(&["processors", "reset", "count", "--yes"]).expect_code(0);
+    project.run(&["processors", "reset", "count", "--yes"]).expect_code(0);
     assert_eq!(metadata(), " changelogs1= retired1=0123456789abcdef");
 }

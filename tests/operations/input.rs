@@ -5,44 +5,44 @@ use std::fs;
 use serde_json::{Value, json};
 use topology_tests::project::edit;
 
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// One field of every record in a topic.
-fn tailed(site: &Site, topic: &str, pointer: &str) -> Vec<Value> {
-    let records = site.lines(&["topic", "tail", topic, "--until-end"]);
+fn tailed(project: &TestProject, topic: &str, pointer: &str) -> Vec<Value> {
+    let records = project.lines(&["topic", "tail", topic, "--until-end"]);
     records.iter().map(|record| record.pointer(pointer).cloned().unwrap_or_default()).collect()
 }
 
 #[test]
 fn a_record_without_its_key_is_refused_or_else_listed_as_unreadable() {
-    let site = Site::start();
-    site.redeclare(&[("topics:\n", "topics:\n  logs: { key: string, value: string }\n")]);
-    let said = site.run(&["topic", "produce", "logs", "keyless"]).expect_code(1).stderr;
+    let project = TestProject::start();
+    project.redeclare(&[("topics:\n", "topics:\n  logs: { key: string, value: string }\n")]);
+    let said = project.run(&["topic", "produce", "logs", "keyless"]).expect_code(1).stderr;
     assert!(said.contains("it has no key") && said.contains("`--key KEY`"), "{said}");
     let two = "{\"key\": \"a\", \"value\": \"one\"}\n{\"value\": \"two\"}\n";
-    let said = site.feed(&["topic", "produce", "logs", "--records"], two).expect_code(1).stderr;
+    let said = project.feed(&["topic", "produce", "logs", "--records"], two).expect_code(1).stderr;
     assert!(said.contains("line 2 of stdin"), "{said}");
-    assert!(tailed(&site, "logs", "").is_empty());
-    let said = site.run(&["topic", "produce", "visits", "--key", "k", r#"{"page": "a"}"#]).expect_code(1).stderr;
+    assert!(tailed(&project, "logs", "").is_empty());
+    let said = project.run(&["topic", "produce", "visits", "--key", "k", r#"{"page": "a"}"#]).expect_code(1).stderr;
     assert!(said.contains("`visits` declares no key"), "{said}");
 
-    site.run(&["topic", "produce", "logs", "--allow-null-key", "keyless"]).expect_code(0);
+    project.run(&["topic", "produce", "logs", "--allow-null-key", "keyless"]).expect_code(0);
     for topic in ["notes", "orders"] {
-        site.run(&["topic", "produce", topic, "--key", "a", "--tombstone"]).expect_code(0);
+        project.run(&["topic", "produce", topic, "--key", "a", "--tombstone"]).expect_code(0);
     }
     let unreadable =
-        |topic: &str| site.lines(&["topic", "tail", topic, "--until-end", "--filter", "unreadable != null"]);
+        |topic: &str| project.lines(&["topic", "tail", topic, "--until-end", "--filter", "unreadable != null"]);
     let (logs, orders) = (unreadable("logs"), unreadable("orders"));
     assert!(logs.len() == 1 && logs[0]["value"] == "keyless" && logs[0]["unreadable"]["key"].is_object(), "{logs:?}");
     assert!(unreadable("notes").is_empty(), "a compacted topic allows tombstones");
     assert!(orders.len() == 1 && orders[0]["unreadable"]["value"].is_object(), "{orders:?}");
-    site.feed(&["topic", "produce", "logs", "--records", "--allow-null-key"], &logs[0].to_string()).expect_code(0);
+    project.feed(&["topic", "produce", "logs", "--records", "--allow-null-key"], &logs[0].to_string()).expect_code(0);
 }
 
 #[test]
 fn an_array_or_values_over_several_lines_are_records() {
-    let site = Site::start();
-    let produce = |words: &[&str], input: &str| site.feed(&[&["topic", "produce"], words].concat(), input);
+    let project = TestProject::start();
+    let produce = |words: &[&str], input: &str| project.feed(&[&["topic", "produce"], words].concat(), input);
     let visits = json!([{ "page": "a" }, { "page": "b, ]" }]);
     for input in
         [visits.to_string(), format!("{visits:#}\r\n"), format!("{:#}\n\n{:#}", visits[0], visits[1]), "[ ]".into()]
@@ -62,46 +62,46 @@ fn an_array_or_values_over_several_lines_are_records() {
         let said = produce(&["visits"], input).expect_code(1).stderr;
         assert!(said.contains(reason), "{said}");
     }
-    assert_eq!(tailed(&site, "visits", "/value/page"), ["a", "b, ]"].repeat(3));
+    assert_eq!(tailed(&project, "visits", "/value/page"), ["a", "b, ]"].repeat(3));
 
     produce(&["notes", "--records"], r#"[{"key": "a", "value": "one"}]"#).expect_code(0);
     produce(&["notes", "--key", "a"], "[\n  \"two\",\n  3\n]\n").expect_code(0);
     produce(&["notes", "--key", "a"], "[4, 5]\n").expect_code(0);
-    assert_eq!(tailed(&site, "notes", "/value"), ["one", "two", "3", "[4, 5]"]);
+    assert_eq!(tailed(&project, "notes", "/value"), ["one", "two", "3", "[4, 5]"]);
 }
 
 #[test]
 fn times_are_read_with_any_offset_and_never_replaced() {
-    let site = Site::start();
+    let project = TestProject::start();
     let proto = "syntax = \"proto3\";\nimport \"google/protobuf/timestamp.proto\";\n\
                  message Stop { map<string, google.protobuf.Timestamp> times = 1; }\n";
-    fs::write(site.path().join("schemas/stop.proto"), proto).expect("the project is writable");
-    site.redeclare(&[
+    fs::write(project.path().join("schemas/stop.proto"), proto).expect("the project is writable");
+    project.redeclare(&[
         ("schemas: { ", "schemas: { stop: schemas/stop.proto, "),
         ("topics:\n", "topics:\n  stops: { value: stop, retention: 36500.5 days }\n"),
     ]);
     let produce = |timestamp: &str| {
         let record = json!({ "value": { "times": { "in": "2026-03-01T10:30:00+0100" } }, "timestamp": timestamp });
-        site.feed(&["topic", "produce", "stops", "--records"], &record.to_string())
+        project.feed(&["topic", "produce", "stops", "--records"], &record.to_string())
     };
     assert!(produce("yesterday").expect_code(1).stderr.contains("`timestamp`"));
     produce("2020-03-01 09:30:00 +0000").expect_code(0);
-    assert_eq!(tailed(&site, "stops", "/value/times/in"), ["2026-03-01T09:30:00Z"]);
-    assert_eq!(tailed(&site, "stops", "/timestamp"), ["2020-03-01T09:30:00.000Z"]);
+    assert_eq!(tailed(&project, "stops", "/value/times/in"), ["2026-03-01T09:30:00Z"]);
+    assert_eq!(tailed(&project, "stops", "/timestamp"), ["2020-03-01T09:30:00.000Z"]);
 }
 
 #[test]
 fn a_reverted_schema_is_written_and_not_the_withdrawn_one() {
-    let site = Site::start();
-    let (schema, field) = (site.path().join("schemas/order.avsc"), r#"{ "name": "id", "type": "string" },"#);
+    let project = TestProject::start();
+    let (schema, field) = (project.path().join("schemas/order.avsc"), r#"{ "name": "id", "type": "string" },"#);
     let extended = format!(r#"{field} {{ "name": "note", "type": "string", "default": "" }},"#);
-    let produce = || site.run(&["topic", "produce", "orders", "--key", "a", r#"{"id": "a", "amount": 1}"#]);
+    let produce = || project.run(&["topic", "produce", "orders", "--key", "a", r#"{"id": "a", "amount": 1}"#]);
     edit(&schema, field, &extended);
     assert!(produce().expect_code(0).stderr.contains("does not have the manifest's schema"));
-    site.redeclare(&[]);
+    project.redeclare(&[]);
     produce().expect_code(0);
     edit(&schema, &extended, field);
     assert_eq!(produce().expect_code(0).stderr, "");
-    let ids = tailed(&site, "orders", "/value_schema");
+    let ids = tailed(&project, "orders", "/value_schema");
     assert!(ids[0] != ids[1] && ids[0] == ids[2], "{ids:?}");
 }

@@ -8,7 +8,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
 use topology_tests::poll;
 
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// A processor that hands records on to itself, before the consumers.
 const COUNT: &str = "processors:
@@ -20,29 +20,29 @@ const COUNT: &str = "processors:
       out: { from: counts, sink: counts }
 consumers:";
 
-/// A site with ten orders in each of two partitions.
-fn site() -> Site {
-    let site = Site::start();
+/// A project with ten orders in each of two partitions.
+fn project() -> TestProject {
+    let project = TestProject::start();
     for partition in ["0", "1"] {
-        site.run(&["topic", "produce", "orders", "--sample", "10", "--partition", partition]).expect_code(0);
+        project.run(&["topic", "produce", "orders", "--sample", "10", "--partition", partition]).expect_code(0);
     }
-    site
+    project
 }
 
 #[test]
 fn a_service_is_sent_to_other_places_and_shown_before_and_after() {
-    let site = site();
-    insta::assert_snapshot!("fresh", site.transcript(&["offsets", "show", "billing"]));
+    let project = project();
+    insta::assert_snapshot!("fresh", project.transcript(&["offsets", "show", "billing"]));
     insta::assert_snapshot!(
         "dry_run",
-        site.transcript(&["offsets", "reset", "billing", "--to", "latest", "--dry-run"])
+        project.transcript(&["offsets", "reset", "billing", "--to", "latest", "--dry-run"])
     );
-    assert_eq!(site.positions("billing"), [Value::Null, Value::Null]);
-    insta::assert_snapshot!("reset", site.transcript(&["offsets", "reset", "billing", "--to", "latest"]));
-    insta::assert_snapshot!("again", site.transcript(&["offsets", "reset", "billing", "--to", "latest"]));
+    assert_eq!(project.positions("billing"), [Value::Null, Value::Null]);
+    insta::assert_snapshot!("reset", project.transcript(&["offsets", "reset", "billing", "--to", "latest"]));
+    insta::assert_snapshot!("again", project.transcript(&["offsets", "reset", "billing", "--to", "latest"]));
     let reset = |to: &[&str]| {
-        site.run(&[&["offsets", "reset", "billing", "--to"], to].concat()).expect_code(0);
-        site.positions("billing")
+        project.run(&[&["offsets", "reset", "billing", "--to"], to].concat()).expect_code(0);
+        project.positions("billing")
     };
     assert_eq!(reset(&["-3"]), [7, 7]);
     assert_eq!(reset(&["+1", "--topic", "orders", "--partition", "1"]), [7, 8]);
@@ -55,9 +55,9 @@ fn a_service_is_sent_to_other_places_and_shown_before_and_after() {
 
 #[test]
 fn a_place_that_is_not_there_is_told_and_nothing_moves() {
-    let site = site();
-    site.run(&["offsets", "reset", "billing", "--to", "+5"]).expect_code(0);
-    let before = site.positions("billing");
+    let project = project();
+    project.run(&["offsets", "reset", "billing", "--to", "+5"]).expect_code(0);
+    let before = project.positions("billing");
     let wrong: [&[&str]; 8] = [
         &["offsets", "reset", "billing", "--to", "11", "--topic", "orders", "--partition", "0"],
         &["offsets", "reset", "billing", "--to", "3"],
@@ -68,38 +68,38 @@ fn a_place_that_is_not_there_is_told_and_nothing_moves() {
         &["offsets", "skip", "billing", "orders:0:10"],
         &["offsets", "skip", "billing", "orders:3"],
     ];
-    insta::assert_snapshot!("nowhere", wrong.map(|words| site.transcript(words)).join("\n"));
-    assert_eq!(site.positions("billing"), before);
+    insta::assert_snapshot!("nowhere", wrong.map(|words| project.transcript(words)).join("\n"));
+    assert_eq!(project.positions("billing"), before);
 }
 
 #[test]
 fn one_record_is_skipped_and_only_the_next_one() {
-    let site = site();
-    site.run(&["offsets", "reset", "billing", "--to", "4", "--topic", "orders", "--partition", "1"]).expect_code(0);
-    insta::assert_snapshot!("skip_later", site.transcript(&["offsets", "skip", "billing", "orders:1:6"]));
-    insta::assert_snapshot!("skip", site.transcript(&["offsets", "skip", "billing", "orders:1:4"]));
-    insta::assert_snapshot!("skip_again", site.transcript(&["offsets", "skip", "billing", "orders:1:4"]));
+    let project = project();
+    project.run(&["offsets", "reset", "billing", "--to", "4", "--topic", "orders", "--partition", "1"]).expect_code(0);
+    insta::assert_snapshot!("skip_later", project.transcript(&["offsets", "skip", "billing", "orders:1:6"]));
+    insta::assert_snapshot!("skip", project.transcript(&["offsets", "skip", "billing", "orders:1:4"]));
+    insta::assert_snapshot!("skip_again", project.transcript(&["offsets", "skip", "billing", "orders:1:4"]));
     let words = ["offsets", "skip", "billing", "--topic", "orders", "--partition", "1", "--offset", "5"];
-    site.run(&words).expect_code(0);
-    assert_eq!(site.positions("billing"), [Value::Null, json!(6)]);
+    project.run(&words).expect_code(0);
+    assert_eq!(project.positions("billing"), [Value::Null, json!(6)]);
 }
 
 #[test]
 fn the_first_record_of_a_topic_that_a_service_has_for_itself_is_skipped() {
-    let site = Site::start();
-    site.redeclare(&[
+    let project = TestProject::start();
+    project.redeclare(&[
         ("producers:", "  counts: { key: string, value: long }\nproducers:"),
         ("on_error: { then: dead_letter }", "start: latest, on_error: { retry_topics: [1m], then: stop }"),
         ("consumers:", COUNT),
     ]);
     let client: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", &site.servers).create().expect("a client can be made");
+        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("a client can be made");
     for (service, topic) in [("billing", "shop-billing-retry-1m"), ("count", "shop-count-by-text-repartition")] {
         client.send(BaseRecord::to(topic).partition(0).key("a").payload("b")).expect("the queue has room");
         client.flush(Duration::from_secs(10)).expect("the cluster takes it");
-        let shown = || site.run(&["offsets", "show", service]).expect_code(0).stdout;
+        let shown = || project.run(&["offsets", "show", service]).expect_code(0).stdout;
         assert!(shown().contains(topic), "a record waits: {}", shown());
-        site.run(&["offsets", "skip", service, &format!("{topic}:0:0")]).expect_code(0);
+        project.run(&["offsets", "skip", service, &format!("{topic}:0:0")]).expect_code(0);
         let line = shown()
             .lines()
             .find(|line| line.contains(topic))
@@ -110,9 +110,9 @@ fn the_first_record_of_a_topic_that_a_service_has_for_itself_is_skipped() {
 
 #[test]
 fn an_offset_without_a_record_is_told_and_stepped_over_with_the_next_one() {
-    let site = Site::start();
+    let project = TestProject::start();
     let producer: BaseProducer = ClientConfig::new()
-        .set("bootstrap.servers", &site.servers)
+        .set("bootstrap.servers", &project.servers)
         .set("transactional.id", "t")
         .create()
         .expect("a client can be made");
@@ -124,34 +124,34 @@ fn an_offset_without_a_record_is_told_and_stepped_over_with_the_next_one() {
         producer.send(BaseRecord::to("orders").partition(0).key("a").payload("b")).expect("the queue has room");
         producer.commit_transaction(limit).expect("it is committed");
     }
-    site.run(&["offsets", "skip", "billing", "orders:0:0"]).expect_code(0);
-    insta::assert_snapshot!("gap", site.transcript(&["offsets", "skip", "billing", "orders:0:1"]));
-    site.run(&["offsets", "skip", "billing", "orders:0:2"]).expect_code(0);
-    assert_eq!(site.positions("billing")[0], 3);
-    assert_eq!(site.lines(&["topic", "tail", "orders", "--until-end"]).len(), 2, "the end may have no record");
+    project.run(&["offsets", "skip", "billing", "orders:0:0"]).expect_code(0);
+    insta::assert_snapshot!("gap", project.transcript(&["offsets", "skip", "billing", "orders:0:1"]));
+    project.run(&["offsets", "skip", "billing", "orders:0:2"]).expect_code(0);
+    assert_eq!(project.positions("billing")[0], 3);
+    assert_eq!(project.lines(&["topic", "tail", "orders", "--until-end"]).len(), 2, "the end may have no record");
 }
 
 #[test]
 fn positions_are_saved_and_taken_back() {
-    let site = site();
-    site.run(&["offsets", "reset", "billing", "--to", "+6"]).expect_code(0);
-    let saved = site.run(&["offsets", "export"]).expect_code(0).stdout;
+    let project = project();
+    project.run(&["offsets", "reset", "billing", "--to", "+6"]).expect_code(0);
+    let saved = project.run(&["offsets", "export"]).expect_code(0).stdout;
     insta::assert_snapshot!("saved", saved);
-    site.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
-    site.feed(&["offsets", "import", "billing"], &saved).expect_code(0);
-    assert_eq!(site.positions("billing"), [6, 6]);
+    project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
+    project.feed(&["offsets", "import", "billing"], &saved).expect_code(0);
+    assert_eq!(project.positions("billing"), [6, 6]);
     let beyond = saved.replace("\"1\": 6", "\"1\": 60");
-    let refused = site.feed(&["offsets", "import"], &beyond).expect_code(2);
+    let refused = project.feed(&["offsets", "import"], &beyond).expect_code(2);
     assert!(refused.stderr.contains("offset 60 is beyond the end"), "{}", refused.stderr);
-    site.feed(&["offsets", "import"], "{}").expect_code(2);
-    assert_eq!(site.positions("billing"), [6, 6]);
+    project.feed(&["offsets", "import"], "{}").expect_code(2);
+    assert_eq!(project.positions("billing"), [6, 6]);
 }
 
 #[test]
 fn nothing_moves_while_somebody_reads_and_they_are_named() {
-    let site = site();
+    let project = project();
     let consumer: BaseConsumer = ClientConfig::new()
-        .set("bootstrap.servers", &site.servers)
+        .set("bootstrap.servers", &project.servers)
         .set("group.id", "shop-billing")
         .set("client.id", "somebody")
         .create()
@@ -159,12 +159,12 @@ fn nothing_moves_while_somebody_reads_and_they_are_named() {
     consumer.subscribe(&["orders"]).expect("a client can subscribe");
     poll::until("somebody is in the group", 30, || {
         drop(consumer.poll(Duration::from_millis(100)));
-        let shown = site.run(&["offsets", "show", "billing"]).stdout;
+        let shown = project.run(&["offsets", "show", "billing"]).stdout;
         if shown.contains("somebody on 127.0.0.1") { Ok(()) } else { Err(shown) }
     });
     let reset = ["offsets", "reset", "billing", "--to", "latest"];
-    insta::assert_snapshot!("occupied", site.transcript(&reset));
-    let restart = site.run(&[&reset[..], &["--restart"]].concat()).expect_code(3);
+    insta::assert_snapshot!("occupied", project.transcript(&reset));
+    let restart = project.run(&[&reset[..], &["--restart"]].concat()).expect_code(3);
     assert!(restart.stderr.contains("somebody on 127.0.0.1"), "{}", restart.stderr);
-    assert_eq!(site.positions("billing"), [Value::Null, Value::Null]);
+    assert_eq!(project.positions("billing"), [Value::Null, Value::Null]);
 }

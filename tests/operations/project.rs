@@ -14,7 +14,7 @@ use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
 use topology_tests::registry::Registry;
 
-/// The manifest of most claims.
+/// The manifest of most tests.
 const MANIFEST: &str = r"
 topology: shop
 version: 1
@@ -50,7 +50,7 @@ const VISIT: &str = r#"{ "$schema": "http://json-schema.org/draft-07/schema#", "
   "required": ["page"], "additionalProperties": false }"#;
 
 /// The project, its cluster and its registry.
-pub(crate) struct Site {
+pub(crate) struct TestProject {
     /// `None` on Apache Kafka. The processes are declared first, so that they are killed before the directory is deleted.
     _cluster: Option<Cluster>,
     pub(crate) registry: Registry,
@@ -60,10 +60,10 @@ pub(crate) struct Site {
     _filters: SettingsBindDropGuard,
 }
 
-impl Site {
+impl TestProject {
     /// On the embedded cluster. Everything runs, and topics and schemas are applied.
     pub(crate) fn start() -> Self {
-        let folder = project(MANIFEST);
+        let folder = write_project(MANIFEST);
         let cluster = Cluster::in_memory(&folder.path().join("data"));
         let servers = cluster.servers.clone();
         Self::applied(folder, Some(cluster), (&servers, &servers))
@@ -75,7 +75,7 @@ impl Site {
             .replace("{ provider: embedded, brokers: 1 }", EXTERNAL)
             .replace("replication_factor: 1", "replication_factor: 3");
         let servers = kafka.sasl_addresses().join(",");
-        Self::applied(project(&manifest), None, (&kafka.addresses().join(","), &servers))
+        Self::applied(write_project(&manifest), None, (&kafka.addresses().join(","), &servers))
     }
 
     /// Starts the registry and applies the manifest. The registry and the commands reach the cluster at addresses of their own.
@@ -84,10 +84,10 @@ impl Site {
         let mut filters = insta::Settings::clone_current();
         filters.add_filter(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "[TIME]");
         let servers = servers.to_owned();
-        let site = Self { _cluster: cluster, registry, folder, servers, _filters: filters.bind_to_scope() };
-        site.registry.wait_listening();
-        site.run(&["apply", "--yes"]).expect_code(0);
-        site
+        let project = Self { _cluster: cluster, registry, folder, servers, _filters: filters.bind_to_scope() };
+        project.registry.wait_listening();
+        project.run(&["apply", "--yes"]).expect_code(0);
+        project
     }
 
     /// Changes the manifest, and applies it.
@@ -159,7 +159,7 @@ pub(crate) fn feed(folder: &Path, words: &[&str], variables: &[(&str, &str)], in
 }
 
 /// A folder with a manifest and its schemas.
-fn project(manifest: &str) -> TempDir {
+fn write_project(manifest: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     fs::create_dir(folder.path().join("schemas")).expect("the folder is writable");
     let files = [

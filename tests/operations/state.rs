@@ -8,7 +8,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
 use topology_tests::project::edit;
 
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// It keeps the notes, and puts orders beside them.
 const PROCESSOR: &str = "\
@@ -22,37 +22,37 @@ processors:
 consumers:
 ";
 
-fn site() -> Site {
-    let site = Site::start();
-    site.redeclare(&[("consumers:\n", PROCESSOR), ("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
-    site
+fn project() -> TestProject {
+    let project = TestProject::start();
+    project.redeclare(&[("consumers:\n", PROCESSOR), ("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
+    project
 }
 
 #[test]
 fn a_plan_names_a_joined_topic_whose_keys_are_in_other_partitions() {
-    let site = site();
+    let project = project();
     let order = r#"{"id": "o1", "amount": 1}"#;
-    site.run(&["topic", "produce", "notes", "--key", "tea", "green"]).expect_code(0);
-    site.run(&["topic", "produce", "orders", "--key", "tea", order]).expect_code(0);
-    assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will miss"));
-    site.run(&["topic", "produce", "orders", "--key", "tea", "--partition", "1", order]).expect_code(0);
-    let plan = site.run(&["plan"]).expect_code(0).stdout;
+    project.run(&["topic", "produce", "notes", "--key", "tea", "green"]).expect_code(0);
+    project.run(&["topic", "produce", "orders", "--key", "tea", order]).expect_code(0);
+    assert!(!project.run(&["plan"]).expect_code(0).stdout.contains("will miss"));
+    project.run(&["topic", "produce", "orders", "--key", "tea", "--partition", "1", order]).expect_code(0);
+    let plan = project.run(&["plan"]).expect_code(0).stdout;
     assert!(plan.contains("Processor match will miss matches for records of topic orders"), "{plan}");
 }
 
 #[test]
 fn a_plan_names_a_stage_that_cannot_read_what_is_kept_for_it() {
-    let site = site();
+    let project = project();
     let changelog = ["topic", "produce", "shop-match-notes-changelog", "--key", "tea", "of another flow"];
-    assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
-    site.run(&changelog).expect_code(0);
-    let plan = site.run(&["plan"]).expect_code(0).stdout;
+    assert!(!project.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
+    project.run(&changelog).expect_code(0);
+    let plan = project.run(&["plan"]).expect_code(0).stdout;
     assert!(
         plan.contains("Processor match will not start: the state of stage notes was built with a different schema"),
         "{plan}"
     );
-    edit(&site.path().join("topology.yaml"), "notes:  { table: notes }", "notes:  { table: notes, was: other }");
-    assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
+    edit(&project.path().join("topology.yaml"), "notes:  { table: notes }", "notes:  { table: notes, was: other }");
+    assert!(!project.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
 }
 
 /// It counts the notes of each order, by a key with a schema. The merge puts the count into one sub-topology with `notes`, whose
@@ -75,41 +75,42 @@ const REPARTITION: &str = "shop-count-by-order-repartition";
 
 #[test]
 fn a_plan_refuses_to_strand_unread_records_but_not_watermarks() {
-    let site = Site::start();
-    site.redeclare(&[("consumers:\n", COUNTER)]);
-    let manifest = site.path().join("topology.yaml");
+    let project = TestProject::start();
+    project.redeclare(&[("consumers:\n", COUNTER)]);
+    let manifest = project.path().join("topology.yaml");
     edit(&manifest, "by-order: {", "keyed: {");
     edit(&manifest, "from: by-order", "from: keyed");
-    site.run(&["topic", "produce", REPARTITION, "--header", "topology-watermark=1", "1"]).expect_code(0);
-    site.run(&["plan"]).expect_code(0);
-    assert_eq!(site.lines(&["topic", "tail", REPARTITION, "--until-end"]).len(), 1);
+    project.run(&["topic", "produce", REPARTITION, "--header", "topology-watermark=1", "1"]).expect_code(0);
+    project.run(&["plan"]).expect_code(0);
+    assert_eq!(project.lines(&["topic", "tail", REPARTITION, "--until-end"]).len(), 1);
 
-    site.run(&["topic", "produce", REPARTITION, "--key", r#"{"id": "tea", "amount": 0}"#, "green"]).expect_code(0);
-    let refused = site.run(&["apply", "--yes"]).expect_code(1).stdout;
+    project.run(&["topic", "produce", REPARTITION, "--key", r#"{"id": "tea", "amount": 0}"#, "green"]).expect_code(0);
+    let refused = project.run(&["apply", "--yes"]).expect_code(1).stdout;
     assert!(refused.contains("unread records") && refused.contains("`was: by-order` on stage `keyed`"), "{refused}");
     edit(&manifest, "keyed: {", "keyed: { was: by-order,");
-    site.run(&["plan", "--detailed-exitcode"]).expect_code(0);
+    project.run(&["plan", "--detailed-exitcode"]).expect_code(0);
 
     edit(&manifest, "keyed: { was: by-order,", "keyed: {");
-    site.run(&["apply", "--yes", "--delete", "--accept-loss", REPARTITION]).expect_code(0);
-    site.run(&["plan", "--detailed-exitcode"]).expect_code(0);
+    project.run(&["apply", "--yes", "--delete", "--accept-loss", REPARTITION]).expect_code(0);
+    project.run(&["plan", "--detailed-exitcode"]).expect_code(0);
 }
 
 #[test]
 fn the_first_change_of_a_key_schema_pins_its_id_for_good() {
     const PIN: &str = "shop-count-shop.Order-partitioning";
-    let site = Site::start();
-    site.redeclare(&[("consumers:\n", COUNTER)]);
+    let project = TestProject::start();
+    project.redeclare(&[("consumers:\n", COUNTER)]);
     let latest = |subject: &str| -> Option<Value> {
-        let mut answer = ureq::get(format!("{}/subjects/{subject}/versions/latest", site.registry.url)).call().ok()?;
+        let mut answer =
+            ureq::get(format!("{}/subjects/{subject}/versions/latest", project.registry.url)).call().ok()?;
         serde_json::from_str(&answer.body_mut().read_to_string().ok()?).ok()
     };
     let id = || latest(&format!("{REPARTITION}-key")).expect("the key has a subject")["id"].clone();
     let first = id();
     assert_eq!(latest(PIN), None);
     for (old, new) in [(r#""namespace""#, r#""doc": "One.", "namespace""#), ("One.", "Two.")] {
-        edit(&site.path().join("schemas/order.avsc"), old, new);
-        site.run(&["apply", "--yes", "--delete"]).expect_code(0);
+        edit(&project.path().join("schemas/order.avsc"), old, new);
+        project.run(&["apply", "--yes", "--delete"]).expect_code(0);
         let pin = latest(PIN).expect("the id is pinned");
         let pin: Value = serde_json::from_str(pin["schema"].as_str().expect("it has a schema")).expect("it is JSON");
         assert_eq!(pin["fields"][0]["default"], first);
@@ -119,21 +120,21 @@ fn the_first_change_of_a_key_schema_pins_its_id_for_good() {
 
 #[test]
 fn a_plan_warns_when_keys_of_a_declared_topic_leave_their_state() {
-    let site = site();
-    site.redeclare(&[
+    let project = project();
+    project.redeclare(&[
         ("orders:  { key: string", "orders:  { key: order"),
         ("join: notes, into: string, map: other", "dedupe: 1m"),
     ]);
-    edit(&site.path().join("schemas/order.avsc"), r#""namespace""#, r#""doc": "One.", "namespace""#);
-    let plan = site.run(&["plan"]).expect_code(0).stdout;
+    edit(&project.path().join("schemas/order.avsc"), r#""namespace""#, r#""doc": "One.", "namespace""#);
+    let plan = project.run(&["plan"]).expect_code(0).stdout;
     assert!(plan.contains("Processor match will not find its state") && !plan.contains("-partitioning"), "{plan}");
 }
 
 #[test]
 fn a_plan_refuses_new_state_over_records_of_an_earlier_partition_count() {
-    let site = Site::start();
-    site.redeclare(&[("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
-    let (manifest, bootstrap) = (site.path().join("topology.yaml"), site.variables()[0].1.to_owned());
+    let project = TestProject::start();
+    project.redeclare(&[("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
+    let (manifest, bootstrap) = (project.path().join("topology.yaml"), project.variables()[0].1.to_owned());
     let write = |partitioner: &str, topic: &str| {
         let mut config = ClientConfig::new();
         let producer: BaseProducer =
@@ -145,7 +146,7 @@ fn a_plan_refuses_new_state_over_records_of_an_earlier_partition_count() {
     };
     write("murmur2", "notes");
     write("consistent", "orders");
-    site.redeclare(&[("compact, partitions: 2,", "compact, partitions: 6,")]);
+    project.redeclare(&[("compact, partitions: 2,", "compact, partitions: 6,")]);
     let count = |topic| {
         format!("{topic}: {{ source: {topic} }}, all-{topic}: {{ from: {topic}, aggregate: count(), into: long }}")
     };
@@ -154,14 +155,14 @@ fn a_plan_refuses_new_state_over_records_of_an_earlier_partition_count() {
         "consumers:\n",
         &format!("processors:\n  counter: {{ flow: {{ {}, {} }} }}\nconsumers:\n", count("notes"), count("orders")),
     );
-    let plan = site.run(&["plan"]).expect_code(1).stdout;
+    let plan = project.run(&["plan"]).expect_code(1).stdout;
     assert!(
         plan.contains("`counter` would read records that `notes` has placed in 2 partitions instead of 6"),
         "{plan}"
     );
     assert!(!plan.contains("that `orders` has placed"), "{plan}");
     edit(&manifest, "all-notes: { from: notes,", "keyed: { from: notes, key_by: key }, all-notes: { from: keyed,");
-    site.run(&["plan"]).expect_code(0);
+    project.run(&["plan"]).expect_code(0);
 }
 
 const LOOKUP: &str = "\
@@ -177,12 +178,12 @@ consumers:
 
 #[test]
 fn a_plan_refuses_to_drop_an_alias_that_stored_values_need() {
-    let site = Site::start();
-    let schema = site.path().join("schemas/order.avsc");
+    let project = TestProject::start();
+    let schema = project.path().join("schemas/order.avsc");
     edit(&schema, r#""type": "double""#, r#""type": "double", "default": 0"#);
-    site.redeclare(&[("consumers:\n", LOOKUP), ("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
+    project.redeclare(&[("consumers:\n", LOOKUP), ("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
     let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", site.variables()[0].1).create().expect("it is valid");
+        ClientConfig::new().set("bootstrap.servers", project.variables()[0].1).create().expect("it is valid");
     let write = |partition, key: &[u8], value: Option<&[u8]>| {
         let record = BaseRecord::to("shop-view-orders-changelog").partition(partition).key(key);
         producer.send(BaseRecord { payload: value, ..record }).expect("it fits");
@@ -197,12 +198,12 @@ fn a_plan_refuses_to_drop_an_alias_that_stored_values_need() {
         write(partition, &StateSchema::key(fingerprint.into()), Some(&serde_json::to_vec(&recorded).unwrap()));
         write(partition, b"tea", Some(&[&fingerprint.to_be_bytes()[..], &[0], &7.5_f64.to_le_bytes()].concat()));
     }
-    let plan = site.run(&["plan"]).expect_code(1).stdout;
+    let plan = project.run(&["plan"]).expect_code(1).stdout;
     assert!(plan.contains("stored values have `amount` under its earlier name `total`"), "{plan}");
     edit(&schema, r#""name": "amount""#, r#""name": "amount", "aliases": ["total"]"#);
-    site.run(&["plan"]).expect_code(0);
+    project.run(&["plan"]).expect_code(0);
 
     edit(&schema, r#", "aliases": ["total"]"#, "");
     write(0, b"tea", None);
-    site.run(&["plan"]).expect_code(0);
+    project.run(&["plan"]).expect_code(0);
 }

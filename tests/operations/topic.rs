@@ -8,29 +8,29 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use topology_tests::binary;
 
-use crate::project::{Site, feed};
+use crate::project::{TestProject, feed};
 
 #[test]
 fn records_of_every_format_are_written_and_read_as_json() {
-    let site = Site::start();
+    let project = TestProject::start();
     let order = r#"{"id": "o1", "amount": 12.5, "lines": [{"sku": "x"}]}"#;
     let words = ["topic", "produce", "orders", "--key", "o1", "--header", "trace=t1", "--partition", "1", order];
-    insta::assert_snapshot!("produced", site.transcript(&words));
-    site.run(&["topic", "produce", "refunds", "--key", "7", r#"{"order": "o1", "cents": 1250}"#]).expect_code(0);
-    site.run(&["topic", "produce", "visits", r#"{"page": "/", "seconds": 3}"#]).expect_code(0);
-    site.run(&["topic", "produce", "notes", "--key", "a", "to be kept"]).expect_code(0);
-    site.run(&["topic", "produce", "notes", "--key", "b", "--tombstone"]).expect_code(0);
+    insta::assert_snapshot!("produced", project.transcript(&words));
+    project.run(&["topic", "produce", "refunds", "--key", "7", r#"{"order": "o1", "cents": 1250}"#]).expect_code(0);
+    project.run(&["topic", "produce", "visits", r#"{"page": "/", "seconds": 3}"#]).expect_code(0);
+    project.run(&["topic", "produce", "notes", "--key", "a", "to be kept"]).expect_code(0);
+    project.run(&["topic", "produce", "notes", "--key", "b", "--tombstone"]).expect_code(0);
 
-    let tail = |topic: &str| site.transcript(&["topic", "tail", topic, "--until-end"]);
+    let tail = |topic: &str| project.transcript(&["topic", "tail", topic, "--until-end"]);
     insta::assert_snapshot!("tailed", ["orders", "refunds", "visits", "notes"].map(tail).join("\n"));
-    let orders = site.lines(&["topic", "tail", "orders", "--until-end"]);
+    let orders = project.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!(orders[0]["value"], json!({ "id": "o1", "amount": 12.5, "lines": [{ "sku": "x", "count": 1 }] }));
     assert_eq!(orders[0]["headers"], json!({ "trace": "t1" }));
 }
 
 #[test]
 fn values_that_do_not_fit_are_told_with_their_place_and_nothing_is_written() {
-    let site = Site::start();
+    let project = TestProject::start();
     let wrong = [
         ("orders", r#"{"id": "o1", "amount": 1, "lines": [{"sku": "x", "count": "two"}]}"#),
         ("orders", r#"{"id": "o1", "amuont": 1}"#),
@@ -39,38 +39,39 @@ fn values_that_do_not_fit_are_told_with_their_place_and_nothing_is_written() {
         ("orders", "{"),
         ("ordres", "{}"),
     ];
-    let told = wrong.map(|(topic, value)| site.transcript(&["topic", "produce", topic, value]));
+    let told = wrong.map(|(topic, value)| project.transcript(&["topic", "produce", topic, value]));
     insta::assert_snapshot!("refused", told.join("\n"));
 
     let two = "{\"id\": \"o1\", \"amount\": 1}\n\n{\"id\": \"o2\"}\n";
-    let outcome = site.feed(&["topic", "produce", "orders"], two).expect_code(1);
+    let outcome = project.feed(&["topic", "produce", "orders"], two).expect_code(1);
     assert!(outcome.stderr.contains("line 3 of stdin") && outcome.stderr.contains("`amount`"), "{}", outcome.stderr);
-    assert!(site.lines(&["topic", "tail", "orders", "--until-end"]).is_empty());
+    assert!(project.lines(&["topic", "tail", "orders", "--until-end"]).is_empty());
 }
 
 #[test]
 fn poison_records_are_shown_as_what_they_are_and_do_not_end_the_tail() {
-    let site = Site::start();
+    let project = TestProject::start();
     // Without a manifest and a registry, what is given is written as it is.
     let strangers = tempfile::tempdir().expect("a temporary folder can be made");
-    let raw = ["topic", "produce", "orders", "--key", "o0", "--partition", "0", "--bootstrap-servers", &site.servers];
+    let raw =
+        ["topic", "produce", "orders", "--key", "o0", "--partition", "0", "--bootstrap-servers", &project.servers];
     let outcome = feed(strangers.path(), &raw, &[], "no frame\n\0\0\0\u{3}\u{7}unknown\n");
     outcome.expect_code(0);
     let good = r#"{"id": "o1", "amount": 1}"#;
-    site.run(&["topic", "produce", "orders", "--partition", "0", "--key", "o1", good]).expect_code(0);
-    insta::assert_snapshot!("poison", site.transcript(&["topic", "tail", "orders", "--until-end"]));
-    let records = site.lines(&["topic", "tail", "orders", "--until-end"]);
+    project.run(&["topic", "produce", "orders", "--partition", "0", "--key", "o1", good]).expect_code(0);
+    insta::assert_snapshot!("poison", project.transcript(&["topic", "tail", "orders", "--until-end"]));
+    let records = project.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!(records[0]["unreadable"]["value"]["bytes"], "bm8gZnJhbWU=");
     assert_eq!(records[2]["value"]["id"], "o1");
 }
 
 #[test]
 fn a_tail_begins_and_ends_where_it_is_told_to() {
-    let site = Site::start();
-    let made = site.run(&["topic", "produce", "orders", "--sample", "40", "--partition", "1"]).expect_code(0);
+    let project = TestProject::start();
+    let made = project.run(&["topic", "produce", "orders", "--sample", "40", "--partition", "1"]).expect_code(0);
     assert_eq!(made.stdout.lines().last(), Some("orders:1:39"));
     let offsets = |words: &[&str]| -> Vec<i64> {
-        let records = site.lines(&[&["topic", "tail", "orders", "--until-end"], words].concat());
+        let records = project.lines(&[&["topic", "tail", "orders", "--until-end"], words].concat());
         records.iter().filter_map(|record| record["offset"].as_i64()).collect()
     };
     assert_eq!(offsets(&["--from", "-3"]), [37, 38, 39]);
@@ -80,7 +81,7 @@ fn a_tail_begins_and_ends_where_it_is_told_to() {
     assert_eq!(offsets(&["--from", "1h"]).len(), 40);
     assert!(offsets(&["--from", "2099-01-01"]).is_empty());
     assert_eq!(offsets(&["--filter", "offset > 10 && offset <= 12 && value.amount >= 0"]), [11, 12]);
-    let none = site.run(&["topic", "tail", "orders", "--until-end", "--filter", "value.amuont > 1"]).expect_code(0);
+    let none = project.run(&["topic", "tail", "orders", "--until-end", "--filter", "value.amuont > 1"]).expect_code(0);
     assert!(
         none.stderr.contains("no record matches the filter (40 records read); no record has `value.amuont`"),
         "{}",
@@ -94,21 +95,21 @@ fn a_tail_begins_and_ends_where_it_is_told_to() {
             vec!["topic", "tail", "orders", "--from", "soon"],
             vec!["topic", "tail", "orders", "--filter", "amount > 10"],
         ]
-        .map(|words| site.transcript(&words))
+        .map(|words| project.transcript(&words))
         .join("\n")
     );
 }
 
 #[test]
 fn a_tail_follows_until_it_is_interrupted() {
-    let site = Site::start();
+    let project = TestProject::start();
     let mut command = binary::command();
-    command.args(["topic", "tail", "notes"]).current_dir(site.path()).envs(site.variables());
+    command.args(["topic", "tail", "notes"]).current_dir(project.path()).envs(project.variables());
     let mut tail = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
     let mut said = BufReader::new(tail.stderr.take().expect("stderr is piped")).lines();
     let following = said.next().and_then(Result::ok).expect("it says that it follows");
     assert!(following.contains("Following"), "{following}");
-    site.run(&["topic", "produce", "notes", "--key", "a", "news"]).expect_code(0);
+    project.run(&["topic", "produce", "notes", "--key", "a", "news"]).expect_code(0);
     let mut lines = BufReader::new(tail.stdout.take().expect("stdout is piped")).lines();
     let line = lines.next().and_then(Result::ok).expect("the record comes");
     assert!(line.starts_with("notes:0:0") && line.ends_with("  a  news"), "{line}");
@@ -118,18 +119,18 @@ fn a_tail_follows_until_it_is_interrupted() {
 
 #[test]
 fn a_tail_shows_partitions_that_are_added_meanwhile() {
-    let site = Site::start();
+    let project = TestProject::start();
     let mut command = binary::command();
-    command.args(["topic", "tail", "orders", "--limit", "2"]).current_dir(site.path()).envs(site.variables());
+    command.args(["topic", "tail", "orders", "--limit", "2"]).current_dir(project.path()).envs(project.variables());
     let mut tail = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
     let mut said = BufReader::new(tail.stderr.take().expect("stderr is piped")).lines();
     assert!(said.next().and_then(Result::ok).expect("it says that it follows").contains("2 partitions"));
-    let manifest = site.path().join("topology.yaml");
+    let manifest = project.path().join("topology.yaml");
     let text = fs::read_to_string(&manifest).expect("the manifest is there");
     fs::write(manifest, text.replace("partitions: 2", "partitions: 4")).expect("the folder is writable");
-    site.run(&["apply", "--yes"]).expect_code(0);
+    project.run(&["apply", "--yes"]).expect_code(0);
     // The first is there before the tail knows of its partition.
-    site.run(&["topic", "produce", "orders", "--partition", "3", "--sample", "2"]).expect_code(0);
+    project.run(&["topic", "produce", "orders", "--partition", "3", "--sample", "2"]).expect_code(0);
     let lines = BufReader::new(tail.stdout.take().expect("stdout is piped")).lines();
     let places: Vec<String> = lines.map_while(Result::ok).map(|line| line.chars().take(10).collect()).collect();
     assert_eq!(places, ["orders:3:0", "orders:3:1"]);
@@ -138,14 +139,14 @@ fn a_tail_shows_partitions_that_are_added_meanwhile() {
 
 #[test]
 fn records_are_copied_with_their_keys_headers_and_times() {
-    let site = Site::start();
+    let project = TestProject::start();
     let words =
         ["topic", "produce", "notes", "--key", "a", "--header", "trace=t1", "--timestamp", "2026-03-01", "text"];
-    site.run(&words).expect_code(0);
+    project.run(&words).expect_code(0);
     let tail = ["topic", "tail", "notes", "--until-end", "--format", "json"];
-    let printed = site.run(&tail).expect_code(0).stdout;
-    site.feed(&["topic", "produce", "notes", "--records"], &printed).expect_code(0);
-    let notes = site.lines(&["topic", "tail", "notes", "--until-end"]);
+    let printed = project.run(&tail).expect_code(0).stdout;
+    project.feed(&["topic", "produce", "notes", "--records"], &printed).expect_code(0);
+    let notes = project.lines(&["topic", "tail", "notes", "--until-end"]);
     let without_offset = |index: usize| {
         let mut note = notes[index].clone();
         note["offset"].take();
@@ -157,47 +158,47 @@ fn records_are_copied_with_their_keys_headers_and_times() {
 
 #[test]
 fn a_registry_that_does_not_answer_ends_the_tail_and_says_so() {
-    let site = Site::start();
-    site.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
+    let project = TestProject::start();
+    project.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
     let elsewhere = ["topic", "tail", "orders", "--until-end", "--registry-url", "http://127.0.0.1:1"];
-    let outcome = site.run(&elsewhere).expect_code(3);
+    let outcome = project.run(&elsewhere).expect_code(3);
     assert!(outcome.stderr.contains("http://127.0.0.1:1 did not return schema"), "{}", outcome.transcript());
 }
 
 #[test]
 fn a_broker_that_refuses_a_record_says_what_to_do() {
-    let site = Site::start();
+    let project = TestProject::start();
     let strangers = tempfile::tempdir().expect("a temporary folder can be made");
-    let raw = ["topic", "produce", "visits", "no frame", "--bootstrap-servers", &site.servers];
+    let raw = ["topic", "produce", "visits", "no frame", "--bootstrap-servers", &project.servers];
     insta::assert_snapshot!("refused_by_broker", binary::run(strangers.path(), &raw).transcript());
 }
 
 #[test]
 fn input_may_have_a_byte_order_mark_and_whole_numbers_a_fraction() {
-    let site = Site::start();
-    site.feed(&["topic", "produce", "notes", "--key", "a"], "\u{feff}hello\r\n").expect_code(0);
-    assert_eq!(site.lines(&["topic", "tail", "notes", "--until-end"])[0]["value"], "hello");
+    let project = TestProject::start();
+    project.feed(&["topic", "produce", "notes", "--key", "a"], "\u{feff}hello\r\n").expect_code(0);
+    assert_eq!(project.lines(&["topic", "tail", "notes", "--until-end"])[0]["value"], "hello");
     let order = "\u{feff}{\"id\": \"o1\", \"amount\": 1, \"lines\": [{\"sku\": \"tea\", \"count\": 2.0}]}\n";
-    site.feed(&["topic", "produce", "orders", "--key", "o1"], order).expect_code(0);
-    assert_eq!(site.lines(&["topic", "tail", "orders", "--until-end"])[0]["value"]["lines"][0]["count"], 2);
-    site.feed(&["topic", "produce", "orders", "--key", "o1"], &order.replace("2.0", "2.5")).expect_code(1);
+    project.feed(&["topic", "produce", "orders", "--key", "o1"], order).expect_code(0);
+    assert_eq!(project.lines(&["topic", "tail", "orders", "--until-end"])[0]["value"]["lines"][0]["count"], 2);
+    project.feed(&["topic", "produce", "orders", "--key", "o1"], &order.replace("2.0", "2.5")).expect_code(1);
 }
 
 #[test]
 fn types_with_the_same_fields_are_told_apart_and_survive_a_copy() {
-    let site = Site::start();
+    let project = TestProject::start();
     for name in ["Reserved", "Released"] {
         let schema = json!({ "type": "record", "name": name, "namespace": "shop", "fields": [{ "name": "seat", "type": "int" }] });
-        fs::write(site.path().join(format!("schemas/{name}.avsc")), schema.to_string()).expect("it is writable");
+        fs::write(project.path().join(format!("schemas/{name}.avsc")), schema.to_string()).expect("it is writable");
     }
-    site.redeclare(&[
+    project.redeclare(&[
         ("schemas: { ", "schemas: { reserved: schemas/Reserved.avsc, released: schemas/Released.avsc, "),
         ("topics:\n", "topics:\n  seats: { value: [reserved, released], subject_name_strategy: topic_record }\n"),
     ]);
-    site.run(&["topic", "produce", "seats", "--partition", "0", r#"{"Released": {"seat": 7}}"#]).expect_code(0);
+    project.run(&["topic", "produce", "seats", "--partition", "0", r#"{"Released": {"seat": 7}}"#]).expect_code(0);
     let tail = ["topic", "tail", "seats", "--until-end"];
-    assert!(site.run(&tail).expect_code(0).stdout.contains(r#"Released {"seat":7}"#));
-    site.feed(&["topic", "produce", "seats", "--records"], &site.lines(&tail)[0].to_string()).expect_code(0);
-    let types: Vec<_> = site.lines(&tail).iter().map(|record| record["value_type"].clone()).collect();
+    assert!(project.run(&tail).expect_code(0).stdout.contains(r#"Released {"seat":7}"#));
+    project.feed(&["topic", "produce", "seats", "--records"], &project.lines(&tail)[0].to_string()).expect_code(0);
+    let types: Vec<_> = project.lines(&tail).iter().map(|record| record["value_type"].clone()).collect();
     assert_eq!(types, ["Released", "Released"]);
 }

@@ -1,6 +1,6 @@
 //! A fault at every call of an apply, one after the other: whatever is lost, applying again ends in the same state.
 //!
-//! The calls are made in this process, so that each apply costs milliseconds. Those to the registry are in `every_request`.
+//! The calls are made in this process, so that each apply costs milliseconds. Those to the registry are in `apply_registry_faults`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

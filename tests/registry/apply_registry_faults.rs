@@ -10,8 +10,8 @@ use provision::desired::{DesiredSubject, Subject};
 use provision::{Connection, Desired};
 use serde_json::{Value, json};
 
-use crate::client::Ask;
 use crate::apply_cluster_faults::{apply, connection, desired, finish, plan};
+use crate::client::Ask;
 use crate::fault_proxy::{FaultEffect, FaultProxy};
 use crate::fixtures::shared;
 

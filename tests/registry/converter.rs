@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 use crate::clients::Place;
 
 /// How long the cluster may take for anything.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Everything that is claimed of this client.
 pub(crate) fn run(place: &Place) {
@@ -224,7 +224,7 @@ async fn refuses(place: &Place, topic: &str, broken: SuppliedSchema) {
 async fn topic(place: &Place, name: &str) -> String {
     let admin: AdminClient<DefaultClientContext> = config(place).create().expect("a client can be made");
     let topic = NewTopic::new(name, 1, TopicReplication::Fixed(1));
-    let made = admin.create_topics([&topic], &AdminOptions::new().request_timeout(Some(PATIENCE))).await;
+    let made = admin.create_topics([&topic], &AdminOptions::new().request_timeout(Some(TIMEOUT))).await;
     made.expect("the cluster answers").remove(0).expect("the topic is new")
 }
 
@@ -236,7 +236,7 @@ async fn send(place: &Place, topic: &str, value: Vec<u8>, header: Option<SchemaI
             .headers(OwnedHeaders::new().insert(Header { key: header.name, value: Some(header.value.as_slice()) })),
         None => record,
     };
-    producer.send(record, PATIENCE).await.expect("it is delivered");
+    producer.send(record, TIMEOUT).await.expect("it is delivered");
 }
 
 async fn received(place: &Place, topic: &str, count: usize) -> Vec<OwnedMessage> {
@@ -246,7 +246,7 @@ async fn received(place: &Place, topic: &str, count: usize) -> Vec<OwnedMessage>
     consumer.subscribe(&[topic]).expect("it is a name");
     let mut messages = Vec::new();
     while messages.len() < count {
-        let message = tokio::time::timeout(PATIENCE, consumer.recv()).await.expect("it arrives in time");
+        let message = tokio::time::timeout(TIMEOUT, consumer.recv()).await.expect("it arrives in time");
         messages.push(message.expect("it can be read").detach());
     }
     messages

@@ -24,12 +24,12 @@ use serde_json::Value;
 use topology_tests::kafka::{Kafka, distribution};
 use topology_tests::{binary, poll, project, protocol};
 
+use crate::fixtures::WRITE;
 use crate::mock_registry::MockRegistry;
 use crate::process::Service;
-use crate::fixtures::WRITE;
 use crate::{admin, outbox};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What the services of this binary would be generated from.
 const MANIFEST: &str = r"
@@ -263,11 +263,11 @@ async fn ask(cluster: &Guarded, right: &Value, rights: &[Value]) -> KafkaResult<
         ("topic", "read") => {
             let consumer: BaseConsumer = config.set("group.id", "nobody").create()?;
             consumer.assign(&at(name, Offset::Beginning)?)?;
-            consumer.poll(PATIENCE).transpose().map(drop)
+            consumer.poll(TIMEOUT).transpose().map(drop)
         }
         ("topic", "write") => {
             let producer: FutureProducer = config.create()?;
-            let sent = producer.send(FutureRecord::<(), _>::to(name).payload("x"), PATIENCE).await;
+            let sent = producer.send(FutureRecord::<(), _>::to(name).payload("x"), TIMEOUT).await;
             sent.map(drop).map_err(|(error, _)| error)
         }
         ("topic", _) => {
@@ -280,12 +280,12 @@ async fn ask(cluster: &Guarded, right: &Value, rights: &[Value]) -> KafkaResult<
             let is_known = |other: &&Value| other["principal"] == right["principal"] && other["resource"] == "topic";
             let topic = rights.iter().find(is_known).expect("it may do something with a topic");
             consumer.subscribe(&[topic["name"].as_str().expect("it is text")])?;
-            consumer.poll(PATIENCE).transpose().map(drop)
+            consumer.poll(TIMEOUT).transpose().map(drop)
         }
         _ => {
             let rest = if text("pattern") == "prefixed" { "0" } else { "" };
             let producer: BaseProducer = config.set("transactional.id", format!("{name}{rest}")).create()?;
-            producer.init_transactions(PATIENCE)
+            producer.init_transactions(TIMEOUT)
         }
     }
 }

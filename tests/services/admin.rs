@@ -19,9 +19,9 @@ use rdkafka::types::RDKafkaErrorCode;
 use topology_tests::kafka::Kafka;
 use topology_tests::poll;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a cluster may take that is looked at again if it does not answer.
-const GLANCE: Duration = Duration::from_secs(2);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A cluster, as far as its clients know it.
 pub(crate) trait Servers {
@@ -74,7 +74,7 @@ fn administer<T>(
     work: impl AsyncFnOnce(AdminClient<DefaultClientContext>, AdminOptions) -> T,
 ) -> T {
     let admin = client(cluster).create().expect("a client can be made");
-    let options = AdminOptions::new().operation_timeout(Some(PATIENCE));
+    let options = AdminOptions::new().operation_timeout(Some(TIMEOUT));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
     runtime.block_on(work(admin, options))
 }
@@ -130,27 +130,27 @@ pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: 
         let record: BaseRecord<'_, [u8], str> = BaseRecord::to(topic).partition(partition).payload(value);
         producer.send(record).expect("the queue has room");
     }
-    producer.flush(PATIENCE).expect("the records are written");
+    producer.flush(TIMEOUT).expect("the records are written");
 }
 
 /// Writes one record with a key to a partition.
 pub(crate) fn write_keyed(cluster: &dyn Servers, topic: &str, partition: i32, key: &str, value: &str) {
     let producer: BaseProducer = client(cluster).create().expect("a client can be made");
     producer.send(BaseRecord::to(topic).partition(partition).key(key).payload(value)).expect("the queue has room");
-    producer.flush(PATIENCE).expect("the record is written");
+    producer.flush(TIMEOUT).expect("the record is written");
 }
 
 /// The topics that the cluster has.
 pub(crate) fn topics(cluster: &dyn Servers) -> Vec<String> {
     let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");
-    let metadata = consumer.fetch_metadata(None, PATIENCE).expect("the cluster answers");
+    let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster answers");
     metadata.topics().iter().map(|topic| topic.name().to_owned()).collect()
 }
 
 /// The offset behind the last record of a partition.
 pub(crate) fn end(cluster: &dyn Servers, topic: &str, partition: i32) -> i64 {
     let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");
-    consumer.fetch_watermarks(topic, partition, PATIENCE).expect("the cluster answers").1
+    consumer.fetch_watermarks(topic, partition, TIMEOUT).expect("the cluster answers").1
 }
 
 /// How far a group is in a topic.
@@ -166,14 +166,14 @@ pub(crate) struct Standing {
 pub(crate) fn standing(cluster: &dyn Servers, group: &str, topic: &str) -> Result<Standing, String> {
     let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be made");
     let text = |error: KafkaError| error.to_string();
-    let metadata = consumer.fetch_metadata(Some(topic), GLANCE).map_err(text)?;
+    let metadata = consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT).map_err(text)?;
     let mut asked = TopicPartitionList::new();
     for partition in metadata.topics().iter().flat_map(MetadataTopic::partitions) {
         asked.add_partition(topic, partition.id());
     }
     let mut standing = Standing { position: 0, lag: 0 };
-    for partition in consumer.committed_offsets(asked, GLANCE).map_err(text)?.elements() {
-        let (first, end) = consumer.fetch_watermarks(topic, partition.partition(), GLANCE).map_err(text)?;
+    for partition in consumer.committed_offsets(asked, ATTEMPT_TIMEOUT).map_err(text)?.elements() {
+        let (first, end) = consumer.fetch_watermarks(topic, partition.partition(), ATTEMPT_TIMEOUT).map_err(text)?;
         let position = partition.offset().to_raw().filter(|offset| *offset >= 0).unwrap_or(first);
         standing = Standing { position: standing.position + position, lag: standing.lag + end - position };
     }
@@ -199,7 +199,7 @@ pub(crate) fn committed(cluster: &dyn Servers, group: &str, topic: &str, partiti
     let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be made");
     let mut asked = TopicPartitionList::new();
     asked.add_partition(topic, partition);
-    let committed = consumer.committed_offsets(asked, PATIENCE).expect("the cluster answers");
+    let committed = consumer.committed_offsets(asked, TIMEOUT).expect("the cluster answers");
     match committed.elements().first()?.offset() {
         Offset::Offset(offset) => Some(offset),
         _ => None,
@@ -216,13 +216,13 @@ fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, Str
     let consumer: BaseConsumer =
         client(cluster).set("group.id", "readers-of-all").create().expect("a client can be made");
     let text = |error: KafkaError| error.to_string();
-    let (_, end) = consumer.fetch_watermarks(topic, 0, GLANCE).map_err(text)?;
+    let (_, end) = consumer.fetch_watermarks(topic, 0, ATTEMPT_TIMEOUT).map_err(text)?;
     let mut all = TopicPartitionList::new();
     all.add_partition_offset(topic, 0, Offset::Beginning).expect("it is an offset");
     consumer.assign(&all).expect("it is a topic");
     let mut records = Vec::new();
     while records.last().map_or(0, |last: &OwnedMessage| last.offset() + 1) < end {
-        let record = consumer.poll(GLANCE * 2).ok_or_else(|| format!("{} of {end} records", records.len()))?;
+        let record = consumer.poll(ATTEMPT_TIMEOUT * 2).ok_or_else(|| format!("{} of {end} records", records.len()))?;
         records.push(record.map_err(text)?.detach());
     }
     Ok(records)
@@ -236,7 +236,7 @@ pub(crate) fn copy(cluster: &dyn Servers, records: &[OwnedMessage], topic: &str)
         (copy.key, copy.payload, copy.headers) = (record.key(), record.payload(), record.headers().cloned());
         producer.send(copy).expect("there is room");
     }
-    producer.flush(PATIENCE).expect("the cluster takes them");
+    producer.flush(TIMEOUT).expect("the cluster takes them");
 }
 
 /// The values of all records of a topic that are not of an open or aborted transaction.
@@ -259,7 +259,7 @@ pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<Owne
         .set("enable.auto.commit", "false")
         .set("enable.partition.eof", "true");
     let consumer: BaseConsumer = config.create().expect("a client can be made");
-    let metadata = answer(|| consumer.fetch_metadata(Some(topic), GLANCE));
+    let metadata = answer(|| consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT));
     let partitions = metadata.topics()[0].partitions().len();
     let mut all = TopicPartitionList::new();
     for partition in 0..i32::try_from(partitions).expect("there are not so many") {
@@ -269,7 +269,7 @@ pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<Owne
     // An end is told once more when records have come since.
     let (mut records, mut ended) = (Vec::new(), BTreeSet::new());
     while ended.len() < partitions {
-        let polled = consumer.poll(PATIENCE);
+        let polled = consumer.poll(TIMEOUT);
         match polled.unwrap_or_else(|| panic!("`{topic}`: the ends of {ended:?} only, and {} records", records.len())) {
             Ok(record) => records.push(record.detach()),
             Err(KafkaError::PartitionEOF(partition)) => {

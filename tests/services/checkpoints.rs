@@ -130,15 +130,15 @@ fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
 /// The rules that depend on what a broker does to offsets, topic ids and log start offsets.
 pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
     let cluster = Kafka::shared_exclusively(SharedCluster::Single);
-    let claims: [fn(&dyn Servers); 5] = [
+    let tests: [fn(&dyn Servers); 5] = [
         deleted_offsets_are_recovered,
         a_truncated_changelog_stops_the_service_until_a_replay,
         gaps::deleted_records_are_reported,
         gaps::deleted_transaction_markers_are_no_gap,
         gaps::a_recreated_topic_is_processed_once,
     ];
-    for claim in claims {
-        claim(&cluster);
+    for test in tests {
+        test(&cluster);
         cluster.delete_unreserved_topics();
     }
 }

@@ -11,10 +11,10 @@ use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
+use crate::fixtures::GATE;
 use crate::fleet::SESSION;
 use crate::load::Load;
 use crate::process::Service;
-use crate::fixtures::GATE;
 
 /// How many records are copied, and how often the copier is killed meanwhile.
 const RECORDS: usize = 30_000;

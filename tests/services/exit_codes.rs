@@ -3,8 +3,8 @@
 use broker::{Fault, Mishap, RequestFault};
 
 use crate::admin;
-use crate::process::Service;
 use crate::fixtures::WRITE;
+use crate::process::Service;
 
 pub(crate) fn a_setting_that_is_not_understood_ends_a_service() {
     let cluster = admin::cluster();

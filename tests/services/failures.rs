@@ -10,8 +10,8 @@ use serde_json::json;
 use topology_tests::poll;
 
 use crate::admin;
-use crate::process::Service;
 use crate::fixtures::GATE;
+use crate::process::Service;
 
 const DEAD_LETTERS: &str = "fragile-dead-letters";
 
@@ -38,15 +38,15 @@ pub(crate) fn a_record_that_is_given_up_is_a_dead_letter_with_its_story() {
         let letters = admin::read(&cluster, DEAD_LETTERS);
         if letters.len() == 2 { Ok(letters) } else { Err(format!("{letters:?} {}", service.said())) }
     });
-    let story = |letter: &OwnedMessage| {
+    let origin = |letter: &OwnedMessage| {
         let names = ["topic", "partition", "offset", "tries", "kind", "error", "service"];
         names.map(|name| header(letter, &format!("topology-{name}")).unwrap_or_default().to_owned())
     };
     assert_eq!(letters[0].payload(), Some(&b"reject this"[..]));
-    assert_eq!(story(&letters[0]), ["orders", "0", "1", "1", "rejected", "no", "fragile"]);
+    assert_eq!(origin(&letters[0]), ["orders", "0", "1", "1", "rejected", "no", "fragile"]);
     // A panic may pass: it was tried twice at once, and twice again a second later.
     assert_eq!(letters[1].payload(), Some(&b"panic"[..]));
-    assert_eq!(story(&letters[1]), ["orders", "0", "2", "4", "panicked", "the handler panicked: boom", "fragile"]);
+    assert_eq!(origin(&letters[1]), ["orders", "0", "2", "4", "panicked", "the handler panicked: boom", "fragile"]);
     let metrics = service.get("/metrics").expect("it answers");
     assert!(metrics.contains("topology_records_dead_total{topic=\"orders\"} 1\n"), "{metrics}");
     assert_eq!(service.end(), 0);

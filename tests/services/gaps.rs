@@ -6,8 +6,8 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::exactly_once::each_is_there_once;
-use crate::process::Service;
 use crate::fixtures::GATE;
+use crate::process::Service;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
 

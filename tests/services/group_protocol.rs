@@ -54,7 +54,7 @@ pub(crate) fn operations_work_on_the_embedded_cluster() {
 pub(crate) fn operations_work_on_the_newest_kafka() {
     let kafka = Kafka::newest(&SHORT_SESSIONS);
     let cluster = OptedIn(kafka.servers());
-    let claims: [fn(&dyn Servers); 9] = [
+    let tests: [fn(&dyn Servers); 9] = [
         a_group_is_converted_and_seen_as_active,
         a_static_member_resumes_where_it_started,
         standalone::an_aggregate_is_verified_and_rebuilt,
@@ -65,8 +65,8 @@ pub(crate) fn operations_work_on_the_newest_kafka() {
         gaps::a_recreated_topic_is_processed_once,
         gaps::deleted_records_are_reported,
     ];
-    for claim in claims {
-        claim(&cluster);
+    for test in tests {
+        test(&cluster);
         for topic in admin::topics(&cluster).iter().filter(|topic| !topic.starts_with("__")) {
             admin::delete(&cluster, topic);
         }

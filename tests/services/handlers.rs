@@ -6,8 +6,8 @@ use serde_json::json;
 use topology_tests::{latin1_header, poll};
 
 use crate::admin;
-use crate::process::Service;
 use crate::fixtures::GATE;
+use crate::process::Service;
 
 pub(crate) fn a_handler_that_hangs_is_named_until_it_comes_back() {
     let cluster = admin::cluster();

@@ -14,9 +14,9 @@ use topology_tests::{binary, poll};
 
 use crate::admin::{self, Servers};
 use crate::clusters::{self, Embedded, Mortal};
+use crate::exactly_once::each_is_there_once;
 use crate::fleet::Fleet;
 use crate::load::Load;
-use crate::exactly_once::each_is_there_once;
 
 /// The roles that read `orders`, and their groups. The first and the last write in transactions, the last two set aside what
 /// they cannot handle.

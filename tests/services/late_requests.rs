@@ -4,8 +4,8 @@ use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::late_requests::{Proxy, Symptom};
 
 use crate::admin::{self, Servers};
-use crate::load::Load;
 use crate::exactly_once::each_is_there_once;
+use crate::load::Load;
 use crate::process::Service;
 
 /// Starts exactly-once copiers behind a proxy, and the load for them.

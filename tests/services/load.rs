@@ -16,7 +16,7 @@ use crate::admin::Servers;
 const BURST: usize = 20;
 const PAUSE: Duration = Duration::from_millis(15);
 /// How long brokers may be away.
-const PATIENCE: Duration = Duration::from_mins(3);
+const DELIVERY_TIMEOUT: Duration = Duration::from_mins(3);
 
 /// A thread that writes until it is told to end.
 pub(crate) struct Load {
@@ -38,7 +38,9 @@ impl Load {
     fn with_pause(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String, pause: Duration) -> Self {
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", cluster.servers()).set("enable.idempotence", "true");
-        config.set("message.timeout.ms", PATIENCE.as_millis().to_string()).set("reconnect.backoff.max.ms", "200");
+        config
+            .set("message.timeout.ms", DELIVERY_TIMEOUT.as_millis().to_string())
+            .set("reconnect.backoff.max.ms", "200");
         let producer = config.create().expect("a client can be made");
         let is_over = Arc::new(AtomicBool::new(false));
         let writer = {
@@ -73,6 +75,6 @@ fn write(
         }
         thread::sleep(pause);
     }
-    producer.flush(PATIENCE).expect("the brokers come back");
+    producer.flush(DELIVERY_TIMEOUT).expect("the brokers come back");
     written
 }

@@ -151,29 +151,29 @@ pub(crate) fn what_is_committed_in_sqlite_comes_once_and_in_order() {
 
 pub(crate) fn an_outbox_relay_fences_its_late_commits() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let world = World::new::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()));
-    payments::<Sqlite>(&world.url);
-    world.registry.set_up(true);
-    let proxy = Proxy::start(&world.cluster.bootstrap_servers());
+    let fixture = BankFixture::new::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()));
+    payments::<Sqlite>(&fixture.url);
+    fixture.registry.set_up(true);
+    let proxy = Proxy::start(&fixture.cluster.bootstrap_servers());
     proxy.delay(3, Symptom::Disconnect);
-    let environment = [(DATABASE, world.url.as_str()), ("TOPOLOGY_SCHEMA_REGISTRY_URL", world.registry.url())];
+    let environment = [(DATABASE, fixture.url.as_str()), ("TOPOLOGY_SCHEMA_REGISTRY_URL", fixture.registry.url())];
     let bank = Service::start("bank", &proxy.servers(), &environment);
     proxy.expect_refused(3, || bank.said());
-    world.end::<Sqlite>([bank]);
+    fixture.end::<Sqlite>([bank]);
 }
 
 /// A bank with its cluster and its registry.
-struct World {
+struct BankFixture {
     cluster: Cluster,
     registry: MockRegistry,
     url: String,
 }
 
-impl World {
+impl BankFixture {
     fn new<D: Bank>(url: String) -> Self {
-        let world = Self { cluster: admin::cluster(), registry: MockRegistry::start(), url };
-        admin::create(&world.cluster, "payments", 3, &[]);
-        world
+        let fixture = Self { cluster: admin::cluster(), registry: MockRegistry::start(), url };
+        admin::create(&fixture.cluster, "payments", 3, &[]);
+        fixture
     }
 
     fn start(&self, instance: usize) -> Service {
@@ -220,21 +220,21 @@ impl World {
 /// is down when they start.
 fn survive<D: Bank>(url: String, kills: usize) {
     payments::<D>(&url);
-    let world = World::new::<D>(url);
+    let fixture = BankFixture::new::<D>(url);
     let mut random = Rng::with_seed(number("TOPOLOGY_TEST_SEED", 11) as u64);
-    let mut banks = [0, 1].map(|instance| world.start(instance));
+    let mut banks = [0, 1].map(|instance| fixture.start(instance));
     let mut seen = 0;
     for kill in 0..number("TOPOLOGY_TEST_KILLS", kills) {
         thread::sleep(Duration::from_millis(random.u64(..150)));
-        world.registry.set_up(true);
-        seen = world.goes_on(seen, &banks);
+        fixture.registry.set_up(true);
+        seen = fixture.goes_on(seen, &banks);
         // The moment of the kill is what is tried.
         thread::sleep(Duration::from_millis(random.u64(..150)));
         let (instance, freezes) = (random.usize(..2), kill % 4 == 3);
         banks[instance].signal(if freezes { Signal::STOP } else { Signal::KILL });
-        world.registry.set_up(freezes);
-        world.disturb(&mut random);
-        let next = world.start(instance);
+        fixture.registry.set_up(freezes);
+        fixture.disturb(&mut random);
+        let next = fixture.start(instance);
         if freezes {
             next.wait_ready();
             banks[instance].signal(Signal::CONT);
@@ -242,36 +242,36 @@ fn survive<D: Bank>(url: String, kills: usize) {
         }
         std::mem::replace(&mut banks[instance], next).kill();
     }
-    world.registry.set_up(true);
+    fixture.registry.set_up(true);
     // Only the relay empties the outbox when it ends, and the last one may have been killed with a commit in flight.
     for _ in 0..2 {
-        world.goes_on(admin::committed_pairs(&world.cluster, "payments").len(), &banks);
+        fixture.goes_on(admin::committed_pairs(&fixture.cluster, "payments").len(), &banks);
     }
-    world.end::<D>(banks);
+    fixture.end::<D>(banks);
 }
 
 pub(crate) fn an_outbox_in_postgres_says_what_it_waits_for_and_goes_on() {
     let mut postgres = postgres::Postgres::start();
-    let world = World::new::<Postgres>(postgres.url());
-    let bank = world.start(0);
+    let fixture = BankFixture::new::<Postgres>(postgres.url());
+    let bank = fixture.start(0);
     let waits_for = |what: &str| {
         bank.ready_until(what, |ready| ready["reasons"].to_string().contains(what));
     };
     waits_for("registry");
-    world.registry.set_up(true);
+    fixture.registry.set_up(true);
     waits_for("topology_outbox");
-    payments::<Postgres>(&world.url);
-    let seen = world.goes_on(0, slice::from_ref(&bank));
+    payments::<Postgres>(&fixture.url);
+    let seen = fixture.goes_on(0, slice::from_ref(&bank));
     postgres.stop();
     waits_for("cannot read the outbox");
     postgres.serve();
-    let seen = world.goes_on(seen, slice::from_ref(&bank));
-    admin::limit(&world.cluster, "payments", "90");
+    let seen = fixture.goes_on(seen, slice::from_ref(&bank));
+    admin::limit(&fixture.cluster, "payments", "90");
     waits_for("of `topology_outbox` cannot be produced");
-    admin::limit(&world.cluster, "payments", "1000000");
+    admin::limit(&fixture.cluster, "payments", "1000000");
     bank.wait_ready();
-    world.goes_on(seen, slice::from_ref(&bank));
-    world.end::<Postgres>([bank]);
+    fixture.goes_on(seen, slice::from_ref(&bank));
+    fixture.end::<Postgres>([bank]);
 }
 
 pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() {
@@ -280,10 +280,10 @@ pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() 
                            WHERE wait_event_type = 'Lock' AND query LIKE 'UPDATE topology_outbox_relay%'";
     let postgres = postgres::Postgres::start();
     payments::<Postgres>(&postgres.url());
-    let world = World::new::<Postgres>(postgres.url());
-    world.registry.set_up(true);
-    let frozen = world.start(0);
-    world.goes_on(0, slice::from_ref(&frozen));
+    let fixture = BankFixture::new::<Postgres>(postgres.url());
+    fixture.registry.set_up(true);
+    let frozen = fixture.start(0);
+    fixture.goes_on(0, slice::from_ref(&frozen));
 
     // The relay is held up at the last statement of a transaction, and never comes to commit it.
     let (mut holder, mut watcher) = (postgres.session(), postgres.session());
@@ -293,43 +293,43 @@ pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() 
     frozen.signal(Signal::STOP);
     holder.ask("ROLLBACK");
 
-    let next = world.start(0);
+    let next = fixture.start(0);
     poll::until("the next one relays", 60, || if watcher.ask(RELAYER) == relayer { Err(next.said()) } else { Ok(()) });
     frozen.kill();
-    world.end::<Postgres>([next]);
+    fixture.end::<Postgres>([next]);
 }
 
 pub(crate) fn reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing() {
     let postgres = postgres::Postgres::start();
     payments::<Postgres>(&postgres.url());
-    let world = World::new::<Postgres>(postgres.url());
-    admin::create(&world.cluster, "refunds", 1, &[]);
-    world.registry.set_up(true);
+    let fixture = BankFixture::new::<Postgres>(postgres.url());
+    admin::create(&fixture.cluster, "refunds", 1, &[]);
+    fixture.registry.set_up(true);
 
     // The relay commits its first records in Kafka, and cannot delete their rows.
     let mut session = postgres.session();
     session.ask("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END'");
     session.ask("CREATE TRIGGER refuse BEFORE DELETE ON topology_outbox EXECUTE FUNCTION refuse()");
-    let first = world.start(0);
-    let seen = world.goes_on(0, slice::from_ref(&first));
+    let first = fixture.start(0);
+    let seen = fixture.goes_on(0, slice::from_ref(&first));
     first.kill();
     session.ask("DROP TRIGGER refuse ON topology_outbox");
 
-    let registry = ("TOPOLOGY_SCHEMA_REGISTRY_URL", world.registry.url());
-    let next = Service::start("bank", &world.cluster, &[(DATABASE, &world.url), registry, (REFUNDS_FIRST, "1")]);
-    world.goes_on(seen, slice::from_ref(&next));
-    world.end::<Postgres>([next]);
+    let registry = ("TOPOLOGY_SCHEMA_REGISTRY_URL", fixture.registry.url());
+    let next = Service::start("bank", &fixture.cluster, &[(DATABASE, &fixture.url), registry, (REFUNDS_FIRST, "1")]);
+    fixture.goes_on(seen, slice::from_ref(&next));
+    fixture.end::<Postgres>([next]);
 }
 
 pub(crate) fn an_outbox_in_postgres_works_through_pgbouncer() {
     let mut postgres = postgres::Postgres::start();
     payments::<Postgres>(&postgres.url());
-    let mut world = World::new::<Postgres>(postgres.start_pgbouncer());
-    world.registry.set_up(true);
-    let bank = world.start(0);
-    world.goes_on(0, slice::from_ref(&bank));
-    world.url = postgres.url();
-    world.end::<Postgres>([bank]);
+    let mut fixture = BankFixture::new::<Postgres>(postgres.start_pgbouncer());
+    fixture.registry.set_up(true);
+    let bank = fixture.start(0);
+    fixture.goes_on(0, slice::from_ref(&bank));
+    fixture.url = postgres.url();
+    fixture.end::<Postgres>([bank]);
 }
 
 /// Makes the tables of a bank in SQLite.

@@ -92,13 +92,13 @@ impl Service {
         (answer.status().as_u16(), answer.body_mut().read_json().expect("it answers with JSON"))
     }
 
-    /// Waits until `/ready` answers what `claim` holds for.
+    /// Waits until `/ready` answers what `is_expected` holds for.
     #[track_caller]
-    pub(crate) fn ready_until(&self, what: &str, claim: impl Fn(&Value) -> bool) -> Value {
+    pub(crate) fn ready_until(&self, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
         poll::until(what, 60, || {
             let answer = self.get("/ready")?;
             let ready: Value = serde_json::from_str(&answer).map_err(|error| format!("{error}: {answer}"))?;
-            if claim(&ready) { Ok(ready) } else { Err(format!("{answer}{}", self.said())) }
+            if is_expected(&ready) { Ok(ready) } else { Err(format!("{answer}{}", self.said())) }
         })
     }
 

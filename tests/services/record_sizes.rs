@@ -1,8 +1,8 @@
 //! What a topic takes, and what is said about what it does not.
 
 use crate::admin::{self, Servers};
-use crate::process::Service;
 use crate::fixtures::WRITE;
+use crate::process::Service;
 
 pub(crate) fn records_of_a_refused_batch_are_written_but_for_the_one_too_large() {
     let cluster = admin::cluster();

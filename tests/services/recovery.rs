@@ -7,9 +7,9 @@ use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin;
+use crate::exactly_once::each_is_there_once;
 use crate::fleet::SESSION;
 use crate::load::Load;
-use crate::exactly_once::each_is_there_once;
 use crate::process::Service;
 
 const REPLACED: &str = "the transactional producer has failed and is replaced";

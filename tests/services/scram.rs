@@ -8,8 +8,8 @@ use std::process::Command;
 use topology_tests::kafka::{Kafka, distribution};
 
 use crate::admin;
-use crate::process::Service;
 use crate::fixtures::WRITE;
+use crate::process::Service;
 
 const PASSWORD: &str = "alice-secret";
 

@@ -8,8 +8,8 @@ use topology_tests::poll;
 use crate::admin::{self, Servers};
 use crate::clusters;
 use crate::exactly_once::each_is_there_once;
-use crate::process::Service;
 use crate::fixtures::WRITE;
+use crate::process::Service;
 use crate::record_sizes;
 
 /// What "within seconds" means, on a machine that does other things too.
@@ -18,7 +18,7 @@ const SECONDS: Duration = Duration::from_secs(30);
 /// The claims about topics that change, one after the other on Apache Kafka.
 pub(crate) fn topics_change_under_services_on_apache_kafka() {
     let cluster = clusters::apache();
-    let claims: [fn(&dyn Servers); 6] = [
+    let tests: [fn(&dyn Servers); 6] = [
         new_partitions_are_counted_read_and_written,
         a_topic_made_anew_is_read_whole_and_committed,
         a_topic_made_anew_is_copied_once,
@@ -26,8 +26,8 @@ pub(crate) fn topics_change_under_services_on_apache_kafka() {
         records_that_are_deleted_under_a_transaction_are_passed_over,
         record_sizes::a_lower_limit_costs_only_the_records_above_it,
     ];
-    for claim in claims {
-        claim(&cluster);
+    for test in tests {
+        test(&cluster);
         for topic in admin::topics(&cluster).iter().filter(|topic| !topic.starts_with("__")) {
             admin::delete(&cluster, topic);
         }
@@ -157,7 +157,8 @@ pub(crate) fn records_that_are_deleted_under_a_transaction_are_passed_over(clust
     admin::create(cluster, "copies", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let copier = Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
+    let copier =
+        Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     copier.wait_ready();
     let mut many: Vec<String> = (0..30_000).map(|number| format!("order-{number}")).collect();
     "wait".clone_into(&mut many[0]);

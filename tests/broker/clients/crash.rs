@@ -29,7 +29,7 @@ const PARTITIONS: i32 = 3;
 /// Records of a transaction, over two partitions.
 const RECORDS: usize = 5;
 /// How long a client may take to come through a restart.
-const PATIENCE: Duration = Duration::from_mins(1);
+const RESTART_TIMEOUT: Duration = Duration::from_mins(1);
 
 #[test]
 fn two_kills_lose_nothing_and_double_nothing() {
@@ -130,7 +130,7 @@ fn write_idempotently(servers: &str, stop: &AtomicBool, acknowledged: &Arc<Atomi
             thread::sleep(Duration::from_millis(1));
         }
     }
-    producer.flush(PATIENCE).expect("everything is acknowledged");
+    producer.flush(RESTART_TIMEOUT).expect("everything is acknowledged");
     written
 }
 
@@ -148,7 +148,7 @@ enum End {
 fn transactional(servers: &str) -> Transactional {
     let mut config = client(servers);
     config.set("transactional.id", "crash").set("transaction.timeout.ms", "60000").set("linger.ms", "0");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
         let producer: Transactional = config.create().expect("a client can be made");
         match producer.init_transactions(Duration::from_secs(20)) {
@@ -197,7 +197,7 @@ fn abort(producer: &Transactional) -> End {
 
 /// Tries until the end is known; `None` where the transaction has to be aborted.
 fn finish(mut attempt: impl FnMut() -> Result<(), KafkaError>, end: End) -> Option<End> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
         match attempt() {
             Ok(()) => return Some(end),
@@ -220,7 +220,7 @@ fn read(servers: &str, topic: &str, isolation: &str) -> BTreeMap<i32, Vec<String
     consumer.assign(&all).expect("partitions can be assigned");
     let mut values: BTreeMap<i32, Vec<String>> = BTreeMap::new();
     let mut at_end = BTreeSet::new();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     while at_end.len() < usize::try_from(PARTITIONS).expect("it is small") {
         assert!(Instant::now() < deadline, "{topic} is not read to its end: {at_end:?}");
         match consumer.poll(Duration::from_millis(200)) {

@@ -6,7 +6,7 @@ use similar::{ChangeTag, TextDiff};
 
 use crate::clusters::{Addresses, Clusters};
 use crate::known_differences;
-use crate::recording_client::World;
+use crate::recording_client::RecordingClient;
 
 /// How many equal lines are shown around a difference.
 const CONTEXT: usize = 12;
@@ -20,7 +20,7 @@ const ATTEMPTS: u32 = 2;
 /// # Errors
 ///
 /// The difference as text, where there is one that is not explained and shows in every attempt.
-pub(crate) fn run(clusters: &Clusters, name: &'static str, scenario: fn(&mut World)) -> Result<(), String> {
+pub(crate) fn run(clusters: &Clusters, name: &'static str, scenario: fn(&mut RecordingClient)) -> Result<(), String> {
     let mut outcome = Ok(());
     for attempt in 0..ATTEMPTS {
         outcome = attempted(clusters, name, scenario, attempt);
@@ -31,7 +31,12 @@ pub(crate) fn run(clusters: &Clusters, name: &'static str, scenario: fn(&mut Wor
     outcome
 }
 
-fn attempted(clusters: &Clusters, name: &'static str, scenario: fn(&mut World), attempt: u32) -> Result<(), String> {
+fn attempted(
+    clusters: &Clusters,
+    name: &'static str,
+    scenario: fn(&mut RecordingClient),
+    attempt: u32,
+) -> Result<(), String> {
     let [ours, kafka] = clusters.addresses();
     let (ours, kafka) = std::thread::scope(|scope| {
         let ours = scope.spawn(|| transcript(name, ours, scenario, attempt));
@@ -47,10 +52,10 @@ fn attempted(clusters: &Clusters, name: &'static str, scenario: fn(&mut World), 
 }
 
 /// What a scenario wrote down; a panic is its last line.
-fn transcript(name: &str, addresses: &Addresses, scenario: fn(&mut World), attempt: u32) -> String {
-    let mut world = World::new(name, attempt, addresses);
-    let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&mut world)));
-    let mut text = world.transcript();
+fn transcript(name: &str, addresses: &Addresses, scenario: fn(&mut RecordingClient), attempt: u32) -> String {
+    let mut client = RecordingClient::new(name, attempt, addresses);
+    let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&mut client)));
+    let mut text = client.transcript();
     if let Err(panic) = outcome {
         let said = panic.downcast_ref::<String>().cloned();
         let said = said.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));

@@ -1,7 +1,7 @@
 //! The embedded cluster against Apache Kafka 4.3: every scenario runs on both, and the answers are compared field by
 //! field.
 //!
-//! A scenario is a function that talks to a [`World`](recording_client::World) and so writes a transcript: each answer with all its
+//! A scenario is a function that talks to a [`RecordingClient`](recording_client::World) and so writes a transcript: each answer with all its
 //! fields, with what no two clusters share (ids, ports, times) replaced by names. The two transcripts must be equal,
 //! except for lines that [`EXPLAINED`](known_differences::EXPLAINED) lists with the reason.
 //!
@@ -22,10 +22,10 @@ mod scenarios;
 use libtest_mimic::{Arguments, Trial};
 
 use crate::clusters::Clusters;
-use crate::recording_client::World;
+use crate::recording_client::RecordingClient;
 
 /// A scenario: its name says what is asked.
-pub(crate) type Scenario = (&'static str, fn(&mut World));
+pub(crate) type Scenario = (&'static str, fn(&mut RecordingClient));
 
 fn main() {
     let mut arguments = Arguments::from_args();

@@ -17,7 +17,7 @@ use crate::java;
 use crate::normalize::Names;
 
 /// One cluster under a scenario.
-pub(crate) struct World {
+pub(crate) struct RecordingClient {
     /// Begins every name that the scenario makes, so that scenarios do not meet.
     pub(crate) prefix: String,
     addresses: Vec<String>,
@@ -33,7 +33,7 @@ pub(crate) fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
 
-impl World {
+impl RecordingClient {
     pub(crate) fn new(scenario: &str, attempt: u32, addresses: &Addresses) -> Self {
         let mut names = Names::default();
         for (id, address) in (1..).zip(&addresses.plaintext).chain((1..).zip(&addresses.sasl)) {
@@ -219,8 +219,8 @@ impl World {
         let partition = partition.with_current_leader_epoch(-1);
         let topic = ListOffsetsTopic::default().with_name(self.topic(name)).with_partitions(vec![partition]);
         let request = ListOffsetsRequest::default().with_replica_id((-1).into()).with_topics(vec![topic]);
-        self.until(&format!("the leader of {name}-{index}"), |world| {
-            let response = world.quiet(leader, 7, &request);
+        self.until(&format!("the leader of {name}-{index}"), |client| {
+            let response = client.quiet(leader, 7, &request);
             (response.topics[0].partitions[0].error_code == 0).then_some(())
         });
     }
@@ -230,8 +230,8 @@ impl World {
         use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
         let topic = MetadataRequestTopic::default().with_name(Some(self.topic(name)));
         let request = MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(false);
-        self.until(&format!("{name} at broker {broker}"), |world| {
-            let response = world.quiet(broker, 12, &request);
+        self.until(&format!("{name} at broker {broker}"), |client| {
+            let response = client.quiet(broker, 12, &request);
             let topic = &response.topics[0];
             let led = topic.partitions.iter().all(|partition| partition.leader_id.0 > 0);
             (topic.error_code == 0 && led).then_some(())

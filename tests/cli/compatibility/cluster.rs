@@ -102,11 +102,11 @@ fn an_abandoned_transaction_does_not_hinder_the_next(cluster: &Cluster) {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", &cluster.servers).set("transactional.id", "open");
     let producer: BaseProducer = config.create().expect("a client can be made");
-    let patience = Duration::from_secs(30);
-    producer.init_transactions(patience).expect("the id can be used again");
+    let timeout = Duration::from_secs(30);
+    producer.init_transactions(timeout).expect("the id can be used again");
     producer.begin_transaction().expect("it is ready");
     producer.send(BaseRecord::to("prices").key("pots").payload("34")).map_err(|(error, _)| error).expect("it has room");
-    producer.commit_transaction(patience).expect("the cluster runs");
+    producer.commit_transaction(timeout).expect("the cluster runs");
 }
 
 fn schemas_keep_their_ids(registry: &Registry) {

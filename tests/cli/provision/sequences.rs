@@ -39,7 +39,7 @@ struct Declared {
     was: Option<String>,
 }
 
-struct World<'a> {
+struct Sequence<'a> {
     cluster: &'a Cluster,
     team: Team<'a>,
     random: Rng,
@@ -72,7 +72,7 @@ fn no_record_disappears_unless_a_plan_said_so() {
 fn play(seed: u64) -> usize {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let servers = cluster.bootstrap_servers();
-    let mut world = World {
+    let mut sequence = Sequence {
         cluster: &cluster,
         team: Team::new("shop", &servers, ""),
         random: Rng::with_seed(seed),
@@ -83,12 +83,12 @@ fn play(seed: u64) -> usize {
         announced_losses: 0,
     };
     for _ in 0..STEPS {
-        world.step();
+        sequence.step();
     }
-    world.announced_losses
+    sequence.announced_losses
 }
 
-impl World<'_> {
+impl Sequence<'_> {
     fn step(&mut self) {
         let chosen = self.random.choice(self.declared.keys().cloned().collect::<Vec<_>>());
         let settings = SETTINGS[if self.random.bool() { 0 } else { self.random.usize(..SETTINGS.len()) }];

@@ -7,7 +7,7 @@ use topology_tests::console::Console;
 use super::{COMMON_PAGES, SHOP_PAGES, are_sound, click, wait_for_text};
 use crate::audit::python;
 use crate::operations::letters_until;
-use crate::scenario::{Story, send};
+use crate::scenario::{Scenario, send};
 
 /// Suspends a process until it is dropped, so that a failed test does not leave it suspended.
 struct Suspended(u32);
@@ -21,15 +21,15 @@ impl Drop for Suspended {
     }
 }
 
-pub(crate) fn the_console_explains_a_system_in_trouble(story: &mut Story) {
-    story.up();
-    let (console, browser) = (Console::start(&story.shop(), &[], &[]), &mut Browser::start());
-    python(story, "poison.py", &["payments"]);
-    letters_until(story, 3);
+pub(crate) fn the_console_explains_a_system_in_trouble(scenario: &mut Scenario) {
+    scenario.up();
+    let (console, browser) = (Console::start(&scenario.shop(), &[], &[]), &mut Browser::start());
+    python(scenario, "poison.py", &["payments"]);
+    letters_until(scenario, 3);
     browser.open(&console.address);
-    let billing = Suspended(story.pid("billing"));
+    let billing = Suspended(scenario.pid("billing"));
     send(billing.0, Signal::STOP);
-    story.run(&["cluster", "fault", "stop", "3"]).expect_code(0);
+    scenario.run(&["cluster", "fault", "stop", "3"]).expect_code(0);
     browser.wait_until("document.querySelector('.reasons')?.innerText.includes('broker 3 at 127.0.0.1:')");
     are_sound(browser, &console.address, &[&COMMON_PAGES[..], &SHOP_PAGES].concat(), |_| Vec::new());
 
@@ -42,8 +42,8 @@ pub(crate) fn the_console_explains_a_system_in_trouble(story: &mut Story) {
     browser.wait_until("document.querySelectorAll('.error-group .record').length === 3");
 
     drop(billing);
-    story.run(&["cluster", "fault", "start", "3"]).expect_code(0);
-    story.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
+    scenario.run(&["cluster", "fault", "start", "3"]).expect_code(0);
+    scenario.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
     browser.open(&console.address);
     browser.wait_until("!document.querySelector('.reasons')?.innerText.includes('broker 3')");
 }

@@ -4,7 +4,7 @@ use serde_json::Value;
 use topology_tests::poll;
 
 use super::Console;
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// The data of the first chart of a page; null if it has none.
 fn chart(console: &Console, path: &str) -> Value {
@@ -22,8 +22,8 @@ fn area(series: &Value) -> f64 {
 
 #[test]
 fn charts_show_what_was_produced_and_mark_an_apply() {
-    let site = Site::start();
-    let console = Console::start(&site, &[]);
+    let project = TestProject::start();
+    let console = Console::start(&project, &[]);
     let latest = |series: &Value| series[1].as_str().and_then(|points| points.rsplit(':').next()).map(str::to_owned);
     let is_idle = || {
         let chart = chart(&console, "/topics/orders/overview");
@@ -33,10 +33,10 @@ fn charts_show_what_was_produced_and_mark_an_apply() {
         let page = console.get("/topics/orders/overview", None).1;
         if page.contains("<dd>0/s") { Ok(()) } else { Err(page) }
     });
-    site.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
+    project.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
     poll::until("the chart starts", 30, is_idle);
-    site.run(&["topic", "produce", "orders", "--sample", "600"]).expect_code(0);
-    site.redeclare(&[("partitions: 2", "partitions: 2, retention: 3d")]);
+    project.run(&["topic", "produce", "orders", "--sample", "600"]).expect_code(0);
+    project.redeclare(&[("partitions: 2", "partitions: 2, retention: 3d")]);
     let chart = poll::until("the burst is over, and the apply is marked", 60, || {
         let chart = is_idle()?;
         let applies = chart["markers"].as_array().into_iter().flatten().filter(|marker| marker[1] == "apply");
@@ -58,10 +58,10 @@ fn charts_show_what_was_produced_and_mark_an_apply() {
 
 #[test]
 fn a_topic_outside_the_manifest_shows_its_configuration() {
-    let site = Site::start();
-    site.redeclare(&[("partitions: 2", "partitions: 2, retention: 3d")]);
+    let project = TestProject::start();
+    project.redeclare(&[("partitions: 2", "partitions: 2, retention: 3d")]);
     let elsewhere = tempfile::tempdir().expect("a temporary folder can be made");
-    let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &site.servers], &[]);
+    let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &project.servers], &[]);
     console.says("/topics/orders/config", "3 d <small class=\"mono\">259200000</small>");
     console.says("/topics/orders/overview", "<dt>Retention</dt><dd>3 d");
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Console;
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// The start tag and the content of a node's link.
 fn node<'a>(page: &'a str, name: &str) -> Option<&'a str> {
@@ -12,14 +12,14 @@ fn node<'a>(page: &'a str, name: &str) -> Option<&'a str> {
 
 #[test]
 fn every_node_links_to_its_page_and_shows_its_health() {
-    let site = Site::start();
-    site.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
-    site.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
-    let console = Console::start(&site, &[]);
+    let project = TestProject::start();
+    project.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
+    project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
+    let console = Console::start(&project, &[]);
     console.says("/graph", "data-name=\"broker ");
     let (page, overview) = (console.says("/graph", ">lag 20<"), console.get("/", None).1);
 
-    let declared = site.run(&["graph", "--view", "data-flow", "--format", "json"]).expect_code(0).stdout;
+    let declared = project.run(&["graph", "--view", "data-flow", "--format", "json"]).expect_code(0).stdout;
     let declared: Value = serde_json::from_str(&declared).expect("it is JSON");
     for expected in declared["nodes"].as_array().expect("it is a list") {
         let name = expected["name"].as_str().expect("it is a string");

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use topology_tests::poll;
 
 use super::Console;
-use crate::project::Site;
+use crate::project::TestProject;
 
 const DEAD_LETTERS: &str = "shop-billing-dead-letters";
 
@@ -47,9 +47,9 @@ fn all_pages(console: &Console, path: &str) -> Vec<String> {
     found
 }
 
-fn produce(site: &Site, topic: &str, options: &[&str], records: impl IntoIterator<Item = Value>) {
+fn produce(project: &TestProject, topic: &str, options: &[&str], records: impl IntoIterator<Item = Value>) {
     let lines: String = records.into_iter().map(|record| format!("{record}\n")).collect();
-    site.feed(&[&["topic", "produce", topic, "--records"], options].concat(), &lines).expect_code(0);
+    project.feed(&[&["topic", "produce", topic, "--records"], options].concat(), &lines).expect_code(0);
 }
 
 pub(super) fn input<'a>(page: &'a str, name: &str) -> &'a str {
@@ -59,14 +59,14 @@ pub(super) fn input<'a>(page: &'a str, name: &str) -> &'a str {
 
 #[test]
 fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
-    let mut site = Site::start();
-    site.redeclare(&[("partitions: 2", "partitions: 2, retention: forever")]);
+    let mut project = TestProject::start();
+    project.redeclare(&[("partitions: 2", "partitions: 2, retention: forever")]);
     let order = |number: u32| {
         let timestamp = format!("2020-01-01T00:{:02}:{:02}Z", number * 37 % 60, number % 60);
         json!({ "key": format!("o{}", number % 7), "value": { "id": "o", "amount": number }, "timestamp": timestamp })
     };
-    produce(&site, "orders", &[], (0..90).map(order));
-    let console = Console::start(&site, &[]);
+    produce(&project, "orders", &[], (0..90).map(order));
+    let console = Console::start(&project, &[]);
     for (query, filter) in [
         ("from=", "offset >= 0"),
         ("from=earliest", "offset >= 0"),
@@ -74,7 +74,7 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
         ("from=5&partition=1", "partition == 1 && offset >= 5"),
         ("key=o3", "key == 'o3'"),
     ] {
-        let mut expected = places(&site.lines(&["topic", "tail", "orders", "--until-end", "--filter", filter]));
+        let mut expected = places(&project.lines(&["topic", "tail", "orders", "--until-end", "--filter", filter]));
         expected.sort();
         assert!(!expected.is_empty(), "{filter}");
         assert_eq!(all_pages(&console, &format!("/api/topics/orders/scan?limit=25&{query}")), expected, "{query}");
@@ -92,7 +92,7 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
         console.says(&format!("/topics/orders?{query}"), message);
     }
 
-    site.registry.process.kill();
+    project.registry.process.kill();
     let page = console.says("/topics/orders?filter=value.amount%3E40", "90 of the scanned records cannot be decoded");
     assert!(page.contains("The schema registry is unavailable"), "{page}");
     assert_eq!(scan(&console, "/api/topics/orders/scan?filter=value.amount%3E40")["is_complete"], false);
@@ -100,18 +100,19 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
 
 #[test]
 fn a_scan_reaches_the_oldest_record_and_downloads_are_exact() {
-    let site = Site::start();
+    let project = TestProject::start();
     let formulas = ["=1+1", "+1", "-1", "@x", "\tx", "\rx"];
-    produce(&site, "notes", &[], formulas.map(|text| json!({ "key": "formula", "value": text })));
+    produce(&project, "notes", &[], formulas.map(|text| json!({ "key": "formula", "value": text })));
     produce(
-        &site,
+        &project,
         "notes",
         &[],
         (0..5_000).map(|number| json!({ "key": format!("n{number}"), "value": "a \"b\", c" })),
     );
-    site.run(&["topic", "produce", "refunds", "--key", "9007199254740993", r#"{"order":"o","cents":1}"#])
+    project
+        .run(&["topic", "produce", "refunds", "--key", "9007199254740993", r#"{"order":"o","cents":1}"#])
         .expect_code(0);
-    let console = Console::start(&site, &[]);
+    let console = Console::start(&project, &[]);
 
     let found = scan(&console, "/api/topics/notes/scan?key=formula");
     assert!(found["is_complete"] == true && found["topics"][0]["records_scanned"] == 5_006, "{found:#}");
@@ -127,9 +128,9 @@ fn a_scan_reaches_the_oldest_record_and_downloads_are_exact() {
 
 #[test]
 fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
-    let site = Site::start();
-    assert_eq!(Console::start(&site, &[]).get("/topics/orders/produce", None).0, 403);
-    let console = Console::start_with(&site, &["--allow-writes"], &[]);
+    let project = TestProject::start();
+    assert_eq!(Console::start(&project, &[]).get("/topics/orders/produce", None).0, 403);
+    let console = Console::start_with(&project, &["--allow-writes"], &[]);
     let form = console.get("/topics/orders/produce", None).1;
     let (token, own, valid) = (input(&form, "token"), console.address.as_str(), r#"{"id":"<b>","amount":2.5}"#);
     let post = |origin, token, value, confirm| {
@@ -144,7 +145,7 @@ fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
     let (status, page) = post(own, token, valid, "");
     assert!(status == 200 && page.contains("topology topic produce --key=k --header=a=b=c"), "{page}");
     assert!(!page.contains("<b>"), "{page}");
-    assert!(site.lines(&["topic", "tail", "orders", "--until-end"]).is_empty());
+    assert!(project.lines(&["topic", "tail", "orders", "--until-end"]).is_empty());
 
     let fields = [("key", "k"), ("value", valid), ("headers", "a=b=c"), ("token", token), ("confirm", "yes")];
     let fields = [&fields[..], &[("preview", input(&page, "preview"))]].concat();
@@ -154,33 +155,37 @@ fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
     });
     let reload = confirm();
     assert!(reload.0 == 200 && double_click.iter().all(|response| response.as_ref().is_ok_and(|it| *it == reload)));
-    let written = site.lines(&["topic", "tail", "orders", "--until-end"]);
+    let written = project.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!((written.len(), &written[0]["headers"]), (1, &json!({ "a": "b=c" })));
     assert_eq!(written[0]["value"], json!({ "id": "<b>", "amount": 2.5, "lines": [] }));
 }
 
 #[test]
 fn a_json_number_is_never_rounded() {
-    let (site, number) = (Site::start(), "123456789012345678901234567890");
+    let (project, number) = (TestProject::start(), "123456789012345678901234567890");
     let value = format!(r#"{{"page":"home","seconds":{number}}}"#);
-    let refused = site.run(&["topic", "produce", "visits", &value]).expect_code(1);
+    let refused = project.run(&["topic", "produce", "visits", &value]).expect_code(1);
     assert!(refused.stderr.contains("would be rounded"), "{}", refused.stderr);
-    let id = ureq::get(format!("{}/subjects/visits-value/versions/1", site.registry.url)).call();
+    let id = ureq::get(format!("{}/subjects/visits-value/versions/1", project.registry.url)).call();
     let id: Value = id.and_then(|mut response| response.body_mut().read_json()).expect("it is registered");
     let id = u32::try_from(id["id"].as_u64().expect("it has an id")).expect("it is small");
-    let producer: BaseProducer = ClientConfig::new().set("bootstrap.servers", &site.servers).create().expect("valid");
+    let producer: BaseProducer =
+        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("valid");
     let bytes = [&[0][..], &id.to_be_bytes(), value.as_bytes()].concat();
     producer.send(BaseRecord::<(), _>::to("visits").payload(&bytes)).expect("there is room");
     producer.flush(Duration::from_secs(30)).expect("it is written");
-    assert_eq!(records(&scan(&Console::start(&site, &[]), "/api/topics/visits/scan?"))[0]["value"]["seconds"], number);
+    assert_eq!(
+        records(&scan(&Console::start(&project, &[]), "/api/topics/visits/scan?"))[0]["value"]["seconds"],
+        number
+    );
 }
 
 #[test]
 fn a_live_tail_finds_an_integer_key_without_a_manifest() {
-    let site = Site::start();
-    site.run(&["topic", "produce", "refunds", "--key", "42", r#"{"order":"found"}"#]).expect_code(0);
+    let project = TestProject::start();
+    project.run(&["topic", "produce", "refunds", "--key", "42", r#"{"order":"found"}"#]).expect_code(0);
     let elsewhere = tempfile::tempdir().expect("a temporary directory can be created");
-    let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &site.servers], &[]);
+    let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &project.servers], &[]);
     assert_eq!(records(&scan(&console, "/api/topics/refunds/scan?key=42")).len(), 1);
     console.says("/topics/refunds?live=yes&key=42", "1 so far");
 }
@@ -196,19 +201,19 @@ fn dead_letter(offset: u32, error: &str) -> Value {
 
 #[test]
 fn a_key_is_followed_through_every_partition_of_the_lineage() {
-    let site = Site::start();
+    let project = TestProject::start();
     let processor = "processors:\n  split:\n    flow:\n      all: { source: orders }\n      same: { from: all, sink: copies }\n      \
                      by-id: { from: all, key_by: id }\n      out: { from: by-id, sink: regrouped }\nconsumers:";
     let topics =
         "topics:\n  copies: { key: string, value: order }\n  regrouped: { key: string, value: order }\n  orders:";
-    site.redeclare(&[("topics:\n  orders:", topics), ("consumers:", processor)]);
+    project.redeclare(&[("topics:\n  orders:", topics), ("consumers:", processor)]);
     let order = |key: &str| json!({ "key": key, "value": { "id": "o", "amount": 1 } });
     for (topic, partition) in [("orders", "0"), ("orders", "1"), ("copies", "0")] {
-        produce(&site, topic, &["--partition", partition], [order("other"), order("o1")]);
+        produce(&project, topic, &["--partition", partition], [order("other"), order("o1")]);
     }
-    produce(&site, DEAD_LETTERS, &[], [dead_letter(1, "no")]);
-    produce(&site, "notes", &[], [json!({ "key": "o1", "value": "not downstream" })]);
-    let console = Console::start(&site, &[]);
+    produce(&project, DEAD_LETTERS, &[], [dead_letter(1, "no")]);
+    produce(&project, "notes", &[], [json!({ "key": "o1", "value": "not downstream" })]);
+    let console = Console::start(&project, &[]);
 
     let followed = scan(&console, "/api/follow?key=o1&topic=orders");
     let expected = ["orders:0:1", "orders:1:1", "copies:0:1", "shop-billing-dead-letters:0:0"];
@@ -225,11 +230,11 @@ fn a_key_is_followed_through_every_partition_of_the_lineage() {
 
 #[test]
 fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
-    let site = Site::start();
+    let project = TestProject::start();
     let errors =
         ["order o-1 timed out after 30 s", "<b> is unknown", "order o-22 timed out after 31 s", "<b> is unknown"];
-    produce(&site, DEAD_LETTERS, &[], (0..).zip(errors).map(|(offset, error)| dead_letter(offset, error)));
-    let console = Console::start_with(&site, &["--allow-writes"], &[]);
+    produce(&project, DEAD_LETTERS, &[], (0..).zip(errors).map(|(offset, error)| dead_letter(offset, error)));
+    let console = Console::start_with(&project, &["--allow-writes"], &[]);
     let groups = console.document("/api/dead-letters/errors?service=billing")["services"][0]["groups"].take();
     assert_eq!((&groups[1]["error"], &groups[1]["count"]), (&json!("order * timed out after * s"), &json!(2)));
     assert_eq!(groups[1]["first_failed_at"], "1970-01-01T00:00:01.000Z");
@@ -237,7 +242,7 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert!(!console.says("/dead-letters", "&lt;b&gt; is unknown").contains("<b>"));
 
     let replayed = || {
-        let letters = site.lines(&["dlq", "list", "billing"]);
+        let letters = project.lines(&["dlq", "list", "billing"]);
         places(letters.iter().filter(|letter| letter["replayed"] == true)).into_iter().collect::<BTreeSet<_>>()
     };
     let confirm = |letter: &str, token: &str| {
@@ -252,13 +257,13 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert_eq!(console.get("/dead-letters/replay?service=billing", None).0, 400, "an empty selection is not all");
     assert_eq!(confirm(" ", input(&preview, "token")), 409);
     assert!(replayed().is_empty());
-    produce(&site, DEAD_LETTERS, &[], [dead_letter(4, "order o-4 timed out after 30 s")]);
+    produce(&project, DEAD_LETTERS, &[], [dead_letter(4, "order o-4 timed out after 30 s")]);
     std::thread::scope(|scope| {
         for _ in 0..2 {
             scope.spawn(|| assert_eq!(confirm(input(&preview, "letter"), input(&preview, "token")), 200));
         }
     });
-    assert_eq!(site.lines(&["topic", "tail", "shop-billing-retry", "--from", "earliest", "--until-end"]).len(), 2);
+    assert_eq!(project.lines(&["topic", "tail", "shop-billing-retry", "--from", "earliest", "--until-end"]).len(), 2);
     let group = poll::until("the group of the replay is listed", 30, || {
         let groups = console.document("/api/groups")["groups"].take();
         let found = groups.as_array().into_iter().flatten().find(|it| it["group"] == format!("{DEAD_LETTERS}-replay"));
@@ -268,6 +273,6 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert_eq!(replayed(), ["orders:0:0", "orders:0:2"].map(str::to_owned).into());
 
     let selection = "/dead-letters/replay?service=billing&letter=orders:0:1&letter=orders:0:3";
-    let page = Console::start(&site, &[]).says(selection, "topology dlq replay --env=local");
+    let page = Console::start(&project, &[]).says(selection, "topology dlq replay --env=local");
     assert!(page.contains(" billing orders:0:1 orders:0:3<"), "{page}");
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use topology_tests::project::edit;
 
 use super::Console;
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// The path and the type of each field.
 fn fields(console: &Console, path: &str) -> Vec<String> {
@@ -16,17 +16,17 @@ fn fields(console: &Console, path: &str) -> Vec<String> {
 
 #[test]
 fn a_subject_has_a_field_table_and_a_diff() {
-    let mut site = Site::start();
-    edit(&site.path().join("schemas/order.avsc"), r#""count", "type": "int""#, r#""count", "type": "long""#);
-    site.run(&["apply", "--yes"]).expect_code(0);
-    let console = Console::start(&site, &[]);
+    let mut project = TestProject::start();
+    edit(&project.path().join("schemas/order.avsc"), r#""count", "type": "int""#, r#""count", "type": "long""#);
+    project.run(&["apply", "--yes"]).expect_code(0);
+    let console = Console::start(&project, &[]);
 
     let order = ["id string", "amount double", "lines array<Line>", "lines[].sku string", "lines[].count long"];
     assert_eq!(fields(&console, "/api/schemas/orders-value/fields"), order);
     assert_eq!(fields(&console, "/api/schemas/orders-value/fields?version=1")[4], "lines[].count int");
     assert_eq!(fields(&console, "/api/schemas/refunds-value/fields"), ["order string", "cents int64"]);
     assert_eq!(fields(&console, "/api/schemas/visits-value/fields"), ["page string", "seconds integer"]);
-    follows_references_and_escapes_documentation(&site, &console);
+    follows_references_and_escapes_documentation(&project, &console);
 
     for (path, expected) in [
         ("/schemas/orders-value?old=1&new=2", ">Breaks<"),
@@ -42,16 +42,16 @@ fn a_subject_has_a_field_table_and_a_diff() {
         assert!(page.contains(expected), "{path}: {page}");
     }
 
-    site.registry.process.kill();
+    project.registry.process.kill();
     console.says("/schemas", "Schema registry unavailable");
     console.says("/schemas/orders-value", "Schema unavailable");
 }
 
-fn follows_references_and_escapes_documentation(site: &Site, console: &Console) {
+fn follows_references_and_escapes_documentation(project: &TestProject, console: &Console) {
     let schema = json!({ "type": "record", "name": "Audit", "fields": [
         { "name": "order", "type": "shop.Order", "doc": "<script>alert(1)</script>" }] });
     let references = json!([{ "name": "shop.Order", "subject": "orders-value", "version": 1 }]);
-    let request = ureq::post(format!("{}/subjects/audit/versions", site.registry.url));
+    let request = ureq::post(format!("{}/subjects/audit/versions", project.registry.url));
     request.send_json(json!({ "schema": schema.to_string(), "references": references })).expect("it is registered");
     assert_eq!(fields(console, "/api/schemas/audit/fields")[5], "order.lines[].count int");
     let page = console.get("/schemas/audit", None).1;

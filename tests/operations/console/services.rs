@@ -8,7 +8,7 @@ use topology_tests::mock_server::{MockServer, Response};
 use topology_tests::poll;
 
 use super::Console;
-use crate::project::Site;
+use crate::project::TestProject;
 
 /// A service instance that consumes 100 records per second, and fails on 10.
 struct FakeInstance {
@@ -59,11 +59,11 @@ fn billing_when(console: &Console, what: &str, is_expected: impl Fn(&Value) -> b
 
 #[test]
 fn configured_instances_are_summed_and_an_unreachable_one_is_not_zero() {
-    let site = Site::start();
+    let project = TestProject::start();
     let [first, second, other] = ["billing", "billing", "web"].map(FakeInstance::start);
     let entries = [("billing", &first), ("billing", &first), ("billing", &second), ("archive", &other)];
     let addresses = entries.map(|(service, instance)| format!("{service}=http://{}", instance.address)).join(",");
-    let console = Console::start(&site, &[("TOPOLOGY_CONSOLE_SERVICES", &addresses)]);
+    let console = Console::start(&project, &[("TOPOLOGY_CONSOLE_SERVICES", &addresses)]);
     let is_near = |value: &Value, expected: f64| value.as_f64().is_some_and(|it| (it / expected - 1.0).abs() < 0.3);
 
     let billing = billing_when(&console, "billing has a rate", |billing| billing["metrics"]["input_rate"].is_f64());
@@ -85,7 +85,7 @@ fn configured_instances_are_summed_and_an_unreachable_one_is_not_zero() {
 
 #[test]
 fn a_service_address_that_cannot_work_is_refused() {
-    let site = Site::start();
+    let project = TestProject::start();
     for (address, expected) in [
         ("biling=127.0.0.1:1", "did you mean `billing`?"),
         ("http://127.0.0.1:1", "it names no service"),
@@ -93,31 +93,31 @@ fn a_service_address_that_cannot_work_is_refused() {
         ("billing=https://127.0.0.1:1", "only `http://`"),
         ("billing=http://ada:hunter2@127.0.0.1:1", "TOPOLOGY_HTTP_TOKEN"),
     ] {
-        let stderr = site.run(&["console", "--port", "0", "--service", address]).expect_code(2).stderr;
+        let stderr = project.run(&["console", "--port", "0", "--service", address]).expect_code(2).stderr;
         assert!(stderr.contains(expected) && !stderr.contains("hunter2"), "{stderr}");
     }
 }
 
 #[test]
 fn the_events_of_an_entity_are_listed_without_the_code_of_the_aggregate() {
-    let site = Site::start();
+    let project = TestProject::start();
     let topics = "topics:\n  commands: { key: string, value: long, partitions: 3 }\n  \
                   events: { key: string, value: long, partitions: 3, retention: forever }\n";
-    site.redeclare(&[("topics:\n", topics)]);
+    project.redeclare(&[("topics:\n", topics)]);
     for (key, amount) in [("ada", "5"), ("bob", "6"), ("ada", "7"), ("cy", "8"), ("dan", "9")] {
-        site.run(&["topic", "produce", "events", "--key", key, amount]).expect_code(0);
+        project.run(&["topic", "produce", "events", "--key", key, amount]).expect_code(0);
     }
     let code = "impl crate::Aggregate for crate::Account { fn decide() {} fn evolve() {} }\n";
-    std::fs::write(site.path().join("account.rs"), code).expect("the directory is writable");
+    std::fs::write(project.path().join("account.rs"), code).expect("the directory is writable");
     let aggregate =
         "aggregates: { account: { commands: commands, events: events, state: long, functions: account.rs } }";
-    site.redeclare(&[("consumers:\n", &format!("{aggregate}\nconsumers:\n"))]);
-    let console = Console::start(&site, &[]);
+    project.redeclare(&[("consumers:\n", &format!("{aggregate}\nconsumers:\n"))]);
+    let console = Console::start(&project, &[]);
 
     let history = console.document("/api/services/account/events?id=ada")["history"].take();
     let events = history["events"].as_array().into_iter().flatten();
     let listed: Vec<_> = events.map(|event| (event["offset"].clone(), event["event"].clone())).collect();
-    let records = site.lines(&["topic", "tail", "events", "--from", "earliest", "--until-end"]);
+    let records = project.lines(&["topic", "tail", "events", "--from", "earliest", "--until-end"]);
     let own = records.iter().filter(|record| record["key"] == "ada");
     assert_eq!(listed, own.map(|record| (record["offset"].clone(), record["value"].clone())).collect::<Vec<_>>());
     assert_eq!(listed.len(), 2, "{history:#}");

@@ -6,7 +6,7 @@ use kafka_protocol::messages::{
 
 use super::configs::{BROKER, GROUP, LOGGER, METRICS, TOPIC, change, describe, incremental, resource, settled, tell};
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("alter configs: a topic", alter_a_topic),
@@ -37,23 +37,23 @@ fn alter(kind: i8, name: &str, configs: &[(&str, Option<&str>)]) -> AlterConfigs
     AlterConfigsRequest::default().with_resources(vec![resource])
 }
 
-fn alter_a_topic(world: &mut World) {
-    world.create("orders", &[&[1]], &[("segment.ms", "77000"), ("retention.ms", "5000")]);
-    let name = world.name("orders");
+fn alter_a_topic(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[("segment.ms", "77000"), ("retention.ms", "5000")]);
+    let name = client.name("orders");
     for version in 0..=2 {
         let value = format!("{}", 6000 + i32::from(version));
-        world.request(1, version, &alter(TOPIC, &name, &[("retention.ms", Some(&value))]));
-        settled(world, 1, TOPIC, &name, "retention.ms", Some(&value));
+        client.request(1, version, &alter(TOPIC, &name, &[("retention.ms", Some(&value))]));
+        settled(client, 1, TOPIC, &name, "retention.ms", Some(&value));
     }
     // What is not named goes back to its default.
-    tell(world, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
-    world.request(1, 2, &alter(TOPIC, &name, &[]));
-    settled(world, 1, TOPIC, &name, "retention.ms", Some("604800000"));
+    tell(client, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
+    client.request(1, 2, &alter(TOPIC, &name, &[]));
+    settled(client, 1, TOPIC, &name, "retention.ms", Some("604800000"));
 }
 
-fn alter_what_is_refused(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn alter_what_is_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     let wrong: [&[(&str, Option<&str>)]; 6] = [
         &[("no.such.config", Some("1"))],
         &[("retention.ms", Some("soon"))],
@@ -63,41 +63,41 @@ fn alter_what_is_refused(world: &mut World) {
         &[("min.insync.replicas", Some("0"))],
     ];
     for configs in wrong {
-        world.request(1, 2, &alter(TOPIC, &name, configs));
+        client.request(1, 2, &alter(TOPIC, &name, configs));
     }
-    world.request(1, 2, &alter(TOPIC, "nowhere", &[("retention.ms", Some("1"))]));
-    world.request(1, 2, &alter(TOPIC, "", &[("retention.ms", Some("1"))]));
-    world.request(1, 2, &alter(BROKER, "9", &[("log.retention.ms", Some("1000"))]));
-    world.request(1, 2, &alter(BROKER, "x", &[("log.retention.ms", Some("1000"))]));
-    world.request(1, 2, &alter(LOGGER, "1", &[("root", Some("INFO"))]));
-    world.request(1, 2, &alter(99, "1", &[("root", Some("INFO"))]));
-    world.request(1, 2, &AlterConfigsRequest::default());
+    client.request(1, 2, &alter(TOPIC, "nowhere", &[("retention.ms", Some("1"))]));
+    client.request(1, 2, &alter(TOPIC, "", &[("retention.ms", Some("1"))]));
+    client.request(1, 2, &alter(BROKER, "9", &[("log.retention.ms", Some("1000"))]));
+    client.request(1, 2, &alter(BROKER, "x", &[("log.retention.ms", Some("1000"))]));
+    client.request(1, 2, &alter(LOGGER, "1", &[("root", Some("INFO"))]));
+    client.request(1, 2, &alter(99, "1", &[("root", Some("INFO"))]));
+    client.request(1, 2, &AlterConfigsRequest::default());
 }
 
-fn alter_validate_only(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn alter_validate_only(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     for value in ["1", "x"] {
         let request = alter(TOPIC, &name, &[("retention.ms", Some(value))]).with_validate_only(true);
-        world.request(1, 2, &request);
+        client.request(1, 2, &request);
     }
-    tell(world, 1, TOPIC, &name, Some(&["retention.ms"]));
+    tell(client, 1, TOPIC, &name, Some(&["retention.ms"]));
 }
 
-fn set_and_delete(world: &mut World) {
-    world.create("orders", &[&[1]], &[("segment.ms", "77000")]);
-    let name = world.name("orders");
-    incremental(world, 1, TOPIC, &name, &[("retention.ms", 0, Some("9000")), ("segment.ms", 1, None)]);
-    settled(world, 1, TOPIC, &name, "retention.ms", Some("9000"));
-    tell(world, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
-    incremental(world, 2, TOPIC, &name, &[("retention.ms", 1, Some("ignored")), ("flush.ms", 1, None)]);
-    settled(world, 1, TOPIC, &name, "retention.ms", Some("604800000"));
-    world.request(1, 0, &change(TOPIC, &name, &[]));
+fn set_and_delete(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[("segment.ms", "77000")]);
+    let name = client.name("orders");
+    incremental(client, 1, TOPIC, &name, &[("retention.ms", 0, Some("9000")), ("segment.ms", 1, None)]);
+    settled(client, 1, TOPIC, &name, "retention.ms", Some("9000"));
+    tell(client, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
+    incremental(client, 2, TOPIC, &name, &[("retention.ms", 1, Some("ignored")), ("flush.ms", 1, None)]);
+    settled(client, 1, TOPIC, &name, "retention.ms", Some("604800000"));
+    client.request(1, 0, &change(TOPIC, &name, &[]));
 }
 
-fn append_and_subtract(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn append_and_subtract(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     let steps: [(&str, i8, &str, &str); 6] = [
         ("cleanup.policy", 2, "compact", "delete,compact"),
         ("cleanup.policy", 2, "compact", "delete,compact"),
@@ -107,8 +107,8 @@ fn append_and_subtract(world: &mut World) {
         ("leader.replication.throttled.replicas", 3, "0:1", "0:2"),
     ];
     for (key, operation, value, then) in steps {
-        incremental(world, 1, TOPIC, &name, &[(key, operation, Some(value))]);
-        settled(world, 1, TOPIC, &name, key, Some(then));
+        incremental(client, 1, TOPIC, &name, &[(key, operation, Some(value))]);
+        settled(client, 1, TOPIC, &name, key, Some(then));
     }
     for (key, operation, value) in [
         ("retention.ms", 2, Some("1")),
@@ -118,14 +118,14 @@ fn append_and_subtract(world: &mut World) {
         ("cleanup.policy", 2, None),
         ("no.such.config", 2, Some("x")),
     ] {
-        incremental(world, 1, TOPIC, &name, &[(key, operation, value)]);
+        incremental(client, 1, TOPIC, &name, &[(key, operation, value)]);
     }
-    tell(world, 1, TOPIC, &name, Some(&["cleanup.policy", "leader.replication.throttled.replicas"]));
+    tell(client, 1, TOPIC, &name, Some(&["cleanup.policy", "leader.replication.throttled.replicas"]));
 }
 
-fn incremental_what_is_refused(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn incremental_what_is_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     for (kind, resource) in [
         (TOPIC, "nowhere"),
         (TOPIC, ""),
@@ -139,7 +139,7 @@ fn incremental_what_is_refused(world: &mut World) {
         (1, "x"),
         (99, "x"),
     ] {
-        incremental(world, 1, kind, resource, &[("retention.ms", 0, Some("1000"))]);
+        incremental(client, 1, kind, resource, &[("retention.ms", 0, Some("1000"))]);
     }
     for (key, operation, value) in [
         ("retention.ms", 4, Some("1")),
@@ -149,14 +149,14 @@ fn incremental_what_is_refused(world: &mut World) {
         ("no.such.config", 1, None),
         ("", 0, Some("1")),
     ] {
-        incremental(world, 1, TOPIC, &name, &[(key, operation, value)]);
+        incremental(client, 1, TOPIC, &name, &[(key, operation, value)]);
     }
-    world.request(1, 1, &IncrementalAlterConfigsRequest::default());
+    client.request(1, 1, &IncrementalAlterConfigsRequest::default());
 }
 
-fn values_that_are_refused(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn values_that_are_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     for (key, value) in [
         ("cleanup.policy", "burn"),
         ("cleanup.policy", "delete,delete"),
@@ -196,57 +196,57 @@ fn values_that_are_refused(world: &mut World) {
         ("segment.ms", "0"),
         ("unclean.leader.election.enable", "1"),
     ] {
-        incremental(world, 1, TOPIC, &name, &[(key, 0, Some(value))]);
+        incremental(client, 1, TOPIC, &name, &[(key, 0, Some(value))]);
     }
     // Blanks around a number are no part of it.
-    incremental(world, 1, TOPIC, &name, &[("retention.ms", 0, Some(" 7000 "))]);
+    incremental(client, 1, TOPIC, &name, &[("retention.ms", 0, Some(" 7000 "))]);
     let request = describe(vec![resource(TOPIC, &name, Some(&["retention.ms"]))]);
-    let described = world.until("retention.ms", |world| {
-        let response = world.quiet(1, 4, &request);
+    let described = client.until("retention.ms", |client| {
+        let response = client.quiet(1, 4, &request);
         (response.results[0].configs[0].config_source == 1).then_some(response)
     });
-    world.note("retention.ms", &described);
+    client.note("retention.ms", &described);
 }
 
-fn incremental_twice(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    world.create("bills", &[&[1]], &[]);
-    let (orders, bills) = (world.name("orders"), world.name("bills"));
-    incremental(world, 1, TOPIC, &orders, &[("flush.ms", 0, Some("1")), ("flush.ms", 0, Some("2"))]);
-    incremental(world, 1, TOPIC, &orders, &[("flush.ms", 0, Some("1")), ("flush.ms", 1, None)]);
+fn incremental_twice(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    client.create("bills", &[&[1]], &[]);
+    let (orders, bills) = (client.name("orders"), client.name("bills"));
+    incremental(client, 1, TOPIC, &orders, &[("flush.ms", 0, Some("1")), ("flush.ms", 0, Some("2"))]);
+    incremental(client, 1, TOPIC, &orders, &[("flush.ms", 0, Some("1")), ("flush.ms", 1, None)]);
     let of = |name: &str, value| change(TOPIC, name, &[("flush.ms", 0, Some(value))]).resources[0].clone();
     let resources = vec![of(&orders, "1"), of(&bills, "2"), of(&orders, "3"), of(&bills, "x")];
     let sort = |response: &mut kafka_protocol::messages::IncrementalAlterConfigsResponse| {
         response.responses.sort_by_key(|result| (result.resource_name.clone(), result.error_code));
     };
-    world.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
+    client.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
     let resources = vec![of(&orders, "5"), of(&bills, "x"), of("nowhere", "5")];
-    world.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
-    settled(world, 1, TOPIC, &orders, "flush.ms", Some("5"));
+    client.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
+    settled(client, 1, TOPIC, &orders, "flush.ms", Some("5"));
 }
 
-fn incremental_validate_only(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn incremental_validate_only(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     for value in ["1000", "x"] {
-        world.request(1, 1, &change(TOPIC, &name, &[("retention.ms", 0, Some(value))]).with_validate_only(true));
+        client.request(1, 1, &change(TOPIC, &name, &[("retention.ms", 0, Some(value))]).with_validate_only(true));
     }
-    world.request(1, 1, &change(BROKER, "1", &[("log.retention.ms", 0, Some("1000"))]).with_validate_only(true));
-    world.request(1, 1, &change(BROKER, "", &[("log.retention.ms", 0, Some("x"))]).with_validate_only(true));
-    tell(world, 1, TOPIC, &name, Some(&["retention.ms"]));
+    client.request(1, 1, &change(BROKER, "1", &[("log.retention.ms", 0, Some("1000"))]).with_validate_only(true));
+    client.request(1, 1, &change(BROKER, "", &[("log.retention.ms", 0, Some("x"))]).with_validate_only(true));
+    tell(client, 1, TOPIC, &name, Some(&["retention.ms"]));
 }
 
-fn incremental_brokers(world: &mut World) {
-    incremental(world, 2, BROKER, "2", &[("log.cleaner.backoff.ms", 0, Some("16000"))]);
-    settled(world, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("16000"));
-    tell(world, 2, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
+fn incremental_brokers(client: &mut RecordingClient) {
+    incremental(client, 2, BROKER, "2", &[("log.cleaner.backoff.ms", 0, Some("16000"))]);
+    settled(client, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("16000"));
+    tell(client, 2, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
     // Another broker is not asked about it.
-    tell(world, 1, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
-    incremental(world, 2, BROKER, "2", &[("log.cleaner.backoff.ms", 1, None)]);
-    settled(world, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("15000"));
+    tell(client, 1, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
+    incremental(client, 2, BROKER, "2", &[("log.cleaner.backoff.ms", 1, None)]);
+    settled(client, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("15000"));
 }
 
-fn broker_values_that_are_refused(world: &mut World) {
+fn broker_values_that_are_refused(client: &mut RecordingClient) {
     for (broker, key, value) in [
         ("1", "node.id", "7"),
         ("1", "log.dirs", "/x"),
@@ -265,17 +265,17 @@ fn broker_values_that_are_refused(world: &mut World) {
         ("", "message.max.bytes", "x"),
         ("", "advertised.listeners", "PLAINTEXT://x:1"),
     ] {
-        world.note("setting", &(broker, key, value));
+        client.note("setting", &(broker, key, value));
         let request = change(BROKER, broker, &[(key, 0, Some(value))]).with_validate_only(true);
-        world.request(1, 1, &request);
+        client.request(1, 1, &request);
     }
 }
 
-fn incremental_group(world: &mut World) {
-    let group = world.name("group");
-    incremental(world, 1, GROUP, &group, &[("consumer.session.timeout.ms", 0, Some("46000"))]);
-    settled(world, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
-    tell(world, 1, GROUP, &group, None);
+fn incremental_group(client: &mut RecordingClient) {
+    let group = client.name("group");
+    incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 0, Some("46000"))]);
+    settled(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
+    tell(client, 1, GROUP, &group, None);
     for (key, value) in [
         ("consumer.session.timeout.ms", "1"),
         ("consumer.session.timeout.ms", "99999999"),
@@ -288,23 +288,23 @@ fn incremental_group(world: &mut World) {
         ("streams.num.standby.replicas", "-1"),
         ("no.such.config", "1"),
     ] {
-        incremental(world, 1, GROUP, &group, &[(key, 0, Some(value))]);
+        incremental(client, 1, GROUP, &group, &[(key, 0, Some(value))]);
     }
-    incremental(world, 1, GROUP, "", &[("consumer.session.timeout.ms", 0, Some("46000"))]);
-    incremental(world, 1, GROUP, &group, &[("consumer.session.timeout.ms", 1, None)]);
-    settled(world, 1, GROUP, &group, "consumer.session.timeout.ms", Some("45000"));
+    incremental(client, 1, GROUP, "", &[("consumer.session.timeout.ms", 0, Some("46000"))]);
+    incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 1, None)]);
+    settled(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("45000"));
 }
 
-fn incremental_client_metrics(world: &mut World) {
-    let name = world.name("metrics");
+fn incremental_client_metrics(client: &mut RecordingClient) {
+    let name = client.name("metrics");
     let all = [
         ("interval.ms", 0, Some("1000")),
         ("metrics", 0, Some("org.apache.kafka.producer,org.apache.kafka.consumer")),
         ("match", 0, Some("client_id=nobody")),
     ];
-    incremental(world, 1, METRICS, &name, &all);
-    settled(world, 1, METRICS, &name, "interval.ms", Some("1000"));
-    tell(world, 1, METRICS, &name, None);
+    incremental(client, 1, METRICS, &name, &all);
+    settled(client, 1, METRICS, &name, "interval.ms", Some("1000"));
+    tell(client, 1, METRICS, &name, None);
     for (key, value) in [
         ("interval.ms", "1"),
         ("interval.ms", "x"),
@@ -314,38 +314,38 @@ fn incremental_client_metrics(world: &mut World) {
         ("match", "client_id=("),
         ("no.such.config", "1"),
     ] {
-        incremental(world, 1, METRICS, &name, &[(key, 0, Some(value))]);
+        incremental(client, 1, METRICS, &name, &[(key, 0, Some(value))]);
     }
-    incremental(world, 1, METRICS, "", &[("interval.ms", 0, Some("1000"))]);
-    incremental(world, 1, METRICS, &name, &[("interval.ms", 1, None), ("metrics", 1, None), ("match", 1, None)]);
-    settled(world, 1, METRICS, &name, "interval.ms", Some("300000"));
-    tell(world, 1, METRICS, &name, None);
+    incremental(client, 1, METRICS, "", &[("interval.ms", 0, Some("1000"))]);
+    incremental(client, 1, METRICS, &name, &[("interval.ms", 1, None), ("metrics", 1, None), ("match", 1, None)]);
+    settled(client, 1, METRICS, &name, "interval.ms", Some("300000"));
+    tell(client, 1, METRICS, &name, None);
 }
 
-fn list_resources(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let metrics = world.name("metrics");
-    let group = world.name("group");
-    incremental(world, 1, METRICS, &metrics, &[("interval.ms", 0, Some("1000"))]);
-    incremental(world, 1, GROUP, &group, &[("consumer.session.timeout.ms", 0, Some("46000"))]);
-    settled(world, 1, METRICS, &metrics, "interval.ms", Some("1000"));
-    settled(world, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
+fn list_resources(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let metrics = client.name("metrics");
+    let group = client.name("group");
+    incremental(client, 1, METRICS, &metrics, &[("interval.ms", 0, Some("1000"))]);
+    incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 0, Some("46000"))]);
+    settled(client, 1, METRICS, &metrics, "interval.ms", Some("1000"));
+    settled(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
     let types: [&[i8]; 10] =
         [&[], &[TOPIC], &[BROKER], &[LOGGER], &[METRICS], &[GROUP], &[0], &[1], &[99], &[TOPIC, TOPIC]];
     for types in types {
         let request = ListConfigResourcesRequest::default().with_resource_types(types.to_vec());
-        let mut response = world.quiet(1, 1, &request);
-        let prefix = world.prefix.clone();
+        let mut response = client.quiet(1, 1, &request);
+        let prefix = client.prefix.clone();
         response.config_resources.retain(|resource| {
             resource.resource_name.starts_with(&prefix) || [BROKER, LOGGER].contains(&resource.resource_type)
         });
         response.config_resources.sort_by_key(|found| (found.resource_type, found.resource_name.clone()));
-        world.note(&format!("{types:?}"), &response);
+        client.note(&format!("{types:?}"), &response);
     }
-    let mut response = world.quiet(1, 0, &ListConfigResourcesRequest::default());
-    let prefix = world.prefix.clone();
+    let mut response = client.quiet(1, 0, &ListConfigResourcesRequest::default());
+    let prefix = client.prefix.clone();
     response.config_resources.retain(|resource| resource.resource_name.starts_with(&prefix));
-    world.note("v0", &response);
-    incremental(world, 1, METRICS, &metrics, &[("interval.ms", 1, None)]);
-    incremental(world, 1, GROUP, &group, &[("consumer.session.timeout.ms", 1, None)]);
+    client.note("v0", &response);
+    incremental(client, 1, METRICS, &metrics, &[("interval.ms", 1, None)]);
+    incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 1, None)]);
 }

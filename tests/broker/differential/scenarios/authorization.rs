@@ -11,7 +11,7 @@ use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 const TOPIC: i8 = 2;
 const GROUP: i8 = 3;
@@ -19,7 +19,7 @@ const CLUSTER: i8 = 4;
 const TRANSACTIONAL_ID: i8 = 5;
 
 /// How many ACLs of a resource every broker knows.
-fn acls(world: &mut World, kind: i8, name: &str, count: usize) {
+fn acls(client: &mut RecordingClient, kind: i8, name: &str, count: usize) {
     let request = DescribeAclsRequest::default()
         .with_resource_type_filter(kind)
         .with_resource_name_filter(Some(text(name)))
@@ -29,8 +29,8 @@ fn acls(world: &mut World, kind: i8, name: &str, count: usize) {
         .with_operation(1)
         .with_permission_type(1);
     for broker in 1..=3 {
-        world.until("the acls", |world| {
-            let response = world.quiet(broker, 3, &request);
+        client.until("the acls", |client| {
+            let response = client.quiet(broker, 3, &request);
             let found: usize = response.resources.iter().map(|resource| resource.acls.len()).sum();
             (found == count).then_some(())
         });
@@ -38,7 +38,7 @@ fn acls(world: &mut World, kind: i8, name: &str, count: usize) {
 }
 
 /// Adds ACLs of a resource: user, operation, permission (2 deny, 3 allow).
-fn grant(world: &mut World, kind: i8, name: &str, grants: &[(&str, i8, i8)]) {
+fn grant(client: &mut RecordingClient, kind: i8, name: &str, grants: &[(&str, i8, i8)]) {
     let creations = grants.iter().map(|(user, operation, permission)| {
         AclCreation::default()
             .with_resource_type(kind)
@@ -49,16 +49,16 @@ fn grant(world: &mut World, kind: i8, name: &str, grants: &[(&str, i8, i8)]) {
             .with_operation(*operation)
             .with_permission_type(*permission)
     });
-    world.quiet(1, 3, &CreateAclsRequest::default().with_creations(creations.collect()));
-    acls(world, kind, name, grants.len());
+    client.quiet(1, 3, &CreateAclsRequest::default().with_creations(creations.collect()));
+    acls(client, kind, name, grants.len());
 }
 
 /// Gives a resource to bob alone.
-fn close(world: &mut World, kind: i8, name: &str) {
-    grant(world, kind, name, &[("bob", 2, 3)]);
+fn close(client: &mut RecordingClient, kind: i8, name: &str) {
+    grant(client, kind, name, &[("bob", 2, 3)]);
 }
 
-fn open(world: &mut World, kind: i8, name: &str) {
+fn open(client: &mut RecordingClient, kind: i8, name: &str) {
     let filter = DeleteAclsFilter::default()
         .with_resource_type_filter(kind)
         .with_resource_name_filter(Some(text(name)))
@@ -67,22 +67,22 @@ fn open(world: &mut World, kind: i8, name: &str) {
         .with_host_filter(None)
         .with_operation(1)
         .with_permission_type(1);
-    world.quiet(1, 3, &DeleteAclsRequest::default().with_filters(vec![filter]));
-    acls(world, kind, name, 0);
+    client.quiet(1, 3, &DeleteAclsRequest::default().with_filters(vec![filter]));
+    acls(client, kind, name, 0);
 }
 
 /// A topic that is bob's alone, and one that is everyone's.
-fn two_topics(world: &mut World) -> (String, String) {
-    world.create("hidden", &[&[1, 2]], &[]);
-    world.create("shown", &[&[1, 2]], &[]);
-    let (hidden, shown) = (world.name("hidden"), world.name("shown"));
-    close(world, TOPIC, &hidden);
+fn two_topics(client: &mut RecordingClient) -> (String, String) {
+    client.create("hidden", &[&[1, 2]], &[]);
+    client.create("shown", &[&[1, 2]], &[]);
+    let (hidden, shown) = (client.name("hidden"), client.name("shown"));
+    close(client, TOPIC, &hidden);
     (hidden, shown)
 }
 
 /// With the cluster closed to all but bob.
-fn closed_cluster(world: &mut World, then: impl FnOnce(&mut World)) {
-    close(world, CLUSTER, "kafka-cluster");
-    then(world);
-    open(world, CLUSTER, "kafka-cluster");
+fn closed_cluster(client: &mut RecordingClient, then: impl FnOnce(&mut RecordingClient)) {
+    close(client, CLUSTER, "kafka-cluster");
+    then(client);
+    open(client, CLUSTER, "kafka-cluster");
 }

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{
 };
 
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("describe configs: of a topic in every version", topic_in_every_version),
@@ -97,45 +97,45 @@ fn table(result: &DescribeConfigsResult) -> Vec<String> {
 }
 
 /// Describes and writes a table down.
-pub(super) fn tell(world: &mut World, broker: i32, kind: i8, name: &str, keys: Option<&[&str]>) {
-    let mut response = world.quiet(broker, 4, &describe(vec![resource(kind, name, keys)]));
+pub(super) fn tell(client: &mut RecordingClient, broker: i32, kind: i8, name: &str, keys: Option<&[&str]>) {
+    let mut response = client.quiet(broker, 4, &describe(vec![resource(kind, name, keys)]));
     sort(&mut response);
     for result in &response.results {
-        world.note(&format!("{kind} {name}"), &(result.error_code, &result.error_message, table(result)));
+        client.note(&format!("{kind} {name}"), &(result.error_code, &result.error_message, table(result)));
     }
 }
 
 /// Describes until the keys have these values at a broker: Kafka's brokers learn of a change a moment later.
-pub(super) fn settled(world: &mut World, broker: i32, kind: i8, name: &str, key: &str, value: Option<&str>) {
+pub(super) fn settled(client: &mut RecordingClient, broker: i32, kind: i8, name: &str, key: &str, value: Option<&str>) {
     let request = describe(vec![resource(kind, name, Some(&[key]))]);
-    world.until(&format!("{key} of {name}"), |world| {
-        let response = world.quiet(broker, 4, &request);
+    client.until(&format!("{key} of {name}"), |client| {
+        let response = client.quiet(broker, 4, &request);
         let configs = &response.results[0].configs;
         let now = configs.first().and_then(|config| config.value.clone());
         (now.as_deref() == value).then_some(())
     });
 }
 
-fn topic_in_every_version(world: &mut World) {
-    world.create("orders", &[&[1]], &[("retention.ms", "1000"), ("cleanup.policy", "compact,delete")]);
-    let name = world.name("orders");
+fn topic_in_every_version(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[("retention.ms", "1000"), ("cleanup.policy", "compact,delete")]);
+    let name = client.name("orders");
     for version in 1..=4 {
         let keys: &[&str] = &["retention.ms", "cleanup.policy", "min.insync.replicas", "segment.bytes"];
-        world.request_sorted(1, version, &describe(vec![resource(TOPIC, &name, Some(keys))]), sort);
+        client.request_sorted(1, version, &describe(vec![resource(TOPIC, &name, Some(keys))]), sort);
         let plain = describe(vec![resource(TOPIC, &name, Some(keys))]).with_include_synonyms(false);
-        world.request_sorted(1, version, &plain, sort);
+        client.request_sorted(1, version, &plain, sort);
     }
 }
 
-fn every_topic_config(world: &mut World) {
-    world.create("orders", &[&[1]], &[("max.message.bytes", "5000"), ("flush.ms", "7")]);
-    let name = world.name("orders");
-    tell(world, 2, TOPIC, &name, None);
+fn every_topic_config(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[("max.message.bytes", "5000"), ("flush.ms", "7")]);
+    let name = client.name("orders");
+    tell(client, 2, TOPIC, &name, None);
 }
 
-fn every_broker_config(world: &mut World) {
+fn every_broker_config(client: &mut RecordingClient) {
     for broker in ["2", ""] {
-        let mut response = world.quiet(2, 4, &describe(vec![resource(BROKER, broker, None)]));
+        let mut response = client.quiet(2, 4, &describe(vec![resource(BROKER, broker, None)]));
         sort(&mut response);
         for result in &mut response.results {
             result.configs.retain(|config| {
@@ -143,41 +143,41 @@ fn every_broker_config(world: &mut World) {
                 !own && !SMALL.contains(&&*config.name)
             });
             let lines = table(result);
-            world.note(&format!("broker {broker}"), &(result.error_code, &result.error_message, lines));
+            client.note(&format!("broker {broker}"), &(result.error_code, &result.error_message, lines));
         }
     }
 }
 
-fn keys(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn keys(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     let none: &[&str] = &[];
     for keys in [none, &["no.such.key"], &["retention.ms", "no.such.key", "retention.ms"], &["RETENTION.MS"], &[""]] {
-        tell(world, 1, TOPIC, &name, Some(keys));
+        tell(client, 1, TOPIC, &name, Some(keys));
     }
-    tell(world, 1, BROKER, "1", Some(&["log.retention.ms", "log.retention.hours", "broker.rack", "node.id"]));
-    tell(world, 1, BROKER, "1", Some(&["super.users", "ssl.keystore.password", "no.such.key"]));
-    tell(world, 1, BROKER, "", Some(&["log.retention.ms"]));
+    tell(client, 1, BROKER, "1", Some(&["log.retention.ms", "log.retention.hours", "broker.rack", "node.id"]));
+    tell(client, 1, BROKER, "1", Some(&["super.users", "ssl.keystore.password", "no.such.key"]));
+    tell(client, 1, BROKER, "", Some(&["log.retention.ms"]));
 }
 
-fn synonyms(world: &mut World) {
-    world.create("orders", &[&[1]], &[("segment.ms", "77000")]);
-    let name = world.name("orders");
-    incremental(world, 1, BROKER, "1", &[("log.roll.ms", 0, Some("88000"))]);
-    incremental(world, 1, BROKER, "", &[("log.roll.ms", 0, Some("99000"))]);
-    settled(world, 1, BROKER, "", "log.roll.ms", Some("99000"));
-    settled(world, 1, BROKER, "1", "log.roll.ms", Some("88000"));
-    tell(world, 1, TOPIC, &name, Some(&["segment.ms", "min.insync.replicas"]));
-    tell(world, 1, BROKER, "1", Some(&["log.roll.ms", "log.roll.hours"]));
-    tell(world, 1, BROKER, "", Some(&["log.roll.ms", "log.roll.hours"]));
-    incremental(world, 1, BROKER, "1", &[("log.roll.ms", 1, None)]);
-    incremental(world, 1, BROKER, "", &[("log.roll.ms", 1, None)]);
-    settled(world, 1, BROKER, "1", "log.roll.ms", None);
-    settled(world, 1, BROKER, "", "log.roll.ms", None);
-    tell(world, 1, BROKER, "1", Some(&["log.roll.ms"]));
+fn synonyms(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[("segment.ms", "77000")]);
+    let name = client.name("orders");
+    incremental(client, 1, BROKER, "1", &[("log.roll.ms", 0, Some("88000"))]);
+    incremental(client, 1, BROKER, "", &[("log.roll.ms", 0, Some("99000"))]);
+    settled(client, 1, BROKER, "", "log.roll.ms", Some("99000"));
+    settled(client, 1, BROKER, "1", "log.roll.ms", Some("88000"));
+    tell(client, 1, TOPIC, &name, Some(&["segment.ms", "min.insync.replicas"]));
+    tell(client, 1, BROKER, "1", Some(&["log.roll.ms", "log.roll.hours"]));
+    tell(client, 1, BROKER, "", Some(&["log.roll.ms", "log.roll.hours"]));
+    incremental(client, 1, BROKER, "1", &[("log.roll.ms", 1, None)]);
+    incremental(client, 1, BROKER, "", &[("log.roll.ms", 1, None)]);
+    settled(client, 1, BROKER, "1", "log.roll.ms", None);
+    settled(client, 1, BROKER, "", "log.roll.ms", None);
+    tell(client, 1, BROKER, "1", Some(&["log.roll.ms"]));
 }
 
-fn of_what_is_not_there(world: &mut World) {
+fn of_what_is_not_there(client: &mut RecordingClient) {
     for (kind, name) in [
         (TOPIC, "nowhere"),
         (TOPIC, ""),
@@ -189,50 +189,50 @@ fn of_what_is_not_there(world: &mut World) {
         (7, "x"),
         (64, ""),
     ] {
-        let mut connection = world.connect(1);
+        let mut connection = client.connect(1);
         let answer = connection.request(4, &describe(vec![resource(kind, name, None)]));
-        world.note(&format!("{kind} {name:?}"), &answer);
+        client.note(&format!("{kind} {name:?}"), &answer);
     }
-    world.request(1, 4, &describe(Vec::new()));
+    client.request(1, 4, &describe(Vec::new()));
 }
 
-fn of_the_wrong_broker(world: &mut World) {
+fn of_the_wrong_broker(client: &mut RecordingClient) {
     for name in ["2", "9", "-1", "one", "1.0", " 1"] {
         for kind in [BROKER, LOGGER] {
-            let mut response = world.quiet(1, 4, &describe(vec![resource(kind, name, None)]));
+            let mut response = client.quiet(1, 4, &describe(vec![resource(kind, name, None)]));
             response.results.iter_mut().for_each(|result| result.configs.clear());
-            world.note(&format!("{kind} {name}"), &response);
+            client.note(&format!("{kind} {name}"), &response);
         }
     }
-    let mut response = world.quiet(1, 4, &describe(vec![resource(LOGGER, "", None)]));
+    let mut response = client.quiet(1, 4, &describe(vec![resource(LOGGER, "", None)]));
     response.results.iter_mut().for_each(|result| result.configs.clear());
-    world.note("loggers of none", &response);
+    client.note("loggers of none", &response);
 }
 
-fn of_a_group(world: &mut World) {
-    let name = world.name("group");
-    tell(world, 1, GROUP, &name, None);
-    tell(world, 1, GROUP, &name, Some(&["consumer.session.timeout.ms"]));
-    tell(world, 1, GROUP, "", None);
+fn of_a_group(client: &mut RecordingClient) {
+    let name = client.name("group");
+    tell(client, 1, GROUP, &name, None);
+    tell(client, 1, GROUP, &name, Some(&["consumer.session.timeout.ms"]));
+    tell(client, 1, GROUP, "", None);
 }
 
-fn of_client_metrics(world: &mut World) {
-    let name = world.name("metrics");
-    tell(world, 1, METRICS, &name, None);
-    tell(world, 1, METRICS, &name, Some(&["interval.ms"]));
-    tell(world, 1, METRICS, "", None);
+fn of_client_metrics(client: &mut RecordingClient) {
+    let name = client.name("metrics");
+    tell(client, 1, METRICS, &name, None);
+    tell(client, 1, METRICS, &name, Some(&["interval.ms"]));
+    tell(client, 1, METRICS, "", None);
 }
 
-fn documentation(world: &mut World) {
-    world.create("orders", &[&[1]], &[]);
-    let name = world.name("orders");
+fn documentation(client: &mut RecordingClient) {
+    client.create("orders", &[&[1]], &[]);
+    let name = client.name("orders");
     for (kind, name) in [(TOPIC, name.as_str()), (BROKER, "1")] {
         let request = describe(vec![resource(kind, name, Some(&["compression.type", "min.insync.replicas"]))]);
-        let mut response = world.quiet(1, 4, &request.with_include_documentation(true));
+        let mut response = client.quiet(1, 4, &request.with_include_documentation(true));
         sort(&mut response);
         let told = response.results[0].configs.iter();
         let told: Vec<_> = told.map(|config| (&config.name, config.documentation.is_some())).collect();
-        world.note("documented", &told);
+        client.note("documented", &told);
     }
 }
 
@@ -251,6 +251,12 @@ pub(super) fn change(kind: i8, name: &str, configs: &[(&str, i8, Option<&str>)])
     IncrementalAlterConfigsRequest::default().with_resources(vec![resource])
 }
 
-pub(super) fn incremental(world: &mut World, broker: i32, kind: i8, name: &str, configs: &[(&str, i8, Option<&str>)]) {
-    world.request(broker, 1, &change(kind, name, configs));
+pub(super) fn incremental(
+    client: &mut RecordingClient,
+    broker: i32,
+    kind: i8,
+    name: &str,
+    configs: &[(&str, i8, Option<&str>)],
+) {
+    client.request(broker, 1, &change(kind, name, configs));
 }

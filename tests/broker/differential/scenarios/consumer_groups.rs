@@ -7,7 +7,7 @@ use kafka_protocol::messages::{
 
 use super::groups::{alone, group};
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("consumer groups: join and leave", joined_and_left),
@@ -21,13 +21,13 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
 ];
 
 /// What a member says that wants to join.
-pub(crate) fn join(world: &World, group: &GroupId, member: &str) -> ConsumerGroupHeartbeatRequest {
+pub(crate) fn join(client: &RecordingClient, group: &GroupId, member: &str) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
         .with_group_id(group.clone())
         .with_member_id(text(member))
         .with_member_epoch(0)
         .with_rebalance_timeout_ms(10_000)
-        .with_subscribed_topic_names(Some(vec![world.topic("orders")]))
+        .with_subscribed_topic_names(Some(vec![client.topic("orders")]))
         .with_topic_partitions(Some(vec![]))
 }
 
@@ -48,8 +48,8 @@ pub(crate) fn in_order(response: &mut ConsumerGroupHeartbeatResponse) {
     }
 }
 
-fn share(world: &World, group: &GroupId, member: &str, epoch: i32) -> ShareGroupHeartbeatRequest {
-    let topics = (epoch == 0).then(|| vec![world.topic("orders")]);
+fn share(client: &RecordingClient, group: &GroupId, member: &str, epoch: i32) -> ShareGroupHeartbeatRequest {
+    let topics = (epoch == 0).then(|| vec![client.topic("orders")]);
     ShareGroupHeartbeatRequest::default()
         .with_group_id(group.clone())
         .with_member_id(text(member))
@@ -57,26 +57,26 @@ fn share(world: &World, group: &GroupId, member: &str, epoch: i32) -> ShareGroup
         .with_subscribed_topic_names(topics)
 }
 
-fn joined_and_left(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(world, "group");
+fn joined_and_left(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    let (group, broker) = group(client, "group");
     for version in [0, 1] {
-        let request = join(world, &group, "one");
-        world.request_sorted(broker, version, &request, in_order);
+        let request = join(client, &group, "one");
+        client.request_sorted(broker, version, &request, in_order);
         // Once more before the answer is known: the same again.
-        world.request_sorted(broker, version, &request, in_order);
-        let response = world.request_sorted(broker, version, &alive(&group, "one", 1), in_order);
-        world.request_sorted(broker, version, &alive(&group, "one", response.member_epoch), in_order);
-        world.request(broker, version, &alive(&group, "one", -1));
-        world.request(broker, version, &alive(&group, "one", -1));
-        world.request(broker, version, &alive(&group, "one", 1));
+        client.request_sorted(broker, version, &request, in_order);
+        let response = client.request_sorted(broker, version, &alive(&group, "one", 1), in_order);
+        client.request_sorted(broker, version, &alive(&group, "one", response.member_epoch), in_order);
+        client.request(broker, version, &alive(&group, "one", -1));
+        client.request(broker, version, &alive(&group, "one", -1));
+        client.request(broker, version, &alive(&group, "one", 1));
     }
 }
 
-fn refused(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let good = join(world, &group, "one");
+fn refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let good = join(client, &group, "one");
     let requests = [
         good.clone().with_group_id(GroupId(text(""))),
         good.clone().with_group_id(GroupId(text("  "))),
@@ -99,92 +99,92 @@ fn refused(world: &mut World) {
         alive(&group, "one", -1),
     ];
     for request in requests {
-        world.request(broker, 1, &request);
-        world.quiet(broker, 1, &alive(&group, "one", -1));
+        client.request(broker, 1, &request);
+        client.quiet(broker, 1, &alive(&group, "one", -1));
     }
-    world.request(broker % 3 + 1, 1, &good);
+    client.request(broker % 3 + 1, 1, &good);
 }
 
-fn fenced(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let request = join(world, &group, "one");
-    let joined = world.request_sorted(broker, 1, &request, in_order);
+fn fenced(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let request = join(client, &group, "one");
+    let joined = client.request_sorted(broker, 1, &request, in_order);
     for epoch in [joined.member_epoch + 1, joined.member_epoch, joined.member_epoch - 1] {
-        world.request_sorted(broker, 1, &alive(&group, "one", epoch), in_order);
+        client.request_sorted(broker, 1, &alive(&group, "one", epoch), in_order);
     }
-    world.request(broker, 1, &alive(&group, "nobody", 1));
-    world.request(broker, 1, &alive(&group, "nobody", -1));
+    client.request(broker, 1, &alive(&group, "nobody", 1));
+    client.request(broker, 1, &alive(&group, "nobody", -1));
 }
 
-fn static_member(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
+fn static_member(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
     let instance = Some(text("i"));
-    let request = join(world, &group, "one").with_instance_id(instance.clone());
-    world.request_sorted(broker, 1, &request, in_order);
+    let request = join(client, &group, "one").with_instance_id(instance.clone());
+    client.request_sorted(broker, 1, &request, in_order);
     // Somebody has the name already; then its owner goes for a while, and for good.
     let second = request.clone().with_member_id(text("two"));
-    world.request(broker, 1, &second);
-    world.request(broker, 1, &alive(&group, "two", -2).with_instance_id(instance.clone()));
-    world.request(broker, 1, &alive(&group, "one", -2).with_instance_id(instance.clone()));
-    world.request_sorted(broker, 1, &second, in_order);
-    world.request(broker, 1, &alive(&group, "one", 1).with_instance_id(instance.clone()));
-    world.request(broker, 1, &alive(&group, "one", -1).with_instance_id(instance.clone()));
-    world.request(broker, 1, &alive(&group, "two", -1).with_instance_id(instance));
+    client.request(broker, 1, &second);
+    client.request(broker, 1, &alive(&group, "two", -2).with_instance_id(instance.clone()));
+    client.request(broker, 1, &alive(&group, "one", -2).with_instance_id(instance.clone()));
+    client.request_sorted(broker, 1, &second, in_order);
+    client.request(broker, 1, &alive(&group, "one", 1).with_instance_id(instance.clone()));
+    client.request(broker, 1, &alive(&group, "one", -1).with_instance_id(instance.clone()));
+    client.request(broker, 1, &alive(&group, "two", -1).with_instance_id(instance));
 }
 
-fn described(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
+fn described(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
     let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.request(broker, 1, &request);
-    let joined = join(world, &group, "one").with_rack_id(Some(text("az-1"))).with_instance_id(Some(text("i")));
-    world.quiet(broker, 1, &joined);
-    world.until("the member has its partition", |world| {
-        let response = world.quiet(broker, 1, &request);
+    client.request(broker, 1, &request);
+    let joined = join(client, &group, "one").with_rack_id(Some(text("az-1"))).with_instance_id(Some(text("i")));
+    client.quiet(broker, 1, &joined);
+    client.until("the member has its partition", |client| {
+        let response = client.quiet(broker, 1, &request);
         (response.groups[0].group_state.as_str() == "Stable").then_some(())
     });
     for version in [0, 1] {
-        world.request(broker, version, &request);
-        world.request(broker, version, &request.clone().with_include_authorized_operations(true));
+        client.request(broker, version, &request);
+        client.request(broker, version, &request.clone().with_include_authorized_operations(true));
     }
-    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
-    world.quiet(broker, 1, &alive(&group, "one", -1).with_instance_id(Some(text("i"))));
-    world.request(broker, 1, &request);
-    world.request(broker % 3 + 1, 1, &request);
+    client.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
+    client.quiet(broker, 1, &alive(&group, "one", -1).with_instance_id(Some(text("i"))));
+    client.request(broker, 1, &request);
+    client.request(broker % 3 + 1, 1, &request);
 }
 
-fn beside_classic(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    alone(world, broker, &group, &[]);
+fn beside_classic(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    alone(client, broker, &group, &[]);
     let described = vec![group.clone()];
-    world.request(broker, 1, &ConsumerGroupDescribeRequest::default().with_group_ids(described.clone()));
-    world.request(broker, 1, &ShareGroupDescribeRequest::default().with_group_ids(described));
-    let request = share(world, &group, "one", 0);
-    world.request(broker, 1, &request);
+    client.request(broker, 1, &ConsumerGroupDescribeRequest::default().with_group_ids(described.clone()));
+    client.request(broker, 1, &ShareGroupDescribeRequest::default().with_group_ids(described));
+    let request = share(client, &group, "one", 0);
+    client.request(broker, 1, &request);
 }
 
-fn share_joined_and_left(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
+fn share_joined_and_left(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
     let described = ShareGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.request(broker, 1, &described);
-    let request = share(world, &group, "one", 0);
-    let joined = world.quiet(broker, 1, &request);
-    world.note("joined", &(joined.error_code, joined.member_id, joined.heartbeat_interval_ms));
-    let leave = share(world, &group, "one", -1);
-    world.request(broker, 1, &leave);
-    world.request(broker, 1, &leave);
-    let late = share(world, &group, "one", 1);
-    world.request(broker, 1, &late);
+    client.request(broker, 1, &described);
+    let request = share(client, &group, "one", 0);
+    let joined = client.quiet(broker, 1, &request);
+    client.note("joined", &(joined.error_code, joined.member_id, joined.heartbeat_interval_ms));
+    let leave = share(client, &group, "one", -1);
+    client.request(broker, 1, &leave);
+    client.request(broker, 1, &leave);
+    let late = share(client, &group, "one", 1);
+    client.request(broker, 1, &late);
 }
 
-fn share_refused(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let good = share(world, &group, "one", 0);
+fn share_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let good = share(client, &group, "one", 0);
     let requests = [
         good.clone().with_group_id(GroupId(text(""))),
         good.clone().with_member_id(text("")),
@@ -194,10 +194,10 @@ fn share_refused(world: &mut World) {
         good.clone().with_subscribed_topic_names(Some(vec![])),
         good.clone().with_member_epoch(-2),
         good.clone().with_member_epoch(5),
-        share(world, &group, "one", -1),
+        share(client, &group, "one", -1),
     ];
     for request in requests {
-        world.request(broker, 1, &request);
+        client.request(broker, 1, &request);
     }
-    world.request(broker % 3 + 1, 1, &good);
+    client.request(broker % 3 + 1, 1, &good);
 }

@@ -4,7 +4,7 @@ use kafka_protocol::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListG
 
 use super::groups::{alone, assignment, group, join, leave, member, sync};
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("describe groups: in every state", described),
@@ -12,32 +12,32 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("delete groups: in every state", deleted),
 ];
 
-fn described(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn described(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     let request = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
     for version in [0, 5, 6] {
-        world.request(broker, version, &request);
+        client.request(broker, version, &request);
     }
     // Kafka shows a new group only once something of it is in its log, so this one has had a member.
-    let before = alone(world, broker, &group, &[]);
-    world.quiet(broker, 5, &leave(&group, &[(&before.id, None)]));
-    let first = world.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
-    world.request(broker, 6, &request);
+    let before = alone(client, broker, &group, &[]);
+    client.quiet(broker, 5, &leave(&group, &[(&before.id, None)]));
+    let first = client.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
+    client.request(broker, 6, &request);
     let first = member(&group, &first, Some("one"));
     let assigned = vec![assignment(&first.id, b"all")];
-    world.quiet(broker, 5, &sync(&first).with_assignments(assigned));
+    client.quiet(broker, 5, &sync(&first).with_assignments(assigned));
     for version in 0..=6 {
         let request = request.clone().with_include_authorized_operations(version >= 3);
-        world.request(broker, version, &request);
+        client.request(broker, version, &request);
     }
-    world.quiet(broker, 5, &leave(&group, &[("", Some("one"))]));
-    world.request(broker, 6, &request);
-    world.request(broker, 6, &DescribeGroupsRequest::default());
+    client.quiet(broker, 5, &leave(&group, &[("", Some("one"))]));
+    client.request(broker, 6, &request);
+    client.request(broker, 6, &DescribeGroupsRequest::default());
 }
 
-fn listed(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let only = alone(world, broker, &group, &[]);
+fn listed(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let only = alone(client, broker, &group, &[]);
     let filters: [(&[&str], &[&str]); 9] = [
         (&[], &[]),
         (&["Stable"], &[]),
@@ -58,26 +58,26 @@ fn listed(world: &mut World) {
                 let request = ListGroupsRequest::default()
                     .with_states_filter(states.iter().map(|state| text(state)).collect())
                     .with_types_filter(types.iter().map(|kind| text(kind)).collect());
-                world.note(&format!("{state}, {states:?}, {types:?}"), &());
-                world.request_sorted(broker, version, &request, |response| {
+                client.note(&format!("{state}, {states:?}, {types:?}"), &());
+                client.request_sorted(broker, version, &request, |response| {
                     response.groups.retain(|listed| listed.group_id == group);
                 });
             }
         }
-        world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
+        client.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
     }
 }
 
-fn deleted(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn deleted(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     let request = DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]);
-    world.request(broker, 2, &request);
-    let only = alone(world, broker, &group, &[]);
-    world.request(broker, 0, &request);
-    world.request(broker, 2, &request);
-    world.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
-    world.request(broker, 2, &request);
-    world.request(broker, 2, &request);
-    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));
-    world.request(broker, 2, &DeleteGroupsRequest::default());
+    client.request(broker, 2, &request);
+    let only = alone(client, broker, &group, &[]);
+    client.request(broker, 0, &request);
+    client.request(broker, 2, &request);
+    client.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
+    client.request(broker, 2, &request);
+    client.request(broker, 2, &request);
+    client.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));
+    client.request(broker, 2, &DeleteGroupsRequest::default());
 }

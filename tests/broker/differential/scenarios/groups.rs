@@ -13,7 +13,7 @@ use topology_tests::protocol::Connection;
 
 use super::coordinators::coordinator_of;
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("join group: in every version", joined_in_every_version),
@@ -42,12 +42,12 @@ pub(crate) struct Member {
 }
 
 /// A group of the scenario, and the broker that coordinates it and is ready to.
-pub(crate) fn group(world: &mut World, name: &str) -> (GroupId, i32) {
-    let group = GroupId(text(&world.name(name)));
-    let broker = coordinator_of(world, &group.0, 0);
+pub(crate) fn group(client: &mut RecordingClient, name: &str) -> (GroupId, i32) {
+    let group = GroupId(text(&client.name(name)));
+    let broker = coordinator_of(client, &group.0, 0);
     let probe = HeartbeatRequest::default().with_group_id(group.clone()).with_member_id(text("nobody"));
-    world.until("the coordinator knows that it is one", |world| {
-        (world.quiet(broker, 4, &probe).error_code == 25).then_some(())
+    client.until("the coordinator knows that it is one", |client| {
+        (client.quiet(broker, 4, &probe).error_code == 25).then_some(())
     });
     (group, broker)
 }
@@ -108,15 +108,15 @@ pub(crate) fn leave(group: &GroupId, members: &[(&str, Option<&str>)]) -> LeaveG
 }
 
 /// Joins as the only member of a group that is empty, and syncs: the group is stable then.
-pub(crate) fn alone(world: &mut World, broker: i32, group: &GroupId, topics: &[StrBytes]) -> Member {
+pub(crate) fn alone(client: &mut RecordingClient, broker: i32, group: &GroupId, topics: &[StrBytes]) -> Member {
     let mut request = join(group, "");
     request.protocols[0].metadata = subscription(topics);
-    request.member_id = world.quiet(broker, 9, &request).member_id;
-    let joined = world.quiet(broker, 9, &request);
+    request.member_id = client.quiet(broker, 9, &request).member_id;
+    let joined = client.quiet(broker, 9, &request);
     assert_eq!(joined.error_code, 0, "the only member joins");
     let member = member(group, &joined, None);
     let request = sync(&member).with_assignments(vec![assignment(&member.id, b"all")]);
-    assert_eq!(world.quiet(broker, 5, &request).error_code, 0, "the only member syncs");
+    assert_eq!(client.quiet(broker, 5, &request).error_code, 0, "the only member syncs");
     member
 }
 
@@ -130,10 +130,10 @@ pub(crate) fn member(group: &GroupId, joined: &JoinGroupResponse, instance: Opti
 }
 
 /// Waits for the answer to a join on a connection of its own, and writes it down with its members in order.
-fn joined(world: &mut World, about: &str, connection: &mut Connection) -> JoinGroupResponse {
+fn joined(client: &mut RecordingClient, about: &str, connection: &mut Connection) -> JoinGroupResponse {
     let mut response = connection.receive::<JoinGroupRequest>(9).expect("the broker answers");
     by_metadata(&mut response);
-    world.note(about, &response);
+    client.note(about, &response);
     response
 }
 
@@ -141,212 +141,212 @@ fn by_metadata(response: &mut JoinGroupResponse) {
     response.members.sort_by_key(|member| member.metadata.clone());
 }
 
-fn joined_in_every_version(world: &mut World) {
+fn joined_in_every_version(client: &mut RecordingClient) {
     for version in 0..=9 {
-        let (group, broker) = group(world, &format!("group-{version}"));
+        let (group, broker) = group(client, &format!("group-{version}"));
         let mut request = join(&group, "");
-        let mut response = world.request(broker, version, &request);
+        let mut response = client.request(broker, version, &request);
         if response.error_code == 79 {
             request.member_id = response.member_id;
-            response = world.request(broker, version, &request);
+            response = client.request(broker, version, &request);
         }
         let member = member(&group, &response, None);
         let mut request = sync(&member).with_assignments(vec![assignment(&member.id, b"all")]);
         if version < 5 {
             (request.protocol_type, request.protocol_name) = (None, None);
         }
-        world.request(broker, version.min(5), &request);
-        world.request(broker, version.min(4), &heartbeat(&member));
+        client.request(broker, version.min(5), &request);
+        client.request(broker, version.min(4), &heartbeat(&member));
     }
 }
 
-fn join_refused(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn join_refused(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     for timeout in [0, -1, 5999, 1_800_001] {
-        world.request(broker, 9, &join(&group, "").with_session_timeout_ms(timeout));
+        client.request(broker, 9, &join(&group, "").with_session_timeout_ms(timeout));
     }
-    world.request(broker, 9, &join(&group, "").with_protocols(vec![]));
-    world.request(broker, 9, &join(&group, "").with_protocol_type(text("")));
-    world.request(broker, 9, &join(&group, "").with_rebalance_timeout_ms(-1));
-    world.request(1, 9, &join(&GroupId(text("")), ""));
-    world.request(broker, 9, &join(&group, "").with_group_instance_id(Some(text("not a/name"))));
-    world.request(broker, 9, &join(&group, "").with_group_instance_id(Some(text(""))));
+    client.request(broker, 9, &join(&group, "").with_protocols(vec![]));
+    client.request(broker, 9, &join(&group, "").with_protocol_type(text("")));
+    client.request(broker, 9, &join(&group, "").with_rebalance_timeout_ms(-1));
+    client.request(1, 9, &join(&GroupId(text("")), ""));
+    client.request(broker, 9, &join(&group, "").with_group_instance_id(Some(text("not a/name"))));
+    client.request(broker, 9, &join(&group, "").with_group_instance_id(Some(text(""))));
 }
 
-fn unknown_member_joins(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    world.request(broker, 9, &join(&group, "nobody"));
-    world.request(broker, 3, &join(&group, "nobody"));
-    alone(world, broker, &group, &[]);
-    world.request(broker, 9, &join(&group, "nobody"));
-    world.request(broker, 9, &join(&group, "nobody").with_group_instance_id(Some(text("nothing"))));
+fn unknown_member_joins(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    client.request(broker, 9, &join(&group, "nobody"));
+    client.request(broker, 3, &join(&group, "nobody"));
+    alone(client, broker, &group, &[]);
+    client.request(broker, 9, &join(&group, "nobody"));
+    client.request(broker, 9, &join(&group, "nobody").with_group_instance_id(Some(text("nothing"))));
 }
 
-fn inconsistent_protocols(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let only = alone(world, broker, &group, &[]);
-    world.request(broker, 9, &join(&group, "").with_protocol_type(text("connect")));
-    world.request(broker, 9, &join(&group, "").with_protocols(vec![protocol("sticky", Bytes::new())]));
-    world.request(broker, 9, &join(&group, &only.id).with_protocol_type(text("connect")));
-    world.request(broker, 9, &join(&group, &only.id).with_protocols(vec![]));
-    world.request(broker, 4, &heartbeat(&only));
+fn inconsistent_protocols(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let only = alone(client, broker, &group, &[]);
+    client.request(broker, 9, &join(&group, "").with_protocol_type(text("connect")));
+    client.request(broker, 9, &join(&group, "").with_protocols(vec![protocol("sticky", Bytes::new())]));
+    client.request(broker, 9, &join(&group, &only.id).with_protocol_type(text("connect")));
+    client.request(broker, 9, &join(&group, &only.id).with_protocols(vec![]));
+    client.request(broker, 4, &heartbeat(&only));
 }
 
-fn joins_again(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let only = alone(world, broker, &group, &[]);
+fn joins_again(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let only = alone(client, broker, &group, &[]);
     // The leader that joins again makes a new generation; so does changed metadata.
-    world.request(broker, 9, &join(&group, &only.id));
-    world.request(broker, 9, &join(&group, &only.id));
+    client.request(broker, 9, &join(&group, &only.id));
+    client.request(broker, 9, &join(&group, &only.id));
     let both = vec![protocol("sticky", Bytes::new()), protocol("range", Bytes::new())];
-    let response = world.request(broker, 9, &join(&group, &only.id).with_protocols(both));
-    world.request(broker, 4, &heartbeat(&member(&group, &response, None)));
-    world.request(broker, 4, &heartbeat(&only));
+    let response = client.request(broker, 9, &join(&group, &only.id).with_protocols(both));
+    client.request(broker, 4, &heartbeat(&member(&group, &response, None)));
+    client.request(broker, 4, &heartbeat(&only));
 }
 
-fn two_members(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let mut first = alone(world, broker, &group, &[]);
-    let mut other = world.connect(broker);
+fn two_members(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let mut first = alone(client, broker, &group, &[]);
+    let mut other = client.connect(broker);
     let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
     request.member_id = other.request(9, &request).expect("the broker answers").member_id;
     other.send(9, &request);
-    world.until("the group rebalances", |world| {
-        (world.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
+    client.until("the group rebalances", |client| {
+        (client.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
     });
-    world.request(broker, 4, &heartbeat(&first));
-    world.request(broker, 5, &sync(&first));
-    let response = world.request_sorted(broker, 9, &join(&group, &first.id), by_metadata);
+    client.request(broker, 4, &heartbeat(&first));
+    client.request(broker, 5, &sync(&first));
+    let response = client.request_sorted(broker, 9, &join(&group, &first.id), by_metadata);
     first.generation = response.generation_id;
-    let second = member(&group, &joined(world, "the second", &mut other), None);
-    world.request(broker, 4, &heartbeat(&first));
+    let second = member(&group, &joined(client, "the second", &mut other), None);
+    client.request(broker, 4, &heartbeat(&first));
     other.send(5, &sync(&second));
     let both = vec![assignment(&first.id, b"one"), assignment(&second.id, b"two")];
-    world.request(broker, 5, &sync(&first).with_assignments(both));
-    world.note("the second", &other.receive::<SyncGroupRequest>(5));
-    world.request(broker, 5, &sync(&second));
-    world.request(broker, 4, &heartbeat(&second));
-    world.request(broker, 5, &leave(&group, &[(&second.id, None)]));
-    world.request(broker, 4, &heartbeat(&first));
-    world.request(broker, 4, &heartbeat(&second));
-    world.request(broker, 9, &join(&group, &first.id));
+    client.request(broker, 5, &sync(&first).with_assignments(both));
+    client.note("the second", &other.receive::<SyncGroupRequest>(5));
+    client.request(broker, 5, &sync(&second));
+    client.request(broker, 4, &heartbeat(&second));
+    client.request(broker, 5, &leave(&group, &[(&second.id, None)]));
+    client.request(broker, 4, &heartbeat(&first));
+    client.request(broker, 4, &heartbeat(&second));
+    client.request(broker, 9, &join(&group, &first.id));
 }
 
-fn static_member_returns(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn static_member_returns(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     let request = join(&group, "").with_group_instance_id(Some(text("one")));
-    let first = world.request(broker, 5, &request);
+    let first = client.request(broker, 5, &request);
     let first = member(&group, &first, Some("one"));
     let assigned = vec![assignment(&first.id, b"all")];
-    world.request(broker, 5, &sync(&first).with_assignments(assigned));
+    client.request(broker, 5, &sync(&first).with_assignments(assigned));
     for version in [5, 8, 9] {
-        let again = world.request(broker, version, &request);
+        let again = client.request(broker, version, &request);
         let again = member(&group, &again, Some("one"));
-        world.request(broker, 5, &sync(&again));
+        client.request(broker, 5, &sync(&again));
     }
-    world.request(broker, 5, &sync(&first));
-    world.request(broker, 4, &heartbeat(&first));
+    client.request(broker, 5, &sync(&first));
+    client.request(broker, 4, &heartbeat(&first));
     // Other protocols: a rebalance has to be.
     let changed = request.clone().with_protocols(vec![protocol("range", subscription(&[text("new")]))]);
-    world.request(broker, 9, &changed);
+    client.request(broker, 9, &changed);
 }
 
-fn static_member_fenced(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn static_member_fenced(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     let request = join(&group, "").with_group_instance_id(Some(text("one")));
-    let old = member(&group, &world.quiet(broker, 9, &request), Some("one"));
+    let old = member(&group, &client.quiet(broker, 9, &request), Some("one"));
     let assigned = vec![assignment(&old.id, b"all")];
-    world.quiet(broker, 5, &sync(&old).with_assignments(assigned));
-    let new = member(&group, &world.quiet(broker, 9, &request), Some("one"));
-    world.request(broker, 4, &heartbeat(&old));
-    world.request(broker, 5, &sync(&old));
-    world.request(broker, 9, &request.clone().with_member_id(old.id.clone()));
-    world.request(broker, 5, &leave(&group, &[(&old.id, Some("one"))]));
+    client.quiet(broker, 5, &sync(&old).with_assignments(assigned));
+    let new = member(&group, &client.quiet(broker, 9, &request), Some("one"));
+    client.request(broker, 4, &heartbeat(&old));
+    client.request(broker, 5, &sync(&old));
+    client.request(broker, 9, &request.clone().with_member_id(old.id.clone()));
+    client.request(broker, 5, &leave(&group, &[(&old.id, Some("one"))]));
     let without = Member { instance: None, ..old };
-    world.request(broker, 4, &heartbeat(&without));
-    world.request(broker, 4, &heartbeat(&Member { instance: None, ..new.clone() }));
-    world.request(broker, 4, &heartbeat(&Member { instance: Some(text("two")), ..new.clone() }));
-    world.request(broker, 4, &heartbeat(&new));
-    world.request(broker, 5, &leave(&group, &[("", Some("one"))]));
-    world.request(broker, 4, &heartbeat(&new));
+    client.request(broker, 4, &heartbeat(&without));
+    client.request(broker, 4, &heartbeat(&Member { instance: None, ..new.clone() }));
+    client.request(broker, 4, &heartbeat(&Member { instance: Some(text("two")), ..new.clone() }));
+    client.request(broker, 4, &heartbeat(&new));
+    client.request(broker, 5, &leave(&group, &[("", Some("one"))]));
+    client.request(broker, 4, &heartbeat(&new));
 }
 
-fn sync_refused(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn sync_refused(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     let nobody = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
-    world.request(broker, 5, &sync(&nobody));
-    let only = alone(world, broker, &group, &[]);
-    world.request(broker, 5, &sync(&nobody));
+    client.request(broker, 5, &sync(&nobody));
+    let only = alone(client, broker, &group, &[]);
+    client.request(broker, 5, &sync(&nobody));
     for generation in [0, 2, -1] {
-        world.request(broker, 5, &sync(&Member { generation, ..only.clone() }));
+        client.request(broker, 5, &sync(&Member { generation, ..only.clone() }));
     }
-    world.request(broker, 5, &sync(&only).with_protocol_type(Some(text("connect"))));
-    world.request(broker, 5, &sync(&only).with_protocol_name(Some(text("sticky"))));
-    world.request(broker, 5, &sync(&only).with_protocol_name(None));
-    world.request(broker, 5, &sync(&only).with_group_instance_id(Some(text("one"))));
-    world.request(broker, 5, &sync(&only).with_group_id(GroupId(text(""))));
-    world.request(broker, 5, &sync(&only));
+    client.request(broker, 5, &sync(&only).with_protocol_type(Some(text("connect"))));
+    client.request(broker, 5, &sync(&only).with_protocol_name(Some(text("sticky"))));
+    client.request(broker, 5, &sync(&only).with_protocol_name(None));
+    client.request(broker, 5, &sync(&only).with_group_instance_id(Some(text("one"))));
+    client.request(broker, 5, &sync(&only).with_group_id(GroupId(text(""))));
+    client.request(broker, 5, &sync(&only));
 }
 
-fn follower_syncs_first(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let mut first = alone(world, broker, &group, &[]);
-    let mut other = world.connect(broker);
+fn follower_syncs_first(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let mut first = alone(client, broker, &group, &[]);
+    let mut other = client.connect(broker);
     let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
     request.member_id = other.request(9, &request).expect("the broker answers").member_id;
     other.send(9, &request);
-    world.until("the group rebalances", |world| {
-        (world.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
+    client.until("the group rebalances", |client| {
+        (client.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
     });
-    first.generation = world.quiet(broker, 9, &join(&group, &first.id)).generation_id;
-    let second = member(&group, &joined(world, "the second", &mut other), None);
+    first.generation = client.quiet(broker, 9, &join(&group, &first.id)).generation_id;
+    let second = member(&group, &joined(client, "the second", &mut other), None);
     // Who leaves while others wait for the leader's assignment makes them join again.
     other.send(5, &sync(&second));
-    world.request(broker, 5, &leave(&group, &[(&first.id, None)]));
-    world.note("the second", &other.receive::<SyncGroupRequest>(5));
-    world.note("the second", &other.request(4, &heartbeat(&second)));
+    client.request(broker, 5, &leave(&group, &[(&first.id, None)]));
+    client.note("the second", &other.receive::<SyncGroupRequest>(5));
+    client.note("the second", &other.request(4, &heartbeat(&second)));
 }
 
-fn heartbeat_refused(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn heartbeat_refused(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     let nobody = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
-    world.request(broker, 4, &heartbeat(&nobody));
-    let only = alone(world, broker, &group, &[]);
-    world.request(broker, 4, &heartbeat(&nobody));
+    client.request(broker, 4, &heartbeat(&nobody));
+    let only = alone(client, broker, &group, &[]);
+    client.request(broker, 4, &heartbeat(&nobody));
     for generation in [0, 2, -1] {
-        world.request(broker, 4, &heartbeat(&Member { generation, ..only.clone() }));
+        client.request(broker, 4, &heartbeat(&Member { generation, ..only.clone() }));
     }
-    world.request(broker, 4, &heartbeat(&Member { instance: Some(text("one")), ..only.clone() }));
-    world.request(broker, 4, &heartbeat(&Member { id: text(""), ..only.clone() }));
-    world.request(broker, 4, &heartbeat(&Member { group: GroupId(text("")), ..only.clone() }));
+    client.request(broker, 4, &heartbeat(&Member { instance: Some(text("one")), ..only.clone() }));
+    client.request(broker, 4, &heartbeat(&Member { id: text(""), ..only.clone() }));
+    client.request(broker, 4, &heartbeat(&Member { group: GroupId(text("")), ..only.clone() }));
     for version in 0..=4 {
-        world.request(broker, version, &heartbeat(&only));
+        client.request(broker, version, &heartbeat(&only));
     }
 }
 
-fn left_in_every_version(world: &mut World) {
-    let (group, broker) = group(world, "group");
+fn left_in_every_version(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
     for version in 0..=5 {
-        for id in [text("nobody"), alone(world, broker, &group, &[]).id] {
+        for id in [text("nobody"), alone(client, broker, &group, &[]).id] {
             let request = match version {
                 0..=2 => LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(id),
                 _ => leave(&group, &[(&id, None)]),
             };
-            world.request(broker, version, &request);
+            client.request(broker, version, &request);
         }
     }
-    let nowhere = GroupId(text(&world.name("nowhere")));
-    let broker = coordinator_of(world, &nowhere.0, 0);
-    world.request(broker, 5, &leave(&nowhere, &[("nobody", None)]));
-    world.request(broker, 2, &LeaveGroupRequest::default().with_group_id(nowhere).with_member_id(text("nobody")));
-    world.request(broker, 5, &leave(&GroupId(text("")), &[("nobody", None)]));
+    let nowhere = GroupId(text(&client.name("nowhere")));
+    let broker = coordinator_of(client, &nowhere.0, 0);
+    client.request(broker, 5, &leave(&nowhere, &[("nobody", None)]));
+    client.request(broker, 2, &LeaveGroupRequest::default().with_group_id(nowhere).with_member_id(text("nobody")));
+    client.request(broker, 5, &leave(&GroupId(text("")), &[("nobody", None)]));
 }
 
-fn several_leave(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let one = world.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
+fn several_leave(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let one = client.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
     let one = member(&group, &one, Some("one"));
-    let pending = world.quiet(broker, 9, &join(&group, "")).member_id;
+    let pending = client.quiet(broker, 9, &join(&group, "")).member_id;
     let request = [
         ("nobody", None),
         ("nobody", Some("one")),
@@ -356,21 +356,25 @@ fn several_leave(world: &mut World) {
         (&*one.id, None),
         ("", None),
     ];
-    world.request(broker, 5, &leave(&group, &request));
-    world.request(broker, 5, &leave(&group, &[]));
-    world.request(broker, 4, &heartbeat(&one));
+    client.request(broker, 5, &leave(&group, &request));
+    client.request(broker, 5, &leave(&group, &[]));
+    client.request(broker, 4, &heartbeat(&one));
 }
 
-fn wrong_coordinator(world: &mut World) {
-    let (group, broker) = group(world, "group");
-    let only = alone(world, broker, &group, &[]);
+fn wrong_coordinator(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let only = alone(client, broker, &group, &[]);
     let other = broker % 3 + 1;
-    world.request(other, 9, &join(&group, ""));
-    world.request(other, 5, &sync(&only));
-    world.request(other, 4, &heartbeat(&only));
-    world.request(other, 5, &leave(&group, &[(&only.id, None)]));
-    world.request(other, 2, &LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(only.id.clone()));
-    world.request(other, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
-    world.request(other, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
-    super::offsets::at_the_wrong_broker(world, other, &group);
+    client.request(other, 9, &join(&group, ""));
+    client.request(other, 5, &sync(&only));
+    client.request(other, 4, &heartbeat(&only));
+    client.request(other, 5, &leave(&group, &[(&only.id, None)]));
+    client.request(
+        other,
+        2,
+        &LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(only.id.clone()),
+    );
+    client.request(other, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
+    client.request(other, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
+    super::offsets::at_the_wrong_broker(client, other, &group);
 }

@@ -10,7 +10,7 @@ use super::consumer_groups::{alive, in_order, join as join_new};
 use super::groups::{Member, group, heartbeat, join, leave, member, subscription, sync};
 use super::offsets::{commit, delete, partition};
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("migration: to the new protocol and back", there_and_back),
@@ -23,8 +23,8 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
 ];
 
 /// An assignment of these partitions of the scenario's topic, in version 0.
-fn assigned(world: &World, partitions: &[i32]) -> Bytes {
-    let topic = world.name("orders");
+fn assigned(client: &RecordingClient, partitions: &[i32]) -> Bytes {
+    let topic = client.name("orders");
     let mut out = vec![0, 0, 0, 0, 0, 1];
     out.extend(i16::try_from(topic.len()).expect("names are short").to_be_bytes());
     out.extend(topic.as_bytes());
@@ -35,119 +35,126 @@ fn assigned(world: &World, partitions: &[i32]) -> Bytes {
 }
 
 /// The only member of a classic group, with both partitions, that subscribed with these bytes.
-fn alone(world: &mut World, broker: i32, group: &GroupId, metadata: &Bytes) -> Member {
+fn alone(client: &mut RecordingClient, broker: i32, group: &GroupId, metadata: &Bytes) -> Member {
     let mut request = join(group, "");
     request.protocols[0].metadata = metadata.clone();
-    request.member_id = world.quiet(broker, 9, &request).member_id;
-    let joined = world.quiet(broker, 9, &request);
+    request.member_id = client.quiet(broker, 9, &request).member_id;
+    let joined = client.quiet(broker, 9, &request);
     assert_eq!(joined.error_code, 0, "the only member joins");
     let member = member(group, &joined, None);
     let all = SyncGroupRequestAssignment::default()
         .with_member_id(member.id.clone())
-        .with_assignment(assigned(world, &[0, 1]));
-    assert_eq!(world.quiet(broker, 5, &sync(&member).with_assignments(vec![all])).error_code, 0, "it syncs");
+        .with_assignment(assigned(client, &[0, 1]));
+    assert_eq!(client.quiet(broker, 5, &sync(&member).with_assignments(vec![all])).error_code, 0, "it syncs");
     member
 }
 
-fn subscribed(world: &World) -> Bytes {
-    subscription(&[world.topic("orders").0])
+fn subscribed(client: &RecordingClient) -> Bytes {
+    subscription(&[client.topic("orders").0])
 }
 
 /// A classic member hears that it has to join again, does so, and asks for its partitions.
-fn joins_again(world: &mut World, broker: i32, member: &mut Member) {
-    world.until("it has to join again", |world| {
-        (world.quiet(broker, 4, &heartbeat(member)).error_code == 27).then_some(())
+fn joins_again(client: &mut RecordingClient, broker: i32, member: &mut Member) {
+    client.until("it has to join again", |client| {
+        (client.quiet(broker, 4, &heartbeat(member)).error_code == 27).then_some(())
     });
     let mut request = join(&member.group, &member.id);
     request.group_instance_id.clone_from(&member.instance);
-    request.protocols[0].metadata = subscribed(world);
-    member.generation = world.request(broker, 9, &request).generation_id;
-    world.request(broker, 5, &sync(member));
-    world.request(broker, 4, &heartbeat(member));
+    request.protocols[0].metadata = subscribed(client);
+    member.generation = client.request(broker, 9, &request).generation_id;
+    client.request(broker, 5, &sync(member));
+    client.request(broker, 4, &heartbeat(member));
 }
 
 /// A member of the new protocol speaks until it has so many partitions.
-fn settles(world: &mut World, broker: i32, group: &GroupId, member: &str, mut epoch: i32, count: usize) -> i32 {
-    let answer = world.until("it has its partitions", |world| {
-        let response = world.quiet(broker, 1, &alive(group, member, epoch));
+fn settles(
+    client: &mut RecordingClient,
+    broker: i32,
+    group: &GroupId,
+    member: &str,
+    mut epoch: i32,
+    count: usize,
+) -> i32 {
+    let answer = client.until("it has its partitions", |client| {
+        let response = client.quiet(broker, 1, &alive(group, member, epoch));
         epoch = response.member_epoch;
         let assigned = response.assignment.clone().unwrap_or_default().topic_partitions;
         (assigned.iter().map(|topic| topic.partitions.len()).sum::<usize>() == count).then_some(response)
     });
-    world.note("it has its partitions", &answer);
+    client.note("it has its partitions", &answer);
     epoch
 }
 
-fn described(world: &mut World, broker: i32, group: &GroupId) {
+fn described(client: &mut RecordingClient, broker: i32, group: &GroupId) {
     let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
-    world.request_sorted(broker, 1, &request, |response: &mut ConsumerGroupDescribeResponse| {
+    client.request_sorted(broker, 1, &request, |response: &mut ConsumerGroupDescribeResponse| {
         for group in &mut response.groups {
             group.members.sort_by_key(|member| member.member_type);
         }
     });
-    world.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
+    client.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group.clone()]));
 }
 
-fn there_and_back(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(world, "group");
-    let metadata = subscribed(world);
-    let mut old = alone(world, broker, &group, &metadata);
-    let joined = world.request_sorted(broker, 1, &join_new(world, &group, "new"), in_order);
-    joins_again(world, broker, &mut old);
-    settles(world, broker, &group, "new", joined.member_epoch, 1);
-    described(world, broker, &group);
-    let topic = world.topic("orders");
+fn there_and_back(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    let (group, broker) = group(client, "group");
+    let metadata = subscribed(client);
+    let mut old = alone(client, broker, &group, &metadata);
+    let joined = client.request_sorted(broker, 1, &join_new(client, &group, "new"), in_order);
+    joins_again(client, broker, &mut old);
+    settles(client, broker, &group, "new", joined.member_epoch, 1);
+    described(client, broker, &group);
+    let topic = client.topic("orders");
     for (generation, version) in [(old.generation, 8), (old.generation, 9), (old.generation + 1, 9)] {
         let request = commit(&group, topic.clone(), vec![partition(0, 5)])
             .with_member_id(old.id.clone())
             .with_generation_id_or_member_epoch(generation);
-        world.request(broker, version, &request);
+        client.request(broker, version, &request);
     }
-    world.request(broker, 1, &alive(&group, "new", -1));
-    joins_again_as_classic(world, broker, &mut old);
-    described(world, broker, &group);
+    client.request(broker, 1, &alive(&group, "new", -1));
+    joins_again_as_classic(client, broker, &mut old);
+    described(client, broker, &group);
 }
 
 /// Of a classic group the only member leads: it is told of the members, and brings what it assigns.
-fn joins_again_as_classic(world: &mut World, broker: i32, member: &mut Member) {
-    world.request(broker, 4, &heartbeat(member));
+fn joins_again_as_classic(client: &mut RecordingClient, broker: i32, member: &mut Member) {
+    client.request(broker, 4, &heartbeat(member));
     let mut request = join(&member.group, &member.id);
-    request.protocols[0].metadata = subscribed(world);
-    member.generation = world.request(broker, 9, &request).generation_id;
+    request.protocols[0].metadata = subscribed(client);
+    member.generation = client.request(broker, 9, &request).generation_id;
     let all = SyncGroupRequestAssignment::default()
         .with_member_id(member.id.clone())
-        .with_assignment(assigned(world, &[0, 1]));
-    world.request(broker, 5, &sync(member).with_assignments(vec![all]));
+        .with_assignment(assigned(client, &[0, 1]));
+    client.request(broker, 5, &sync(member).with_assignments(vec![all]));
 }
 
-fn classic_joins(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(world, "group");
-    let new = world.quiet(broker, 1, &join_new(world, &group, "new"));
+fn classic_joins(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    let (group, broker) = group(client, "group");
+    let new = client.quiet(broker, 1, &join_new(client, &group, "new"));
     let mut request = join(&group, "");
-    request.protocols[0].metadata = subscribed(world);
-    request.member_id = world.request(broker, 9, &request).member_id;
-    let joined = world.quiet(broker, 9, &request);
+    request.protocols[0].metadata = subscribed(client);
+    request.member_id = client.request(broker, 9, &request).member_id;
+    let joined = client.quiet(broker, 9, &request);
     let old = member(&group, &joined, None);
-    world.note("joined", &(joined.error_code, joined.leader, joined.members, joined.protocol_name));
-    world.until("the new member gives a partition up", |world| {
+    client.note("joined", &(joined.error_code, joined.leader, joined.members, joined.protocol_name));
+    client.until("the new member gives a partition up", |client| {
         let mut beat = alive(&group, "new", new.member_epoch);
         beat.topic_partitions = Some(vec![]);
-        let response = world.quiet(broker, 1, &beat);
+        let response = client.quiet(broker, 1, &beat);
         (response.error_code != 0 || response.member_epoch > new.member_epoch).then_some(())
     });
     let left = leave(&group, &[(&old.id, None), ("nobody", None)]);
-    world.request(broker, 5, &left);
-    world.request(broker, 4, &ListGroupsRequest::default().with_states_filter(vec![text("none")]));
+    client.request(broker, 5, &left);
+    client.request(broker, 4, &ListGroupsRequest::default().with_states_filter(vec![text("none")]));
 }
 
-fn classic_refused(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    world.quiet(broker, 1, &join_new(world, &group, "new"));
+fn classic_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    client.quiet(broker, 1, &join_new(client, &group, "new"));
     let mut good = join(&group, "somebody");
-    good.protocols[0].metadata = subscribed(world);
+    good.protocols[0].metadata = subscribed(client);
     let short = Bytes::from_static(b"\0\x01\0\0\0\0\xff\xff\xff\xff");
     let mut ends_early = good.clone();
     ends_early.protocols[0].metadata = short;
@@ -159,93 +166,93 @@ fn classic_refused(world: &mut World) {
         ends_early,
     ];
     for request in requests {
-        world.request(broker, 9, &request);
+        client.request(broker, 9, &request);
     }
     let stranger = Member { group: group.clone(), id: text("new"), instance: None, generation: 1 };
-    world.request(broker, 5, &sync(&stranger));
-    world.request(broker, 4, &heartbeat(&stranger));
-    let joined = world.quiet(broker, 9, &good);
+    client.request(broker, 5, &sync(&stranger));
+    client.request(broker, 4, &heartbeat(&stranger));
+    let joined = client.quiet(broker, 9, &good);
     let known = member(&group, &joined, None);
     for generation in [known.generation - 1, known.generation + 1] {
         let other = Member { generation, ..known.clone() };
-        world.request(broker, 5, &sync(&other));
-        world.request(broker, 4, &heartbeat(&other));
+        client.request(broker, 5, &sync(&other));
+        client.request(broker, 4, &heartbeat(&other));
     }
-    world.request(broker, 5, &sync(&known).with_protocol_name(Some(text("sticky"))));
-    world.request(broker, 5, &sync(&known).with_protocol_type(Some(text("connect"))));
+    client.request(broker, 5, &sync(&known).with_protocol_name(Some(text("sticky"))));
+    client.request(broker, 5, &sync(&known).with_protocol_type(Some(text("connect"))));
     let mut other = good.clone().with_member_id(text("other"));
     other.protocols[0].name = text("sticky");
-    world.request(broker, 9, &other);
+    client.request(broker, 9, &other);
 }
 
-fn stays_classic(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
+fn stays_classic(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
     // What cannot be read, what ends before its version says, and what another assignor wants its members to know.
-    let mut short = subscribed(world).to_vec();
+    let mut short = subscribed(client).to_vec();
     short[1] = 1;
     for (name, metadata) in [("malformed", Bytes::from_static(b"x")), ("short", short.into())] {
-        let (group, broker) = group(world, name);
-        let member = alone(world, broker, &group, &metadata);
-        world.request(broker, 1, &join_new(world, &group, "new"));
-        world.request(broker, 4, &heartbeat(&member));
+        let (group, broker) = group(client, name);
+        let member = alone(client, broker, &group, &metadata);
+        client.request(broker, 1, &join_new(client, &group, "new"));
+        client.request(broker, 4, &heartbeat(&member));
     }
-    let (group, broker) = group(world, "custom");
-    let metadata = subscribed(world);
+    let (group, broker) = group(client, "custom");
+    let metadata = subscribed(client);
     let mut request = join(&group, "");
     request.protocols[0].metadata = metadata;
-    request.member_id = world.quiet(broker, 9, &request).member_id;
-    let joined = world.quiet(broker, 9, &request);
+    request.member_id = client.quiet(broker, 9, &request).member_id;
+    let joined = client.quiet(broker, 9, &request);
     let member = member(&group, &joined, None);
-    let mut custom = assigned(world, &[0]).to_vec();
+    let mut custom = assigned(client, &[0]).to_vec();
     custom.truncate(custom.len() - 4);
     custom.extend([0, 0, 0, 1, 7]);
     let own =
         SyncGroupRequestAssignment::default().with_member_id(member.id.clone()).with_assignment(Bytes::from(custom));
-    world.quiet(broker, 5, &sync(&member).with_assignments(vec![own]));
-    world.request(broker, 1, &join_new(world, &group, "new"));
+    client.quiet(broker, 5, &sync(&member).with_assignments(vec![own]));
+    client.request(broker, 1, &join_new(client, &group, "new"));
 }
 
-fn empty_changes(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(world, "group");
-    let joined = world.quiet(broker, 1, &join_new(world, &group, "new"));
+fn empty_changes(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    let (group, broker) = group(client, "group");
+    let joined = client.quiet(broker, 1, &join_new(client, &group, "new"));
     assert_eq!(joined.error_code, 0);
-    world.quiet(broker, 1, &alive(&group, "new", -1));
-    let metadata = subscribed(world);
-    let member = alone(world, broker, &group, &metadata);
-    world.note("generation", &member.generation);
-    described(world, broker, &group);
+    client.quiet(broker, 1, &alive(&group, "new", -1));
+    let metadata = subscribed(client);
+    let member = alone(client, broker, &group, &metadata);
+    client.note("generation", &member.generation);
+    described(client, broker, &group);
 }
 
-fn static_member(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(world, "group");
+fn static_member(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    let (group, broker) = group(client, "group");
     let instance = Some(text("i"));
-    let new = join_new(world, &group, "new").with_instance_id(instance.clone());
+    let new = join_new(client, &group, "new").with_instance_id(instance.clone());
     // A busy Kafka lets it in before it has assigned anything, and would begin the classic group with generation 0.
-    world.until("it is in", |world| (world.quiet(broker, 1, &new).member_epoch > 0).then_some(()));
+    client.until("it is in", |client| (client.quiet(broker, 1, &new).member_epoch > 0).then_some(()));
     // It comes back with the classic protocol, without a farewell: the group is a classic one at once.
     let mut request = join(&group, "").with_group_instance_id(instance.clone());
-    request.protocols[0].metadata = subscribed(world);
-    let joined = world.request(broker, 9, &request);
+    request.protocols[0].metadata = subscribed(client);
+    let joined = client.request(broker, 9, &request);
     let old = member(&group, &joined, Some("i"));
-    world.request(broker, 5, &sync(&old));
-    world.request(broker, 1, &alive(&group, "new", 2).with_instance_id(instance.clone()));
-    described(world, broker, &group);
+    client.request(broker, 5, &sync(&old));
+    client.request(broker, 1, &alive(&group, "new", 2).with_instance_id(instance.clone()));
+    described(client, broker, &group);
     // And back.
-    world.request_sorted(broker, 1, &new.clone().with_member_id(text("newer")), in_order);
-    world.request(broker, 4, &heartbeat(&old));
+    client.request_sorted(broker, 1, &new.clone().with_member_id(text("newer")), in_order);
+    client.request(broker, 4, &heartbeat(&old));
 }
 
-fn short_subscription(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    world.create("old", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
+fn short_subscription(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    client.create("old", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
     // Version 1 without the partitions that it added.
-    let mut short = subscribed(world).to_vec();
+    let mut short = subscribed(client).to_vec();
     short[1] = 1;
-    alone(world, broker, &group, &short.into());
+    alone(client, broker, &group, &short.into());
     for topic in ["old", "orders"] {
-        world.request(broker, 0, &delete(&group, world.topic(topic), &[0]));
+        client.request(broker, 0, &delete(&group, client.topic(topic), &[0]));
     }
 }

@@ -11,7 +11,7 @@ use kafka_protocol::messages::{
 
 use super::groups::{alone, group};
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("offset commit: in every version", committed_in_every_version),
@@ -78,84 +78,84 @@ pub(crate) fn in_order(response: &mut OffsetFetchResponse) {
 }
 
 /// What a broker says about offsets of a group that another coordinates.
-pub(crate) fn at_the_wrong_broker(world: &mut World, broker: i32, group: &GroupId) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let topic = world.topic("orders");
-    world.request(broker, 9, &commit(group, topic.clone(), vec![partition(0, 1)]));
-    world.request(broker, 9, &fetch(group, Some((topic.clone(), &[0]))));
-    world.request(broker, 7, &fetch_old(group, Some((topic.clone(), &[0]))));
-    world.request(broker, 7, &fetch_old(group, None));
-    world.request(broker, 0, &delete(group, topic, &[0]));
+pub(crate) fn at_the_wrong_broker(client: &mut RecordingClient, broker: i32, group: &GroupId) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let topic = client.topic("orders");
+    client.request(broker, 9, &commit(group, topic.clone(), vec![partition(0, 1)]));
+    client.request(broker, 9, &fetch(group, Some((topic.clone(), &[0]))));
+    client.request(broker, 7, &fetch_old(group, Some((topic.clone(), &[0]))));
+    client.request(broker, 7, &fetch_old(group, None));
+    client.request(broker, 0, &delete(group, topic, &[0]));
 }
 
-fn committed_in_every_version(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 3]], &[]);
-    let (group, broker) = group(world, "group");
+fn committed_in_every_version(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 3]], &[]);
+    let (group, broker) = group(client, "group");
     for version in 2..=9 {
         let partitions = vec![partition(0, i64::from(version)), partition(1, 7)];
-        let mut request = commit(&group, world.topic("orders"), partitions);
+        let mut request = commit(&group, client.topic("orders"), partitions);
         if version >= 6 {
             request.topics[0].partitions[0].committed_leader_epoch = 0;
         }
-        world.request(broker, version, &request);
-        world.request_sorted(broker, 9, &fetch(&group, None), in_order);
+        client.request(broker, version, &request);
+        client.request_sorted(broker, 9, &fetch(&group, None), in_order);
     }
 }
 
-fn commit_refused(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let topic = world.topic("orders");
+fn commit_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let topic = client.topic("orders");
     let partitions = vec![partition(0, 1), partition(1, 1), partition(-1, 1)];
-    world.request(broker, 9, &commit(&group, topic.clone(), partitions));
-    world.request(broker, 9, &commit(&group, world.topic("nowhere"), vec![partition(0, 1)]));
+    client.request(broker, 9, &commit(&group, topic.clone(), partitions));
+    client.request(broker, 9, &commit(&group, client.topic("nowhere"), vec![partition(0, 1)]));
     for length in [4096, 4097] {
         let long = partition(0, 1).with_committed_metadata(Some(text(&"m".repeat(length))));
-        world.request(broker, 9, &commit(&group, topic.clone(), vec![long]));
+        client.request(broker, 9, &commit(&group, topic.clone(), vec![long]));
     }
     for partition in [partition(0, -1), partition(0, -5), partition(0, 1).with_committed_metadata(None)] {
-        world.request(broker, 9, &commit(&group, topic.clone(), vec![partition]));
-        world.request(broker, 9, &fetch(&group, None));
+        client.request(broker, 9, &commit(&group, topic.clone(), vec![partition]));
+        client.request(broker, 9, &fetch(&group, None));
     }
     let stranger = commit(&group, topic.clone(), vec![partition(0, 1)]).with_member_id(text("nobody"));
-    world.request(broker, 9, &stranger);
-    world.request(broker, 9, &stranger.clone().with_generation_id_or_member_epoch(1));
-    world.request(broker, 8, &stranger.clone().with_generation_id_or_member_epoch(1));
-    world.request(broker, 9, &stranger.with_member_id(text("")).with_group_instance_id(Some(text("one"))));
-    world.request(broker, 9, &commit(&group, topic, vec![partition(0, 1)]).with_topics(vec![]));
-    let (nowhere, broker) = super::groups::group(world, "nowhere");
-    let topic = world.topic("orders");
-    world.request(
+    client.request(broker, 9, &stranger);
+    client.request(broker, 9, &stranger.clone().with_generation_id_or_member_epoch(1));
+    client.request(broker, 8, &stranger.clone().with_generation_id_or_member_epoch(1));
+    client.request(broker, 9, &stranger.with_member_id(text("")).with_group_instance_id(Some(text("one"))));
+    client.request(broker, 9, &commit(&group, topic, vec![partition(0, 1)]).with_topics(vec![]));
+    let (nowhere, broker) = super::groups::group(client, "nowhere");
+    let topic = client.topic("orders");
+    client.request(
         broker,
         9,
         &commit(&nowhere, topic.clone(), vec![partition(0, 1)]).with_generation_id_or_member_epoch(3),
     );
-    world.request(broker, 8, &commit(&nowhere, topic, vec![partition(0, 1)]).with_generation_id_or_member_epoch(3));
+    client.request(broker, 8, &commit(&nowhere, topic, vec![partition(0, 1)]).with_generation_id_or_member_epoch(3));
 }
 
-fn committed_by_members(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let only = alone(world, broker, &group, &[]);
-    let topic = world.topic("orders");
+fn committed_by_members(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let only = alone(client, broker, &group, &[]);
+    let topic = client.topic("orders");
     let request = commit(&group, topic.clone(), vec![partition(0, 5)]).with_member_id(only.id.clone());
     for generation in [only.generation, only.generation + 1, only.generation - 1, -1] {
-        world.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(generation));
+        client.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(generation));
     }
-    world.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(1).with_member_id(text("nobody")));
+    client.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(1).with_member_id(text("nobody")));
     let instance = request.clone().with_generation_id_or_member_epoch(1).with_group_instance_id(Some(text("one")));
-    world.request(broker, 9, &instance);
+    client.request(broker, 9, &instance);
     // Without a member, while there are some.
-    world.request(broker, 9, &commit(&group, topic, vec![partition(0, 6)]));
-    world.request(broker, 9, &fetch(&group, None));
+    client.request(broker, 9, &commit(&group, topic, vec![partition(0, 6)]));
+    client.request(broker, 9, &fetch(&group, None));
 }
 
-fn fetched_in_every_version(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 3]], &[]);
-    let (group, broker) = group(world, "group");
-    let request = commit(&group, world.topic("orders"), vec![partition(0, 5)]);
-    world.request(broker, 9, &request);
-    let topic = world.topic("orders");
+fn fetched_in_every_version(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 3]], &[]);
+    let (group, broker) = group(client, "group");
+    let request = commit(&group, client.topic("orders"), vec![partition(0, 5)]);
+    client.request(broker, 9, &request);
+    let topic = client.topic("orders");
     for version in 1..=9 {
         for topics in [Some((topic.clone(), &[0, 1][..])), None] {
             if version == 1 && topics.is_none() {
@@ -163,69 +163,69 @@ fn fetched_in_every_version(world: &mut World) {
             }
             let request = if version < 8 { fetch_old(&group, topics) } else { fetch(&group, topics) };
             let request = request.with_require_stable(version >= 7);
-            world.request_sorted(broker, version, &request, in_order);
+            client.request_sorted(broker, version, &request, in_order);
         }
     }
 }
 
-fn fetched_what_is_not_there(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let known = world.topic("orders");
-    let unknown = world.topic("nowhere");
+fn fetched_what_is_not_there(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let known = client.topic("orders");
+    let unknown = client.topic("nowhere");
     for version in [5, 9] {
         for topics in [Some((known.clone(), &[0, 7, -1][..])), Some((unknown.clone(), &[0][..])), None] {
             let request = if version < 8 { fetch_old(&group, topics) } else { fetch(&group, topics) };
-            world.request_sorted(broker, version, &request, in_order);
+            client.request_sorted(broker, version, &request, in_order);
         }
     }
     let mut request = fetch(&group, Some((known.clone(), &[0])));
     request.groups[0].member_id = Some(text("nobody"));
     request.groups[0].member_epoch = 0;
-    world.request(broker, 9, &request);
-    world.request(broker, 9, &OffsetFetchRequest::default());
+    client.request(broker, 9, &request);
+    client.request(broker, 9, &OffsetFetchRequest::default());
     // A topic that has gone takes its offsets along.
-    let only = alone(world, broker, &group, &[]);
+    let only = alone(client, broker, &group, &[]);
     for (member, epoch) in [(&*only.id, 1), (&*only.id, 9), ("nobody", 1)] {
         request.groups[0].member_id = Some(text(member));
         request.groups[0].member_epoch = epoch;
-        world.request(broker, 9, &request);
+        client.request(broker, 9, &request);
     }
 }
 
-fn several_groups(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let topic = world.topic("orders");
-    let (first, broker) = group(world, "group");
-    world.quiet(broker, 9, &commit(&first, topic.clone(), vec![partition(0, 3)]));
+fn several_groups(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let topic = client.topic("orders");
+    let (first, broker) = group(client, "group");
+    client.quiet(broker, 9, &commit(&first, topic.clone(), vec![partition(0, 3)]));
     let mut request = fetch(&first, None);
     for other in ["a", "b"] {
-        let other = GroupId(text(&world.name(other)));
+        let other = GroupId(text(&client.name(other)));
         request.groups.extend(fetch(&other, Some((topic.clone(), &[0]))).groups);
     }
     // Whether the others have their coordinator here depends on the cluster.
-    world.request_sorted(broker, 9, &request, |response| {
+    client.request_sorted(broker, 9, &request, |response| {
         in_order(response);
         response.groups.retain(|answered| answered.group_id == first);
     });
     request.groups.truncate(1);
     request.groups.push(request.groups[0].clone());
-    world.request_sorted(broker, 9, &request, in_order);
+    client.request_sorted(broker, 9, &request, in_order);
 }
 
-fn deleted(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[1, 2]], &[]);
-    world.create("bills", &[&[1, 2]], &[]);
-    let (group, broker) = group(world, "group");
-    let orders = world.topic("orders");
-    world.request(broker, 0, &delete(&group, orders.clone(), &[0]));
-    world.quiet(broker, 9, &commit(&group, orders.clone(), vec![partition(0, 3), partition(1, 4)]));
-    world.quiet(broker, 9, &commit(&group, world.topic("bills"), vec![partition(0, 3)]));
-    world.request(broker, 0, &delete(&group, orders.clone(), &[0, 7]));
-    world.request(broker, 0, &delete(&group, world.topic("nowhere"), &[0]));
-    world.request_sorted(broker, 9, &fetch(&group, None), in_order);
-    alone(world, broker, &group, std::slice::from_ref(&orders.0));
-    world.request(broker, 0, &delete(&group, orders, &[1]));
-    world.request(broker, 0, &delete(&group, world.topic("bills"), &[0]));
-    world.request_sorted(broker, 9, &fetch(&group, None), in_order);
+fn deleted(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[1, 2]], &[]);
+    client.create("bills", &[&[1, 2]], &[]);
+    let (group, broker) = group(client, "group");
+    let orders = client.topic("orders");
+    client.request(broker, 0, &delete(&group, orders.clone(), &[0]));
+    client.quiet(broker, 9, &commit(&group, orders.clone(), vec![partition(0, 3), partition(1, 4)]));
+    client.quiet(broker, 9, &commit(&group, client.topic("bills"), vec![partition(0, 3)]));
+    client.request(broker, 0, &delete(&group, orders.clone(), &[0, 7]));
+    client.request(broker, 0, &delete(&group, client.topic("nowhere"), &[0]));
+    client.request_sorted(broker, 9, &fetch(&group, None), in_order);
+    alone(client, broker, &group, std::slice::from_ref(&orders.0));
+    client.request(broker, 0, &delete(&group, orders, &[1]));
+    client.request(broker, 0, &delete(&group, client.topic("bills"), &[0]));
+    client.request_sorted(broker, 9, &fetch(&group, None), in_order);
 }

@@ -15,7 +15,7 @@ use kafka_protocol::messages::{
 };
 
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("quotas: set described and removed", quotas_set_and_removed),
@@ -54,8 +54,8 @@ fn quotas_of(components: &[(&str, i8, Option<&str>)], strict: bool) -> DescribeC
 }
 
 /// Kafka orders what it finds by hash, and another run's quotas may be there.
-fn told(world: &mut World, request: &DescribeClientQuotasRequest) -> Vec<String> {
-    let response = world.quiet(1, 1, request);
+fn told(client: &mut RecordingClient, request: &DescribeClientQuotasRequest) -> Vec<String> {
+    let response = client.quiet(1, 1, request);
     assert_eq!(response.error_code, 0, "{:?}", response.error_message);
     let mut lines: Vec<_> = response
         .entries
@@ -68,24 +68,24 @@ fn told(world: &mut World, request: &DescribeClientQuotasRequest) -> Vec<String>
             let values = entry.values.iter().map(|value| format!("{:?}={}", value.key, value.value));
             format!("{} {}", entity.collect::<Vec<_>>().join(","), values.collect::<Vec<_>>().join(","))
         })
-        .filter(|line| line.contains(&world.prefix))
+        .filter(|line| line.contains(&client.prefix))
         .collect();
     lines.sort();
     lines
 }
 
-fn tell_quotas(world: &mut World, components: &[(&str, i8, Option<&str>)], strict: bool, count: usize) {
+fn tell_quotas(client: &mut RecordingClient, components: &[(&str, i8, Option<&str>)], strict: bool, count: usize) {
     let request = quotas_of(components, strict);
-    let lines = world.until(&format!("{count} quotas"), |world| {
-        let lines = told(world, &request);
+    let lines = client.until(&format!("{count} quotas"), |client| {
+        let lines = told(client, &request);
         (lines.len() == count).then_some(lines)
     });
-    world.note(&format!("{count} quotas, strict: {strict}"), &lines);
+    client.note(&format!("{count} quotas, strict: {strict}"), &lines);
 }
 
-fn quotas_set_and_removed(world: &mut World) {
-    let (user, client) = (world.name("user"), world.name("client"));
-    let both: Entity<'_> = &[("user", Some(&user)), ("client-id", Some(&client))];
+fn quotas_set_and_removed(client: &mut RecordingClient) {
+    let (user, client_id) = (client.name("user"), client.name("client"));
+    let both: Entity<'_> = &[("user", Some(&user)), ("client-id", Some(&client_id))];
     for version in [0, 1] {
         let all: &[(&str, Option<f64>)] = &[
             ("producer_byte_rate", Some(1000.0)),
@@ -93,43 +93,43 @@ fn quotas_set_and_removed(world: &mut World) {
             ("request_percentage", Some(55.5)),
             ("controller_mutation_rate", Some(7.0)),
         ];
-        world.request(1, version, &alter_quotas(&[(both, all)]));
-        tell_quotas(world, &[("user", 0, Some(&user))], false, 1);
-        world.request(1, version, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
+        client.request(1, version, &alter_quotas(&[(both, all)]));
+        tell_quotas(client, &[("user", 0, Some(&user))], false, 1);
+        client.request(1, version, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
         let rest: &[(&str, Option<f64>)] =
             &[("consumer_byte_rate", None), ("request_percentage", None), ("controller_mutation_rate", None)];
-        world.request(1, version, &alter_quotas(&[(both, rest)]));
-        tell_quotas(world, &[("user", 0, Some(&user))], false, 0);
+        client.request(1, version, &alter_quotas(&[(both, rest)]));
+        tell_quotas(client, &[("user", 0, Some(&user))], false, 0);
     }
     // What is not there may be removed.
-    world.request(1, 1, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
+    client.request(1, 1, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
 }
 
-fn quota_filters(world: &mut World) {
-    let (user, client) = (world.name("user"), world.name("client"));
+fn quota_filters(client: &mut RecordingClient) {
+    let (user, client_id) = (client.name("user"), client.name("client"));
     let rate: &[(&str, Option<f64>)] = &[("producer_byte_rate", Some(1e6))];
     let gone: &[(&str, Option<f64>)] = &[("producer_byte_rate", None)];
     let entities: [Entity<'_>; 4] = [
         &[("user", Some(&user))],
-        &[("client-id", Some(&client))],
-        &[("user", Some(&user)), ("client-id", Some(&client))],
+        &[("client-id", Some(&client_id))],
+        &[("user", Some(&user)), ("client-id", Some(&client_id))],
         &[("user", Some(&user)), ("client-id", None)],
     ];
-    world.quiet(1, 1, &alter_quotas(&entities.map(|entity| (entity, rate))));
-    tell_quotas(world, &[], false, 4);
-    tell_quotas(world, &[], true, 0);
+    client.quiet(1, 1, &alter_quotas(&entities.map(|entity| (entity, rate))));
+    tell_quotas(client, &[], false, 4);
+    tell_quotas(client, &[], true, 0);
     for (strict, counts) in [(false, [3, 3, 2, 1, 2]), (true, [1, 1, 2, 1, 1])] {
-        tell_quotas(world, &[("user", 0, Some(&user))], strict, counts[0]);
-        tell_quotas(world, &[("user", 2, None)], strict, counts[1]);
-        tell_quotas(world, &[("user", 0, Some(&user)), ("client-id", 2, None)], strict, counts[2]);
-        tell_quotas(world, &[("user", 0, Some(&user)), ("client-id", 1, None)], strict, counts[3]);
-        tell_quotas(world, &[("client-id", 0, Some(&client))], strict, counts[4]);
+        tell_quotas(client, &[("user", 0, Some(&user))], strict, counts[0]);
+        tell_quotas(client, &[("user", 2, None)], strict, counts[1]);
+        tell_quotas(client, &[("user", 0, Some(&user)), ("client-id", 2, None)], strict, counts[2]);
+        tell_quotas(client, &[("user", 0, Some(&user)), ("client-id", 1, None)], strict, counts[3]);
+        tell_quotas(client, &[("client-id", 0, Some(&client_id))], strict, counts[4]);
     }
-    world.quiet(1, 1, &alter_quotas(&entities.map(|entity| (entity, gone))));
-    tell_quotas(world, &[], false, 0);
+    client.quiet(1, 1, &alter_quotas(&entities.map(|entity| (entity, gone))));
+    tell_quotas(client, &[], false, 0);
 }
 
-fn quota_filters_that_are_refused(world: &mut World) {
+fn quota_filters_that_are_refused(client: &mut RecordingClient) {
     for components in [
         &[("shoe", 0, Some("7"))][..],
         &[("", 2, None)],
@@ -142,14 +142,14 @@ fn quota_filters_that_are_refused(world: &mut World) {
         &[("ip", 0, Some("127.0.0.9")), ("user", 0, Some("b"))],
         &[("ip", 0, Some("no ip"))],
     ] {
-        let mut connection = world.connect(1);
+        let mut connection = client.connect(1);
         let answer = connection.request(1, &quotas_of(components, false));
-        world.note(&format!("{components:?}"), &answer);
+        client.note(&format!("{components:?}"), &answer);
     }
 }
 
-fn quotas_that_are_refused(world: &mut World) {
-    let user = world.name("user");
+fn quotas_that_are_refused(client: &mut RecordingClient) {
+    let user = client.name("user");
     let one: Entity<'_> = &[("user", Some(&user))];
     let good: &[(&str, Option<f64>)] = &[("producer_byte_rate", Some(1.0))];
     let values: [&[(&str, Option<f64>)]; 9] = [
@@ -164,8 +164,8 @@ fn quotas_that_are_refused(world: &mut World) {
         &[("producer_byte_rate", Some(1.0)), ("producer_byte_rate", None)],
     ];
     for operations in values {
-        world.note("asking", &operations);
-        world.request(1, 1, &alter_quotas(&[(one, operations)]).with_validate_only(true));
+        client.note("asking", &operations);
+        client.request(1, 1, &alter_quotas(&[(one, operations)]).with_validate_only(true));
     }
     let entities: [Entity<'_>; 9] = [
         &[],
@@ -179,32 +179,32 @@ fn quotas_that_are_refused(world: &mut World) {
         &[("client-id", None)],
     ];
     for entity in entities {
-        world.note("asking", &entity);
-        world.request_sorted(1, 1, &alter_quotas(&[(entity, good)]).with_validate_only(true), |response| {
+        client.note("asking", &entity);
+        client.request_sorted(1, 1, &alter_quotas(&[(entity, good)]).with_validate_only(true), |response| {
             response.entries.iter_mut().for_each(|entry| entry.entity.sort_by_key(|part| part.entity_type.clone()));
         });
     }
     for rate in [1.0, 1.5, -1.0] {
         let of_ip: Entity<'_> = &[("ip", Some("127.0.0.9"))];
-        world.request(
+        client.request(
             1,
             1,
             &alter_quotas(&[(of_ip, &[("connection_creation_rate", Some(rate))])]).with_validate_only(true),
         );
     }
-    world.request(1, 1, &alter_quotas(&[]));
+    client.request(1, 1, &alter_quotas(&[]));
     let bad: &[(&str, Option<f64>)] = &[("shoe_size", Some(7.0))];
-    world.request_sorted(1, 1, &alter_quotas(&[(one, good), (one, bad)]).with_validate_only(true), |response| {
+    client.request_sorted(1, 1, &alter_quotas(&[(one, good), (one, bad)]).with_validate_only(true), |response| {
         response.entries.sort_by_key(|entry| entry.error_code);
     });
-    tell_quotas(world, &[], false, 0);
+    tell_quotas(client, &[], false, 0);
 }
 
-fn quotas_validate_only(world: &mut World) {
-    let user = world.name("user");
+fn quotas_validate_only(client: &mut RecordingClient) {
+    let user = client.name("user");
     let request = alter_quotas(&[(&[("user", Some(&user))], &[("producer_byte_rate", Some(1.0))])]);
-    world.request(1, 1, &request.with_validate_only(true));
-    tell_quotas(world, &[], false, 0);
+    client.request(1, 1, &request.with_validate_only(true));
+    tell_quotas(client, &[], false, 0);
 }
 
 fn scram(name: &str, mechanism: i8, iterations: i32) -> ScramCredentialUpsertion {
@@ -221,16 +221,20 @@ fn unscram(name: &str, mechanism: i8) -> ScramCredentialDeletion {
 }
 
 /// Deletions and upsertions; Kafka orders what it tells by hash.
-fn alter_scram(world: &mut World, deletions: Vec<ScramCredentialDeletion>, upsertions: Vec<ScramCredentialUpsertion>) {
+fn alter_scram(
+    client: &mut RecordingClient,
+    deletions: Vec<ScramCredentialDeletion>,
+    upsertions: Vec<ScramCredentialUpsertion>,
+) {
     let request = AlterUserScramCredentialsRequest::default().with_deletions(deletions).with_upsertions(upsertions);
-    world.request_sorted(1, 0, &request, |response| response.results.sort_by_key(|result| result.user.clone()));
+    client.request_sorted(1, 0, &request, |response| response.results.sort_by_key(|result| result.user.clone()));
 }
 
-fn describe_scram(world: &mut World, users: &[&str], credentials: usize) {
+fn describe_scram(client: &mut RecordingClient, users: &[&str], credentials: usize) {
     let users = users.iter().map(|user| UserName::default().with_name(text(user)));
     let request = DescribeUserScramCredentialsRequest::default().with_users(Some(users.collect()));
-    let mut response = world.until("the credentials", |world| {
-        let response = world.quiet(1, 0, &request);
+    let mut response = client.until("the credentials", |client| {
+        let response = client.quiet(1, 0, &request);
         let count: usize = response.results.iter().map(|result| result.credential_infos.len()).sum();
         (count == credentials).then_some(response)
     });
@@ -238,46 +242,46 @@ fn describe_scram(world: &mut World, users: &[&str], credentials: usize) {
     for result in &mut response.results {
         result.credential_infos.sort_by_key(|info| info.mechanism);
     }
-    world.note("scram users", &response);
+    client.note("scram users", &response);
 }
 
-fn scram_users(world: &mut World) {
-    let (ann, ben) = (world.name("ann"), world.name("ben"));
-    alter_scram(world, vec![], vec![scram(&ann, 1, 4096), scram(&ben, 2, 8192)]);
-    describe_scram(world, &[&ann, &ben], 2);
-    alter_scram(world, vec![], vec![scram(&ann, 2, 5000), scram(&ann, 1, 6000)]);
+fn scram_users(client: &mut RecordingClient) {
+    let (ann, ben) = (client.name("ann"), client.name("ben"));
+    alter_scram(client, vec![], vec![scram(&ann, 1, 4096), scram(&ben, 2, 8192)]);
+    describe_scram(client, &[&ann, &ben], 2);
+    alter_scram(client, vec![], vec![scram(&ann, 2, 5000), scram(&ann, 1, 6000)]);
     // One change at a time, seen before the next: Kafka's brokers may miss one of two that come to them at once.
-    alter_scram(world, vec![unscram(&ben, 2)], vec![]);
-    describe_scram(world, &[&ann, &ben], 1);
-    alter_scram(world, vec![], vec![scram(&ann, 2, 5000)]);
-    describe_scram(world, &[&ann], 2);
-    alter_scram(world, vec![unscram(&ann, 1)], vec![]);
-    describe_scram(world, &[&ann], 1);
-    alter_scram(world, vec![unscram(&ann, 2)], vec![]);
-    describe_scram(world, &[&ann, &ben], 0);
+    alter_scram(client, vec![unscram(&ben, 2)], vec![]);
+    describe_scram(client, &[&ann, &ben], 1);
+    alter_scram(client, vec![], vec![scram(&ann, 2, 5000)]);
+    describe_scram(client, &[&ann], 2);
+    alter_scram(client, vec![unscram(&ann, 1)], vec![]);
+    describe_scram(client, &[&ann], 1);
+    alter_scram(client, vec![unscram(&ann, 2)], vec![]);
+    describe_scram(client, &[&ann, &ben], 0);
 }
 
-fn scram_refused(world: &mut World) {
-    let ann = world.name("ann");
-    alter_scram(world, vec![unscram(&ann, 1)], vec![]);
-    alter_scram(world, vec![unscram(&ann, 0)], vec![]);
-    alter_scram(world, vec![unscram(&ann, 9)], vec![]);
-    alter_scram(world, vec![unscram("", 1)], vec![]);
-    alter_scram(world, vec![unscram(&ann, 1), unscram(&ann, 1)], vec![]);
+fn scram_refused(client: &mut RecordingClient) {
+    let ann = client.name("ann");
+    alter_scram(client, vec![unscram(&ann, 1)], vec![]);
+    alter_scram(client, vec![unscram(&ann, 0)], vec![]);
+    alter_scram(client, vec![unscram(&ann, 9)], vec![]);
+    alter_scram(client, vec![unscram("", 1)], vec![]);
+    alter_scram(client, vec![unscram(&ann, 1), unscram(&ann, 1)], vec![]);
     for (mechanism, iterations) in [(1, 4095), (1, 16385), (2, 0), (1, -1), (0, 4096), (3, 4096)] {
-        alter_scram(world, vec![], vec![scram(&ann, mechanism, iterations)]);
+        alter_scram(client, vec![], vec![scram(&ann, mechanism, iterations)]);
     }
-    alter_scram(world, vec![], vec![scram("", 1, 4096)]);
-    alter_scram(world, vec![], vec![scram(&ann, 1, 4096), scram(&ann, 1, 5000)]);
-    alter_scram(world, vec![unscram(&ann, 1)], vec![scram(&ann, 1, 4096)]);
-    alter_scram(world, vec![], vec![scram(&ann, 1, 4096).with_salt(Bytes::new())]);
-    alter_scram(world, vec![], vec![scram(&ann, 1, 4096).with_salted_password(Bytes::new())]);
-    alter_scram(world, vec![], vec![]);
-    describe_scram(world, &[&ann], 1);
-    describe_scram(world, &[&ann, &ann], 0);
-    alter_scram(world, vec![unscram(&ann, 1)], vec![]);
-    describe_scram(world, &[&ann], 0);
-    describe_scram(world, &[""], 0);
+    alter_scram(client, vec![], vec![scram("", 1, 4096)]);
+    alter_scram(client, vec![], vec![scram(&ann, 1, 4096), scram(&ann, 1, 5000)]);
+    alter_scram(client, vec![unscram(&ann, 1)], vec![scram(&ann, 1, 4096)]);
+    alter_scram(client, vec![], vec![scram(&ann, 1, 4096).with_salt(Bytes::new())]);
+    alter_scram(client, vec![], vec![scram(&ann, 1, 4096).with_salted_password(Bytes::new())]);
+    alter_scram(client, vec![], vec![]);
+    describe_scram(client, &[&ann], 1);
+    describe_scram(client, &[&ann, &ann], 0);
+    alter_scram(client, vec![unscram(&ann, 1)], vec![]);
+    describe_scram(client, &[&ann], 0);
+    describe_scram(client, &[""], 0);
 }
 
 /// Resource type, name, pattern type, principal, host, operation, permission.
@@ -330,18 +334,18 @@ fn sort(response: &mut DescribeAclsResponse) {
     }
 }
 
-fn tell_acls(world: &mut World, request: &DescribeAclsRequest, count: usize) {
-    let mut response = world.until(&format!("{count} acls"), |world| {
-        let response = world.quiet(1, 3, request);
+fn tell_acls(client: &mut RecordingClient, request: &DescribeAclsRequest, count: usize) {
+    let mut response = client.until(&format!("{count} acls"), |client| {
+        let response = client.quiet(1, 3, request);
         let found: usize = response.resources.iter().map(|resource| resource.acls.len()).sum();
         (found == count).then_some(response)
     });
     sort(&mut response);
-    world.note("acls", &response);
+    client.note("acls", &response);
 }
 
-fn remove_acls(world: &mut World, filters: Vec<DeleteAclsFilter>) {
-    world.request_sorted(1, 3, &DeleteAclsRequest::default().with_filters(filters), |response| {
+fn remove_acls(client: &mut RecordingClient, filters: Vec<DeleteAclsFilter>) {
+    client.request_sorted(1, 3, &DeleteAclsRequest::default().with_filters(filters), |response| {
         for result in &mut response.filter_results {
             result.matching_acls.sort_by_key(|acl| {
                 (acl.resource_type, acl.pattern_type, acl.principal.clone(), acl.operation, acl.permission_type)
@@ -350,8 +354,8 @@ fn remove_acls(world: &mut World, filters: Vec<DeleteAclsFilter>) {
     });
 }
 
-fn acls_made_and_removed(world: &mut World) {
-    let name = world.name("orders");
+fn acls_made_and_removed(client: &mut RecordingClient) {
+    let name = client.name("orders");
     let acls: [Acl<'_>; 4] = [
         (2, &name, 3, "User:ann", "*", 3, 3),
         (2, &name, 4, "User:ann", "127.0.0.1", 4, 2),
@@ -359,21 +363,21 @@ fn acls_made_and_removed(world: &mut World) {
         (5, &name, 3, "User:ann", "*", 2, 3),
     ];
     for version in 1..=3 {
-        world.request(1, version, &create_acls(&acls));
+        client.request(1, version, &create_acls(&acls));
     }
     for kind in [2, 3, 5] {
-        tell_acls(world, &acls_of(kind, &name, 1), if kind == 2 { 2 } else { 1 });
+        tell_acls(client, &acls_of(kind, &name, 1), if kind == 2 { 2 } else { 1 });
     }
     for version in 1..=3 {
-        world.request_sorted(1, version, &acls_of(2, &name, 1), sort);
+        client.request_sorted(1, version, &acls_of(2, &name, 1), sort);
     }
-    remove_acls(world, vec![removal(2, &name, 3), removal(2, &name, 1), removal(3, "nothing", 1)]);
-    remove_acls(world, vec![removal(1, &name, 1)]);
-    tell_acls(world, &acls_of(1, &name, 1), 0);
+    remove_acls(client, vec![removal(2, &name, 3), removal(2, &name, 1), removal(3, "nothing", 1)]);
+    remove_acls(client, vec![removal(1, &name, 1)]);
+    tell_acls(client, &acls_of(1, &name, 1), 0);
 }
 
-fn acls_refused(world: &mut World) {
-    let name = world.name("orders");
+fn acls_refused(client: &mut RecordingClient) {
+    let name = client.name("orders");
     let wrong: [Acl<'_>; 20] = [
         (0, &name, 3, "User:ann", "*", 3, 3),
         (1, &name, 3, "User:ann", "*", 3, 3),
@@ -397,35 +401,35 @@ fn acls_refused(world: &mut World) {
         (4, "kafka-cluster", 4, "User:ann", "*", 3, 3),
     ];
     for acl in wrong {
-        let mut connection = world.connect(1);
+        let mut connection = client.connect(1);
         let answer = connection.request(3, &create_acls(&[acl]));
-        world.note(&format!("{acl:?}"), &answer);
+        client.note(&format!("{acl:?}"), &answer);
     }
-    remove_acls(world, vec![removal(4, "kafka-cluster", 4)]);
-    remove_acls(world, vec![removal(1, &name, 1), removal(2, "", 1)]);
-    world.request(1, 3, &CreateAclsRequest::default());
-    world.request(1, 3, &DeleteAclsRequest::default());
+    remove_acls(client, vec![removal(4, "kafka-cluster", 4)]);
+    remove_acls(client, vec![removal(1, &name, 1), removal(2, "", 1)]);
+    client.request(1, 3, &CreateAclsRequest::default());
+    client.request(1, 3, &DeleteAclsRequest::default());
 }
 
-fn acl_filters(world: &mut World) {
-    let (orders, order) = (world.name("orders"), world.name("order"));
+fn acl_filters(client: &mut RecordingClient) {
+    let (orders, order) = (client.name("orders"), client.name("order"));
     let acls: [Acl<'_>; 4] = [
         (2, &orders, 3, "User:ann", "*", 3, 3),
         (2, &order, 4, "User:ben", "*", 4, 2),
         (2, &orders, 4, "User:ben", "10.0.0.1", 8, 3),
         (2, &order, 3, "User:cat", "*", 3, 3),
     ];
-    world.quiet(1, 3, &create_acls(&acls));
-    tell_acls(world, &acls_of(2, &orders, 1), 2);
-    tell_acls(world, &acls_of(2, &orders, 3), 1);
-    tell_acls(world, &acls_of(2, &orders, 4), 1);
-    tell_acls(world, &acls_of(2, &orders, 2), 3);
-    tell_acls(world, &acls_of(2, &order, 2), 2);
+    client.quiet(1, 3, &create_acls(&acls));
+    tell_acls(client, &acls_of(2, &orders, 1), 2);
+    tell_acls(client, &acls_of(2, &orders, 3), 1);
+    tell_acls(client, &acls_of(2, &orders, 4), 1);
+    tell_acls(client, &acls_of(2, &orders, 2), 3);
+    tell_acls(client, &acls_of(2, &order, 2), 2);
     let all = acls_of(2, &orders, 2);
-    tell_acls(world, &all.clone().with_principal_filter(Some(text("User:ben"))), 2);
-    tell_acls(world, &all.clone().with_host_filter(Some(text("10.0.0.1"))), 1);
-    tell_acls(world, &all.clone().with_operation(4), 1);
-    tell_acls(world, &all.clone().with_permission_type(2), 1);
+    tell_acls(client, &all.clone().with_principal_filter(Some(text("User:ben"))), 2);
+    tell_acls(client, &all.clone().with_host_filter(Some(text("10.0.0.1"))), 1);
+    tell_acls(client, &all.clone().with_operation(4), 1);
+    tell_acls(client, &all.clone().with_permission_type(2), 1);
     for wrong in [
         acls_of(0, &orders, 1),
         acls_of(99, &orders, 1),
@@ -436,13 +440,13 @@ fn acl_filters(world: &mut World) {
         all.clone().with_permission_type(0),
         all.clone().with_principal_filter(Some(text("ben"))),
     ] {
-        let mut connection = world.connect(1);
+        let mut connection = client.connect(1);
         let answer = connection.request(3, &wrong);
-        world.note("the answer", &answer);
+        client.note("the answer", &answer);
     }
-    let mut connection = world.connect(1);
+    let mut connection = client.connect(1);
     let unknown = DeleteAclsRequest::default().with_filters(vec![removal(0, &orders, 1)]);
     let answer = connection.request(3, &unknown);
-    world.note("a filter of no type", &answer);
-    remove_acls(world, vec![removal(2, &orders, 2), removal(2, &order, 1)]);
+    client.note("a filter of no type", &answer);
+    remove_acls(client, vec![removal(2, &orders, 2), removal(2, &order, 1)]);
 }

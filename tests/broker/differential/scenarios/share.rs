@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::groups::group;
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("share fetch: what it refuses", fetch_refused),
@@ -55,10 +55,10 @@ fn acknowledge(group: &GroupId, topic: Uuid, epoch: i32, batch: (i64, i64, &[i8]
 }
 
 /// A group that begins at the first record, and three records for it.
-fn prepared(world: &mut World) -> (GroupId, i32, Uuid) {
-    let topic = world.create("orders", &[&[1, 2]], &[]);
-    super::produce::produce(world, "orders", Batch::of(&["a", "b", "c"]).bytes());
-    let (group, broker) = group(world, "group");
+fn prepared(client: &mut RecordingClient) -> (GroupId, i32, Uuid) {
+    let topic = client.create("orders", &[&[1, 2]], &[]);
+    super::produce::produce(client, "orders", Batch::of(&["a", "b", "c"]).bytes());
+    let (group, broker) = group(client, "group");
     let config =
         AlterableConfig::default().with_name(text("share.auto.offset.reset")).with_value(Some(text("earliest")));
     let resource = AlterConfigsResource::default()
@@ -66,62 +66,62 @@ fn prepared(world: &mut World) -> (GroupId, i32, Uuid) {
         .with_resource_name(group.0.clone())
         .with_configs(vec![config]);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-    assert_eq!(world.quiet(1, 1, &request).responses[0].error_code, 0, "the group has its config");
+    assert_eq!(client.quiet(1, 1, &request).responses[0].error_code, 0, "the group has its config");
     (group, broker, topic)
 }
 
 /// Joins, and fetches until something is acquired; the epoch of the next request is given.
-fn acquired(world: &mut World, group: &GroupId, broker: i32, topic: Uuid) -> i32 {
+fn acquired(client: &mut RecordingClient, group: &GroupId, broker: i32, topic: Uuid) -> i32 {
     let mut request = ShareGroupHeartbeatRequest::default()
         .with_group_id(group.clone())
         .with_member_id(text(MEMBER))
-        .with_subscribed_topic_names(Some(vec![world.topic("orders")]));
-    world.until("the member has its partition", |world| {
-        let response = world.quiet(broker, 1, &request);
+        .with_subscribed_topic_names(Some(vec![client.topic("orders")]));
+    client.until("the member has its partition", |client| {
+        let response = client.quiet(broker, 1, &request);
         (request.member_epoch, request.subscribed_topic_names) = (response.member_epoch, None);
         response.assignment.filter(|assignment| !assignment.topic_partitions.is_empty()).map(drop)
     });
     let mut epoch = 0;
-    let answer = world.until("records are acquired", |world| {
-        let response = world.quiet(1, 1, &fetch(group, &[topic], epoch));
+    let answer = client.until("records are acquired", |client| {
+        let response = client.quiet(1, 1, &fetch(group, &[topic], epoch));
         epoch += i32::from(response.error_code == 0);
         let any = response.responses.iter().any(|topic| !topic.partitions[0].acquired_records.is_empty());
         any.then_some(response)
     });
-    world.note("acquired", &answer);
+    client.note("acquired", &answer);
     epoch
 }
 
-fn fetch_refused(world: &mut World) {
-    let (group, _, topic) = prepared(world);
+fn fetch_refused(client: &mut RecordingClient) {
+    let (group, _, topic) = prepared(client);
     let good = fetch(&group, &[topic], 0);
     let requests = [good.clone().with_share_session_epoch(5), good.with_member_id(Some(text("")))];
     for request in requests {
-        world.request(1, 1, &request);
+        client.request(1, 1, &request);
     }
 }
 
-fn acquired_and_acknowledged(world: &mut World) {
-    let (group, broker, topic) = prepared(world);
-    let mut epoch = acquired(world, &group, broker, topic);
+fn acquired_and_acknowledged(client: &mut RecordingClient) {
+    let (group, broker, topic) = prepared(client);
+    let mut epoch = acquired(client, &group, broker, topic);
     // Accepted, given back, refused for good.
     for batch in [(0, 0, &[1][..]), (1, 1, &[2]), (2, 2, &[3])] {
-        world.request(1, 1, &acknowledge(&group, topic, epoch, batch));
+        client.request(1, 1, &acknowledge(&group, topic, epoch, batch));
         epoch += 1;
     }
-    world.request(1, 1, &fetch(&group, &[topic], epoch));
-    world.request(1, 1, &acknowledge(&group, topic, epoch + 1, (0, 1, &[1])));
-    world.request(1, 1, &fetch(&group, &[], -1));
+    client.request(1, 1, &fetch(&group, &[topic], epoch));
+    client.request(1, 1, &acknowledge(&group, topic, epoch + 1, (0, 1, &[1])));
+    client.request(1, 1, &fetch(&group, &[], -1));
 }
 
-fn acknowledge_refused(world: &mut World) {
-    let (group, broker, topic) = prepared(world);
-    world.request(1, 1, &acknowledge(&group, topic, 1, (0, 0, &[1])));
-    world.request(1, 1, &acknowledge(&group, topic, 0, (0, 0, &[1])));
-    let mut epoch = acquired(world, &group, broker, topic);
+fn acknowledge_refused(client: &mut RecordingClient) {
+    let (group, broker, topic) = prepared(client);
+    client.request(1, 1, &acknowledge(&group, topic, 1, (0, 0, &[1])));
+    client.request(1, 1, &acknowledge(&group, topic, 0, (0, 0, &[1])));
+    let mut epoch = acquired(client, &group, broker, topic);
     let batches = [(0, 2, &[9][..]), (2, 1, &[1]), (0, 2, &[1, 1]), (7, 9, &[1]), (-1, 0, &[1]), (0, 0, &[])];
     for batch in batches {
-        let response = world.request(1, 1, &acknowledge(&group, topic, epoch, batch));
+        let response = client.request(1, 1, &acknowledge(&group, topic, epoch, batch));
         epoch += i32::from(response.error_code == 0);
     }
 }

@@ -7,7 +7,7 @@ use kafka_protocol::messages::create_topics_request::{
 use kafka_protocol::messages::{BrokerId, TopicName};
 
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("create topics: by assignment", by_assignment),
@@ -43,36 +43,36 @@ fn configured(name: &TopicName, configs: &[(&str, Option<&str>)]) -> CreatableTo
     topic(name, 1, 1).with_configs(configs.collect())
 }
 
-fn by_assignment(world: &mut World) {
-    let name = world.topic("orders");
+fn by_assignment(client: &mut RecordingClient) {
+    let name = client.topic("orders");
     let topic = assigned(&name, &[(0, &[1, 2, 3]), (1, &[3])]);
-    world.request_sorted(1, 7, &request(vec![topic.clone()]), |response| {
+    client.request_sorted(1, 7, &request(vec![topic.clone()]), |response| {
         for topic in &mut response.topics {
             topic.configs.iter_mut().for_each(|configs| configs.sort_by_key(|config| config.name.clone()));
         }
     });
-    world.request(2, 7, &request(vec![topic]));
+    client.request(2, 7, &request(vec![topic]));
 }
 
-fn names_that_are_refused(world: &mut World) {
+fn names_that_are_refused(client: &mut RecordingClient) {
     let long = "x".repeat(250);
     for name in ["", ".", "..", "a b", "a/b", "ä", &long, "__cluster_metadata"] {
-        world.request(1, 7, &request(vec![topic(&TopicName(text(name)), 1, 1)]));
+        client.request(1, 7, &request(vec![topic(&TopicName(text(name)), 1, 1)]));
     }
-    let (dot, dash) = (world.topic("a.b"), world.topic("a_b"));
-    world.quiet(1, 7, &request(vec![topic(&dot, 1, 1)]));
-    world.request(1, 7, &request(vec![topic(&dash, 1, 1)]));
+    let (dot, dash) = (client.topic("a.b"), client.topic("a_b"));
+    client.quiet(1, 7, &request(vec![topic(&dot, 1, 1)]));
+    client.request(1, 7, &request(vec![topic(&dash, 1, 1)]));
 }
 
-fn counts_that_are_refused(world: &mut World) {
-    let name = world.topic("orders");
+fn counts_that_are_refused(client: &mut RecordingClient) {
+    let name = client.topic("orders");
     for (partitions, factor) in [(0, 1), (-2, 1), (1, 0), (1, -2), (1, 4), (1, 100), (-3, -3)] {
-        world.request(1, 7, &request(vec![topic(&name, partitions, factor)]));
+        client.request(1, 7, &request(vec![topic(&name, partitions, factor)]));
     }
 }
 
-fn assignments_that_are_refused(world: &mut World) {
-    let name = world.topic("orders");
+fn assignments_that_are_refused(client: &mut RecordingClient) {
+    let name = client.topic("orders");
     let wrong: [&[(i32, &[i32])]; 9] = [
         &[(0, &[])],
         &[(0, &[1, 1])],
@@ -85,14 +85,14 @@ fn assignments_that_are_refused(world: &mut World) {
         &[(0, &[-1])],
     ];
     for partitions in wrong {
-        world.request(1, 7, &request(vec![assigned(&name, partitions)]));
+        client.request(1, 7, &request(vec![assigned(&name, partitions)]));
     }
-    world.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_num_partitions(1)]));
-    world.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_replication_factor(1)]));
+    client.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_num_partitions(1)]));
+    client.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_replication_factor(1)]));
 }
 
-fn configs_that_are_refused(world: &mut World) {
-    let name = world.topic("orders");
+fn configs_that_are_refused(client: &mut RecordingClient) {
+    let name = client.topic("orders");
     let wrong: [&[(&str, Option<&str>)]; 14] = [
         &[("no.such.config", Some("1"))],
         &[("retention.ms", Some("soon"))],
@@ -110,27 +110,27 @@ fn configs_that_are_refused(world: &mut World) {
         &[("min.compaction.lag.ms", Some("9")), ("max.compaction.lag.ms", Some("5"))],
     ];
     for configs in wrong {
-        world.request(1, 7, &request(vec![configured(&name, configs)]));
+        client.request(1, 7, &request(vec![configured(&name, configs)]));
     }
 }
 
-fn twice_in_one_request(world: &mut World) {
-    let (one, two) = (world.topic("one"), world.topic("two"));
+fn twice_in_one_request(client: &mut RecordingClient) {
+    let (one, two) = (client.topic("one"), client.topic("two"));
     let topics = vec![topic(&one, 1, 1), topic(&two, 1, 1), topic(&one, 2, 1)];
-    world.request_sorted(1, 7, &request(topics), |response| {
+    client.request_sorted(1, 7, &request(topics), |response| {
         response.topics.sort_by_key(|topic| topic.name.clone());
         response.topics.iter_mut().for_each(|topic| topic.configs = None);
     });
 }
 
-fn validate_only(world: &mut World) {
-    let name = world.topic("orders");
+fn validate_only(client: &mut RecordingClient) {
+    let name = client.topic("orders");
     let check = request(vec![configured(&name, &[("retention.ms", Some("1000"))])]).with_validate_only(true);
     let short = |response: &mut kafka_protocol::messages::CreateTopicsResponse| {
         for topic in &mut response.topics {
             topic.configs.iter_mut().for_each(|configs| configs.retain(|config| &*config.name == "retention.ms"));
         }
     };
-    world.request_sorted(1, 7, &check, short);
-    world.request_sorted(1, 7, &check, short);
+    client.request_sorted(1, 7, &check, short);
+    client.request_sorted(1, 7, &check, short);
 }

@@ -13,7 +13,7 @@ use kafka_protocol::messages::{
 
 use super::coordinators::coordinator;
 use crate::batch::Batch;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 /// `CONCURRENT_TRANSACTIONS`: the last transaction is still being ended.
 const CONCURRENT: i16 = 51;
@@ -36,23 +36,23 @@ fn init(id: &TransactionalId) -> InitProducerIdRequest {
 }
 
 /// An id of the scenario, and its coordinator.
-fn transactional(world: &mut World, name: &str) -> (TransactionalId, i32) {
-    let id = TransactionalId(text(&world.name(name)));
-    let broker = coordinator(world, &id.0);
+fn transactional(client: &mut RecordingClient, name: &str) -> (TransactionalId, i32) {
+    let id = TransactionalId(text(&client.name(name)));
+    let broker = coordinator(client, &id.0);
     (id, broker)
 }
 
-fn producer(world: &mut World, name: &str) -> Producer {
-    let (id, broker) = transactional(world, name);
-    let response = world.until("a producer id", |world| {
-        let response = world.quiet(broker, 4, &init(&id));
+fn producer(client: &mut RecordingClient, name: &str) -> Producer {
+    let (id, broker) = transactional(client, name);
+    let response = client.until("a producer id", |client| {
+        let response = client.quiet(broker, 4, &init(&id));
         (response.error_code == 0).then_some(response)
     });
     Producer { id, broker, number: response.producer_id.0, epoch: response.producer_epoch }
 }
 
-fn topic(world: &World, name: &str, partitions: &[i32]) -> AddPartitionsToTxnTopic {
-    AddPartitionsToTxnTopic::default().with_name(world.topic(name)).with_partitions(partitions.to_vec())
+fn topic(client: &RecordingClient, name: &str, partitions: &[i32]) -> AddPartitionsToTxnTopic {
+    AddPartitionsToTxnTopic::default().with_name(client.topic(name)).with_partitions(partitions.to_vec())
 }
 
 fn add(producer: &Producer, topics: Vec<AddPartitionsToTxnTopic>) -> AddPartitionsToTxnRequest {
@@ -76,10 +76,10 @@ fn in_order(response: &mut kafka_protocol::messages::AddPartitionsToTxnResponse)
 }
 
 /// Adds partition 0 of `orders`, as soon as the transaction before has ended.
-fn begin(world: &mut World, producer: &Producer) {
-    let request = add(producer, vec![topic(world, "orders", &[0])]);
-    world.until("the partition is added", |world| {
-        let response = world.quiet(producer.broker, 3, &request);
+fn begin(client: &mut RecordingClient, producer: &Producer) {
+    let request = add(producer, vec![topic(client, "orders", &[0])]);
+    client.until("the partition is added", |client| {
+        let response = client.quiet(producer.broker, 3, &request);
         (response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code == 0).then_some(())
     });
 }
@@ -88,15 +88,15 @@ fn batch(producer: &Producer, sequence: i32, value: &'static str) -> Batch {
     Batch::of(&[value]).by(producer.number, producer.epoch, sequence).transactional()
 }
 
-fn produce(world: &World, producer: &Producer, batch: &Batch) -> ProduceRequest {
-    super::produce::request(world, "orders", 0, batch.bytes()).with_transactional_id(Some(producer.id.clone()))
+fn produce(client: &RecordingClient, producer: &Producer, batch: &Batch) -> ProduceRequest {
+    super::produce::request(client, "orders", 0, batch.bytes()).with_transactional_id(Some(producer.id.clone()))
 }
 
 /// A record in the transaction that has begun.
-fn put(world: &mut World, producer: &Producer, sequence: i32, value: &'static str) {
-    let request = produce(world, producer, &batch(producer, sequence, value));
-    world.until("the record is taken", |world| {
-        let response = world.quiet(1, 11, &request);
+fn put(client: &mut RecordingClient, producer: &Producer, sequence: i32, value: &'static str) {
+    let request = produce(client, producer, &batch(producer, sequence, value));
+    client.until("the record is taken", |client| {
+        let response = client.quiet(1, 11, &request);
         (response.responses[0].partition_responses[0].error_code == 0).then_some(())
     });
 }
@@ -110,20 +110,20 @@ fn end(producer: &Producer, committed: bool) -> EndTxnRequest {
 }
 
 /// Asks until the end of the transaction before is no longer what is in the way, and writes the last answer down.
-fn ended(world: &mut World, version: i16, producer: &Producer, request: &EndTxnRequest) -> EndTxnResponse {
-    let response = world.until("the last transaction has ended", |world| {
-        let response = world.quiet(producer.broker, version, request);
+fn ended(client: &mut RecordingClient, version: i16, producer: &Producer, request: &EndTxnRequest) -> EndTxnResponse {
+    let response = client.until("the last transaction has ended", |client| {
+        let response = client.quiet(producer.broker, version, request);
         (response.error_code != CONCURRENT).then_some(response)
     });
-    world.note(&format!("EndTxn v{version}"), &response);
+    client.note(&format!("EndTxn v{version}"), &response);
     response
 }
 
 /// Waits until the coordinator has nothing more to do for a producer.
-fn settled(world: &mut World, producer: &Producer) {
+fn settled(client: &mut RecordingClient, producer: &Producer) {
     let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![producer.id.clone()]);
-    world.until("the transaction is over", |world| {
-        let response = world.quiet(producer.broker, 0, &request);
+    client.until("the transaction is over", |client| {
+        let response = client.quiet(producer.broker, 0, &request);
         (!response.transaction_states[0].transaction_state.starts_with("Prepare")).then_some(())
     });
 }

@@ -18,7 +18,7 @@ use topology_tests::registry::Registry;
 use super::super::servers::{send_json, start_cluster, start_registry};
 use super::{AVRO, AVRO_2, GROUPS, JSON, METADATA, MOMENT, MONEY, PROTOBUF};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Stores everything in an empty folder.
 pub(super) fn tell(folder: &Path) {
@@ -27,32 +27,32 @@ pub(super) fn tell(folder: &Path) {
     let plain = producer(&cluster, None);
     send(&plain, "orders", "o-1", Some("tea"));
     send(&plain, "orders", "o-2", Some("cups"));
-    plain.flush(PATIENCE).expect("the cluster runs");
+    plain.flush(TIMEOUT).expect("the cluster runs");
     for (id, key, commits) in [("committed", "o-3", true), ("aborted", "o-4", false)] {
         let producer = producer(&cluster, Some(id));
         producer.begin_transaction().expect("it is ready");
         send(&producer, "orders", key, Some("in a transaction"));
         if commits {
-            producer.commit_transaction(PATIENCE).expect("the cluster runs");
+            producer.commit_transaction(TIMEOUT).expect("the cluster runs");
         } else {
-            producer.flush(PATIENCE).expect("the cluster runs");
-            producer.abort_transaction(PATIENCE).expect("the cluster runs");
+            producer.flush(TIMEOUT).expect("the cluster runs");
+            producer.abort_transaction(TIMEOUT).expect("the cluster runs");
         }
     }
     for value in [Some("1"), Some("2"), None] {
         send(&plain, "prices", "tea", value);
     }
     send(&plain, "prices", "cups", Some("9"));
-    plain.flush(PATIENCE).expect("the cluster runs");
+    plain.flush(TIMEOUT).expect("the cluster runs");
     groups(&cluster);
     schemas(&start_registry(&cluster, "_schemas"));
 
     let open = producer(&cluster, Some("open"));
     open.begin_transaction().expect("it is ready");
     send(&open, "orders", "o-5", Some("never committed"));
-    open.flush(PATIENCE).expect("the cluster runs");
+    open.flush(TIMEOUT).expect("the cluster runs");
     send(&plain, "orders", "o-6", Some("after the open transaction"));
-    plain.flush(PATIENCE).expect("the cluster runs");
+    plain.flush(TIMEOUT).expect("the cluster runs");
     // While the transaction is open.
     cluster.stop();
 }
@@ -82,7 +82,7 @@ fn producer(cluster: &Cluster, transactional_id: Option<&str>) -> BaseProducer {
     }
     let producer: BaseProducer = config.create().expect("a client can be made");
     if transactional_id.is_some() {
-        producer.init_transactions(PATIENCE).expect("the cluster runs");
+        producer.init_transactions(TIMEOUT).expect("the cluster runs");
     }
     producer
 }

@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
 
 use super::{Producer, add, begin, end, ended, in_order, producer, put, settled, topic, transactional};
 use crate::Scenario;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("transactions: described", described),
@@ -18,37 +18,37 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("transactions: markers that are refused", markers_refused),
 ];
 
-fn described(world: &mut World) {
-    world.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let known = producer(world, "id");
+fn described(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    let known = producer(client, "id");
     let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![known.id.clone()]);
-    world.request(known.broker, 0, &request);
-    let partitions = add(&known, vec![topic(world, "orders", &[0, 1])]);
-    world.request_sorted(known.broker, 3, &partitions, in_order);
-    world.request_sorted(known.broker, 0, &request, |response| {
+    client.request(known.broker, 0, &request);
+    let partitions = add(&known, vec![topic(client, "orders", &[0, 1])]);
+    client.request_sorted(known.broker, 3, &partitions, in_order);
+    client.request_sorted(known.broker, 0, &request, |response| {
         response.transaction_states[0].topics[0].partitions.sort_unstable();
     });
-    world.request(known.broker % 3 + 1, 0, &request);
-    ended(world, 4, &known, &end(&known, false));
-    settled(world, &known);
-    world.request(known.broker, 0, &request);
-    let (never, broker) = transactional(world, "never-seen");
-    world.request(broker, 0, &DescribeTransactionsRequest::default().with_transactional_ids(vec![never]));
+    client.request(known.broker % 3 + 1, 0, &request);
+    ended(client, 4, &known, &end(&known, false));
+    settled(client, &known);
+    client.request(known.broker, 0, &request);
+    let (never, broker) = transactional(client, "never-seen");
+    client.request(broker, 0, &DescribeTransactionsRequest::default().with_transactional_ids(vec![never]));
     let empty = vec![TransactionalId(text(""))];
-    world.request(1, 0, &DescribeTransactionsRequest::default().with_transactional_ids(empty));
+    client.request(1, 0, &DescribeTransactionsRequest::default().with_transactional_ids(empty));
 }
 
-fn listed(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let known = producer(world, "id");
+fn listed(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let known = producer(client, "id");
     for open in [false, true] {
         if open {
-            begin(world, &known);
+            begin(client, &known);
         }
         let all = ListTransactionsRequest::default().with_duration_filter(-1);
         let state = |state: &str| all.clone().with_state_filters(vec![text(state)]);
         let pattern = |pattern: &str| all.clone().with_transactional_id_pattern(Some(text(pattern)));
-        let name = world.name("id");
+        let name = client.name("id");
         let requests = [
             (0, all.clone()),
             (1, all.clone()),
@@ -61,55 +61,55 @@ fn listed(world: &mut World) {
             (1, all.clone().with_duration_filter(0)),
             (1, all.clone().with_duration_filter(3_600_000)),
             (2, pattern(&name)),
-            (2, pattern(&format!("{}.*", world.prefix))),
+            (2, pattern(&format!("{}.*", client.prefix))),
             (2, pattern("nothing")),
             (2, pattern("")),
             (2, pattern("(")),
         ];
         for (version, request) in requests {
-            world.request_sorted(known.broker, version, &request, |response| {
+            client.request_sorted(known.broker, version, &request, |response| {
                 response.transaction_states.retain(|state| state.transactional_id == known.id);
             });
         }
     }
-    ended(world, 4, &known, &end(&known, false));
+    ended(client, 4, &known, &end(&known, false));
 }
 
-fn producers_described(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let known = producer(world, "id");
+fn producers_described(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let known = producer(client, "id");
     let topic = |name: &str, partitions: &[i32]| {
-        TopicRequest::default().with_name(world.topic(name)).with_partition_indexes(partitions.to_vec())
+        TopicRequest::default().with_name(client.topic(name)).with_partition_indexes(partitions.to_vec())
     };
     let one = DescribeProducersRequest::default().with_topics(vec![topic("orders", &[0])]);
     let wrong = DescribeProducersRequest::default().with_topics(vec![topic("orders", &[7]), topic("nowhere", &[0])]);
-    world.request(1, 0, &one);
-    begin(world, &known);
-    put(world, &known, 0, "a");
-    put(world, &known, 1, "b");
-    world.request(1, 0, &one);
-    ended(world, 4, &known, &end(&known, true));
-    settled(world, &known);
+    client.request(1, 0, &one);
+    begin(client, &known);
+    put(client, &known, 0, "a");
+    put(client, &known, 1, "b");
+    client.request(1, 0, &one);
+    ended(client, 4, &known, &end(&known, true));
+    settled(client, &known);
     // How often the coordinator's log changed its leader is the cluster's own.
-    world.request_sorted(1, 0, &one, |response| {
+    client.request_sorted(1, 0, &one, |response| {
         response.topics[0].partitions[0].active_producers[0].coordinator_epoch = 0;
     });
     for broker in [1, 2, 3] {
-        world.request(broker, 0, &wrong);
+        client.request(broker, 0, &wrong);
     }
     for broker in [2, 3] {
-        world.request(broker, 0, &one);
+        client.request(broker, 0, &one);
     }
 }
 
-fn markers_refused(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let known = producer(world, "id");
-    begin(world, &known);
-    put(world, &known, 0, "a");
+fn markers_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let known = producer(client, "id");
+    begin(client, &known);
+    put(client, &known, 0, "a");
     let marker = |producer: &Producer, name: &str, partitions: &[i32], coordinator_epoch| {
         let topic =
-            WritableTxnMarkerTopic::default().with_name(world.topic(name)).with_partition_indexes(partitions.to_vec());
+            WritableTxnMarkerTopic::default().with_name(client.topic(name)).with_partition_indexes(partitions.to_vec());
         let marker = WritableTxnMarker::default()
             .with_producer_id(producer.number.into())
             .with_producer_epoch(producer.epoch)
@@ -127,15 +127,15 @@ fn markers_refused(world: &mut World) {
         marker(&known, "orders", &[0], 99),
     ];
     for request in requests {
-        world.request(1, 1, &request);
+        client.request(1, 1, &request);
     }
-    world.request(2, 1, &marker_elsewhere(world, &known));
-    world.request(1, 1, &WriteTxnMarkersRequest::default());
+    client.request(2, 1, &marker_elsewhere(client, &known));
+    client.request(1, 1, &WriteTxnMarkersRequest::default());
 }
 
 /// A marker for partition 0 of `orders`, for a broker that does not lead it.
-fn marker_elsewhere(world: &World, producer: &Producer) -> WriteTxnMarkersRequest {
-    let topic = WritableTxnMarkerTopic::default().with_name(world.topic("orders")).with_partition_indexes(vec![0]);
+fn marker_elsewhere(client: &RecordingClient, producer: &Producer) -> WriteTxnMarkersRequest {
+    let topic = WritableTxnMarkerTopic::default().with_name(client.topic("orders")).with_partition_indexes(vec![0]);
     let marker = WritableTxnMarker::default()
         .with_producer_id(producer.number.into())
         .with_producer_epoch(producer.epoch)

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{FetchRequest, ListOffsetsRequest, TransactionalId
 use super::{Producer, batch, begin, end, ended, produce, producer, put, settled, transactional};
 use crate::Scenario;
 use crate::batch::Batch;
-use crate::recording_client::{World, text};
+use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("end txn: commit and abort", committed_and_aborted),
@@ -33,8 +33,8 @@ fn fetch(id: uuid::Uuid, offset: i64) -> FetchRequest {
 }
 
 /// Fetches, and writes the answer down with batches that two clusters can share.
-fn read(world: &mut World, version: i16, request: &FetchRequest) {
-    world.request_sorted(1, version, request, |response| {
+fn read(client: &mut RecordingClient, version: i16, request: &FetchRequest) {
+    client.request_sorted(1, version, request, |response| {
         for partition in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
             partition.records = partition.records.take().map(|records| unmarked(&records));
         }
@@ -59,152 +59,152 @@ fn unmarked(records: &[u8]) -> Bytes {
     out.into()
 }
 
-fn committed_and_aborted(world: &mut World) {
-    let id = world.create("orders", &[&[1, 2]], &[]);
-    let known = producer(world, "id");
+fn committed_and_aborted(client: &mut RecordingClient) {
+    let id = client.create("orders", &[&[1, 2]], &[]);
+    let known = producer(client, "id");
     let turns = [(0, true), (1, false), (2, true), (3, false), (4, true)];
     for (sequence, (version, committed)) in (0..).zip(turns) {
-        begin(world, &known);
-        put(world, &known, sequence, "value");
-        ended(world, version, &known, &end(&known, committed));
-        settled(world, &known);
+        begin(client, &known);
+        put(client, &known, sequence, "value");
+        ended(client, version, &known, &end(&known, committed));
+        settled(client, &known);
     }
-    read(world, 16, &fetch(id, 0));
-    read(world, 16, &fetch(id, 4));
-    read(world, 16, &fetch(id, 0).with_isolation_level(0));
+    read(client, 16, &fetch(id, 0));
+    read(client, 16, &fetch(id, 4));
+    read(client, 16, &fetch(id, 0).with_isolation_level(0));
 }
 
-fn ended_with_new_epochs(world: &mut World) {
-    let id = world.create("orders", &[&[1, 2]], &[]);
-    let mut known = producer(world, "id");
+fn ended_with_new_epochs(client: &mut RecordingClient) {
+    let id = client.create("orders", &[&[1, 2]], &[]);
+    let mut known = producer(client, "id");
     for committed in [true, false] {
         // From version 12 on a record adds its partition by itself.
-        let request = produce(world, &known, &batch(&known, 0, "value"));
-        world.until("the record is taken", |world| {
-            let response = world.quiet(1, 12, &request);
+        let request = produce(client, &known, &batch(&known, 0, "value"));
+        client.until("the record is taken", |client| {
+            let response = client.quiet(1, 12, &request);
             (response.responses[0].partition_responses[0].error_code == 0).then_some(())
         });
-        let response = ended(world, 5, &known, &end(&known, committed));
+        let response = ended(client, 5, &known, &end(&known, committed));
         known.epoch = response.producer_epoch;
-        settled(world, &known);
+        settled(client, &known);
     }
-    read(world, 16, &fetch(id, 0));
+    read(client, 16, &fetch(id, 0));
     // With nothing begun: an abort makes an epoch all the same.
-    let response = ended(world, 5, &known, &end(&known, false));
+    let response = ended(client, 5, &known, &end(&known, false));
     known.epoch = response.producer_epoch;
-    ended(world, 5, &known, &end(&known, true));
+    ended(client, 5, &known, &end(&known, true));
 }
 
-fn end_refused(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let known = producer(world, "id");
+fn end_refused(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let known = producer(client, "id");
     for version in [1, 4, 5] {
         for (producer, epoch) in [(known.number, 7), (known.number, -1), (987_654, known.epoch)] {
             let wrong = Producer { number: producer, epoch, ..known.clone() };
-            world.request(known.broker, version, &end(&wrong, true));
+            client.request(known.broker, version, &end(&wrong, true));
         }
-        world.request(known.broker % 3 + 1, version, &end(&known, true));
-        let (id, broker) = transactional(world, "never-seen");
-        world.request(broker, version, &end(&Producer { id, ..known.clone() }, true));
-        world.request(known.broker, version, &end(&Producer { id: TransactionalId(text("")), ..known.clone() }, true));
+        client.request(known.broker % 3 + 1, version, &end(&known, true));
+        let (id, broker) = transactional(client, "never-seen");
+        client.request(broker, version, &end(&Producer { id, ..known.clone() }, true));
+        client.request(known.broker, version, &end(&Producer { id: TransactionalId(text("")), ..known.clone() }, true));
     }
     for (version, committed) in [(4, true), (4, false), (5, true)] {
-        world.request(known.broker, version, &end(&known, committed));
+        client.request(known.broker, version, &end(&known, committed));
     }
 }
 
-fn ended_again(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let mut known = producer(world, "id");
+fn ended_again(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let mut known = producer(client, "id");
     for (sequence, committed) in [(0, true), (1, false)] {
-        begin(world, &known);
-        put(world, &known, sequence, "value");
-        ended(world, 4, &known, &end(&known, committed));
-        settled(world, &known);
-        ended(world, 4, &known, &end(&known, committed));
-        ended(world, 4, &known, &end(&known, !committed));
+        begin(client, &known);
+        put(client, &known, sequence, "value");
+        ended(client, 4, &known, &end(&known, committed));
+        settled(client, &known);
+        ended(client, 4, &known, &end(&known, committed));
+        ended(client, 4, &known, &end(&known, !committed));
     }
-    begin(world, &known);
-    put(world, &known, 2, "value");
-    let response = ended(world, 5, &known, &end(&known, true));
-    settled(world, &known);
+    begin(client, &known);
+    put(client, &known, 2, "value");
+    let response = ended(client, 5, &known, &end(&known, true));
+    settled(client, &known);
     // The same request once more is a retry; the other result is not.
-    ended(world, 5, &known, &end(&known, true));
-    ended(world, 5, &known, &end(&known, false));
+    ended(client, 5, &known, &end(&known, true));
+    ended(client, 5, &known, &end(&known, false));
     known.epoch = response.producer_epoch;
-    ended(world, 5, &known, &end(&known, true));
+    ended(client, 5, &known, &end(&known, true));
 }
 
-fn records_without_partition(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    let known = producer(world, "id");
+fn records_without_partition(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    let known = producer(client, "id");
     // Kafka holds a sequence that failed here against the producer from then on, so it is another one's.
-    let hasty = producer(world, "hasty");
-    world.request(1, 11, &produce(world, &hasty, &batch(&hasty, 0, "a")));
+    let hasty = producer(client, "hasty");
+    client.request(1, 11, &produce(client, &hasty, &batch(&hasty, 0, "a")));
     // A plain record of the same producer, inside and outside.
     let plain = Batch::of(&["plain"]).by(known.number, known.epoch, 0);
-    world.request(1, 11, &produce(world, &known, &plain));
-    begin(world, &known);
-    world.request(1, 11, &produce(world, &known, &batch(&known, 1, "b")));
-    world.request(1, 11, &produce(world, &known, &batch(&known, 2, "c")));
-    world.request(1, 11, &produce(world, &known, &batch(&known, 2, "c")));
-    world.request(1, 11, &produce(world, &known, &batch(&known, 9, "gap")));
-    world.request(1, 11, &produce(world, &known, &Batch::of(&["plain"]).by(known.number, known.epoch, 3)));
-    let wrong = Producer { id: TransactionalId(text(&world.name("other"))), ..known.clone() };
-    world.request(1, 11, &produce(world, &wrong, &batch(&known, 3, "d")));
+    client.request(1, 11, &produce(client, &known, &plain));
+    begin(client, &known);
+    client.request(1, 11, &produce(client, &known, &batch(&known, 1, "b")));
+    client.request(1, 11, &produce(client, &known, &batch(&known, 2, "c")));
+    client.request(1, 11, &produce(client, &known, &batch(&known, 2, "c")));
+    client.request(1, 11, &produce(client, &known, &batch(&known, 9, "gap")));
+    client.request(1, 11, &produce(client, &known, &Batch::of(&["plain"]).by(known.number, known.epoch, 3)));
+    let wrong = Producer { id: TransactionalId(text(&client.name("other"))), ..known.clone() };
+    client.request(1, 11, &produce(client, &wrong, &batch(&known, 3, "d")));
     let ahead = Producer { epoch: 5, ..known.clone() };
-    world.request(1, 11, &produce(world, &ahead, &batch(&ahead, 0, "e")));
-    ended(world, 4, &known, &end(&known, true));
-    settled(world, &known);
-    world.request(1, 11, &produce(world, &known, &batch(&known, 4, "f")));
+    client.request(1, 11, &produce(client, &ahead, &batch(&ahead, 0, "e")));
+    ended(client, 4, &known, &end(&known, true));
+    settled(client, &known);
+    client.request(1, 11, &produce(client, &known, &batch(&known, 4, "f")));
 }
 
-fn read_while_open(world: &mut World) {
-    let id = world.create("orders", &[&[1, 2]], &[]);
-    let aborted = producer(world, "aborted");
-    let open = producer(world, "open");
-    begin(world, &aborted);
-    put(world, &aborted, 0, "a");
-    begin(world, &open);
-    put(world, &open, 0, "b");
-    put(world, &aborted, 1, "c");
-    read(world, 16, &fetch(id, 0));
-    ended(world, 4, &aborted, &end(&aborted, false));
-    settled(world, &aborted);
+fn read_while_open(client: &mut RecordingClient) {
+    let id = client.create("orders", &[&[1, 2]], &[]);
+    let aborted = producer(client, "aborted");
+    let open = producer(client, "open");
+    begin(client, &aborted);
+    put(client, &aborted, 0, "a");
+    begin(client, &open);
+    put(client, &open, 0, "b");
+    put(client, &aborted, 1, "c");
+    read(client, 16, &fetch(id, 0));
+    ended(client, 4, &aborted, &end(&aborted, false));
+    settled(client, &aborted);
     for offset in [0, 1, 2] {
-        read(world, 16, &fetch(id, offset));
-        read(world, 16, &fetch(id, offset).with_isolation_level(0));
+        read(client, 16, &fetch(id, offset));
+        read(client, 16, &fetch(id, offset).with_isolation_level(0));
     }
-    ended(world, 4, &open, &end(&open, true));
-    settled(world, &open);
+    ended(client, 4, &open, &end(&open, true));
+    settled(client, &open);
     for version in [13, 16, 17] {
         for offset in [0, 1, 3, 4, 5] {
-            read(world, version, &fetch(id, offset));
+            read(client, version, &fetch(id, offset));
         }
     }
 }
 
-fn offsets_while_open(world: &mut World) {
-    world.create("orders", &[&[1, 2]], &[]);
-    crate::scenarios::produce::produce(world, "orders", Batch::of(&["plain"]).bytes());
-    let known = producer(world, "id");
-    begin(world, &known);
-    put(world, &known, 0, "a");
+fn offsets_while_open(client: &mut RecordingClient) {
+    client.create("orders", &[&[1, 2]], &[]);
+    crate::scenarios::produce::produce(client, "orders", Batch::of(&["plain"]).bytes());
+    let known = producer(client, "id");
+    begin(client, &known);
+    put(client, &known, 0, "a");
     for open in [true, false] {
         for isolation in [0, 1] {
             for timestamp in [-1, -2, -3, 0, 1000, 1001] {
                 let partition = ListOffsetsPartition::default().with_partition_index(0).with_timestamp(timestamp);
                 let topic =
-                    ListOffsetsTopic::default().with_name(world.topic("orders")).with_partitions(vec![partition]);
+                    ListOffsetsTopic::default().with_name(client.topic("orders")).with_partitions(vec![partition]);
                 let request = ListOffsetsRequest::default().with_replica_id((-1).into());
                 let request = request.with_isolation_level(isolation).with_topics(vec![topic]);
-                world.note(&format!("{timestamp} with isolation {isolation}, open {open}"), &());
-                world.request(1, 8, &request);
+                client.note(&format!("{timestamp} with isolation {isolation}, open {open}"), &());
+                client.request(1, 8, &request);
             }
         }
         if open {
-            ended(world, 4, &known, &end(&known, true));
-            settled(world, &known);
+            ended(client, 4, &known, &end(&known, true));
+            settled(client, &known);
         }
     }
 }
