@@ -1,6 +1,6 @@
 //! Services on clusters with an authorizer: each is a principal with the rights that follow from a manifest, and no others.
 //!
-//! `cargo test --workspace --features topology-tests/tls --test services -- rights`
+//! `cargo test --workspace --features topology-tests/tls --test services -- services_need_each`
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -4,7 +4,7 @@ const confluent = require("@confluentinc/schemaregistry");
 const protobuf = require("@bufbuild/protobuf");
 const wkt = require("@bufbuild/protobuf/wkt");
 
-const { id, note, received, record, refusal, send, url, user } = require("./world.cjs");
+const { id, note, received, record, refusal, send, url, user } = require("./harness.cjs");
 
 const { SerdeType } = confluent;
 const fixed = { autoRegisterSchemas: false, useLatestVersion: true };

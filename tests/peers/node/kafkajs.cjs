@@ -2,7 +2,7 @@
 
 const kafkajs = require("@kafkajs/confluent-schema-registry");
 
-const { id, note, received, record, refusal, send, url, user } = require("./world.cjs");
+const { id, note, received, record, refusal, send, url, user } = require("./harness.cjs");
 
 const { AVRO, JSON: JSON_TYPE, PROTOBUF } = kafkajs.SchemaType;
 

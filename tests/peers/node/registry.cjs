@@ -1,6 +1,6 @@
 // Node's registry clients against a registry and a cluster: every claim prints a line.
 
-const { start } = require("./world.cjs");
+const { start } = require("./harness.cjs");
 const confluents = require("./confluent.cjs");
 const kafkaJs = require("./kafkajs.cjs");
 

@@ -1,18 +1,18 @@
-"""confluent-kafka's serialisers and its registry client against a registry and a cluster: every claim prints a line.
+"""confluent-kafka's serialisers and its registry client against a registry and a cluster: every test case prints a line.
 
-The argument says which claims: `all` that hold everywhere, or `held`, which the embedded cluster alone can show.
+The argument says which cases: `all` that hold everywhere, or `held`, which the embedded cluster alone can show.
 """
 
 import sys
 
-import avro_claims
-import contract_claims
-import json_claims
-import protobuf_claims
-import settings_claims
+import avro_cases
+import contract_cases
+import json_cases
+import protobuf_cases
+import settings_cases
 
 if sys.argv[1] == "held":
-    contract_claims.run()
+    contract_cases.run()
 else:
-    for claims in (avro_claims, protobuf_claims, json_claims, settings_claims):
-        claims.run()
+    for cases in (avro_cases, protobuf_cases, json_cases, settings_cases):
+        cases.run()

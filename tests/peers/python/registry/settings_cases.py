@@ -19,8 +19,8 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.schema_registry.rule_registry import RuleRegistry
 from confluent_kafka.schema_registry.serde import RuleExecutor
 
-from avro_claims import ID, record
-from world import BASE, another, client, refusal, settings, value_of
+from avro_cases import ID, record
+from harness import BASE, another, client, refusal, settings, value_of
 
 
 def levels():

@@ -17,7 +17,7 @@ from confluent_kafka.schema_registry import (
 )
 from confluent_kafka.schema_registry.avro import AsyncAvroSerializer, AvroDeserializer, AvroSerializer
 
-from world import another, client, id_of, messages, received, refusal, send, sent, settings, topic, value_of
+from harness import another, client, id_of, messages, received, refusal, send, sent, settings, topic, value_of
 
 
 def record(name, *fields, **more):

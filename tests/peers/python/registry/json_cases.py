@@ -6,7 +6,7 @@ from confluent_kafka.schema_registry import Schema, SchemaReference, record_subj
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.serialization import SerializationError
 
-from world import another, client, id_of, received, refusal, sent, topic, value_of
+from harness import another, client, id_of, received, refusal, sent, topic, value_of
 
 
 def closed(title, required=(), **properties):

@@ -4,7 +4,7 @@ from confluent_kafka.schema_registry import Schema, topic_record_subject_name_st
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, timestamp_pb2
 
-from world import another, client, id_of, received, refusal, sent, topic, value_of
+from harness import another, client, id_of, received, refusal, sent, topic, value_of
 
 STRING, INT64 = descriptor_pb2.FieldDescriptorProto.TYPE_STRING, descriptor_pb2.FieldDescriptorProto.TYPE_INT64
 MESSAGE = descriptor_pb2.FieldDescriptorProto.TYPE_MESSAGE

@@ -3,8 +3,8 @@
 from confluent_kafka import KafkaError
 from confluent_kafka.schema_registry.avro import AvroSerializer
 
-from avro_claims import ID, NOTE, record
-from world import client, send, topic, value_of
+from avro_cases import ID, NOTE, record
+from harness import client, send, topic, value_of
 
 
 def run():
