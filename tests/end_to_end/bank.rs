@@ -4,17 +4,17 @@ use std::path::Path;
 
 use serde_json::Value;
 use topology_tests::project::{edit, example};
-use topology_tests::{fields, poll};
+use topology_tests::{json_fields, poll};
 
-use crate::story::{Story, started};
+use crate::scenario::{Scenario, started};
 
 /// Its tests pass; commands have the effect that their senders are told, once, also when the accounts were killed; and a change of the
 /// rules shows what it would change.
-pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
+pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
     let folder = example("bank", "live-bank");
-    let mut bank = Story::of(folder.clone(), started(&folder, &[]));
+    let mut bank = Scenario::of(folder.clone(), started(&folder, &[]));
     bank.run(&["test"]).expect_code(0);
-    let send = |bank: &mut Story, command: &str, words: &[&str]| {
+    let send = |bank: &mut Scenario, command: &str, words: &[&str]| {
         let words = [&["aggregates", "send", "account", "eve", command], words].concat();
         bank.run(&words)
     };
@@ -36,13 +36,13 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
         let history: Value = serde_json::from_str(&history).expect("it is JSON");
         if history["events"][3].is_null() { Err(history.to_string()) } else { Ok(history) }
     });
-    fields::assert_released("history", &history);
+    json_fields::assert_released("history", &history);
     let events = history["events"].as_array().expect("it is a list");
-    let story: Vec<String> = events
+    let summaries: Vec<String> = events
         .iter()
         .map(|event| format!("{} {} {}", event["version"], event["name"], event["state"]["balance"]))
         .collect();
-    assert_eq!(story, [r#"1 "Opened" 0"#, r#"2 "Deposited" 500"#, r#"3 "Sent" 380"#, r#"4 "Deposited" 500"#]);
+    assert_eq!(summaries, [r#"1 "Opened" 0"#, r#"2 "Deposited" 500"#, r#"3 "Sent" 380"#, r#"4 "Deposited" 500"#]);
     crate::console::the_console_shows_the_bank(&mut bank);
     for at in ["2", events[1]["time"].as_str().expect("it has a time")] {
         let then = bank.run(&["history", "account", "eve", "--at", at]).expect_code(0).stdout;
@@ -80,7 +80,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     edit(&folder.join("topology.yaml"), rules, &format!("{rules}    on_error: {{ then: dead_letter }}\n"));
     let differs = bank.run(&["aggregates", "verify", "account", "--format", "json"]).expect_code(1).stdout;
     let differs: Value = serde_json::from_str(&differs).expect("it is JSON");
-    fields::assert_released("aggregates verify", &differs);
+    json_fields::assert_released("aggregates verify", &differs);
     let of_eve = differs["differences"].as_array().and_then(|all| all.iter().find(|one| one["key"] == "eve"));
     let of_eve = of_eve.unwrap_or_else(|| panic!("{differs:#}"));
     assert_eq!(
@@ -107,11 +107,11 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     );
     send(&mut bank, r#"{"Withdraw": {"amount": 12}}"#, &[]).expect_code(0);
     bank.run(&["dlq", "replay", "account"]).expect_code(2);
-    bank.take_up().end_well();
+    bank.take_up().stop();
 }
 
 /// `rules` is a line of the aggregate's declaration.
-fn plan_refuses_an_incompatible_state_schema(bank: &mut Story, folder: &std::path::Path, rules: &str) {
+fn plan_refuses_an_incompatible_state_schema(bank: &mut Scenario, folder: &std::path::Path, rules: &str) {
     let (schema, owner, other) = (
         folder.join("schemas/account.avdl"),
         "union { null, string } owner = null;",
@@ -128,7 +128,7 @@ fn plan_refuses_an_incompatible_state_schema(bank: &mut Story, folder: &std::pat
 }
 
 /// What `replay` of the ledger says of its rows.
-fn replayed(bank: &mut Story, words: &[&str]) -> Value {
+fn replayed(bank: &mut Scenario, words: &[&str]) -> Value {
     let replay = bank.run(&[&["replay", "ledger", "--format", "json"], words].concat()).expect_code(0);
     serde_json::from_str(&replay.stdout).unwrap_or_else(|_| panic!("{}", replay.transcript()))
 }
@@ -142,8 +142,8 @@ fn differing(replayed: &Value) -> u64 {
 
 /// Somebody finds out that deposits count double, and mends the ledger. It gets what it would have had without the mistake, and until
 /// then it has what it had: nobody sees anything between the two.
-fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Story, folder: &Path) {
-    let kept = |bank: &mut Story| {
+fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Scenario, folder: &Path) {
+    let kept = |bank: &mut Scenario| {
         let answer = bank.run(&["query", "ledger", "balances", "eve", "--format", "json"]);
         let answer: Value = serde_json::from_str(&answer.stdout).unwrap_or_default();
         answer["rows"][0]["value"].as_i64()
@@ -160,7 +160,7 @@ fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Story, folder: 
     assert!(said.contains("nothing was changed; running the command again starts from the beginning"), "{said}");
     assert_eq!(kept(bank), Some(507));
     let report = replayed(bank, &["--restart"]);
-    fields::assert_released("replay", &report);
+    json_fields::assert_released("replay", &report);
     assert!(report["replaced"].as_u64() >= Some(2));
     let mended = poll::until("the ledger answers again", 60, || kept(bank).ok_or("not yet".to_owned()));
     assert_eq!(mended, 2 * 627 - 120);

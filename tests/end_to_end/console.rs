@@ -2,16 +2,14 @@
 
 mod trouble;
 
-use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
-
 use serde_json::json;
 use topology_tests::browser::{Browser, package};
-use topology_tests::{binary, poll};
+use topology_tests::console::Console;
+use topology_tests::poll;
 
 pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
 use crate::audit::nothing_is_lost;
-use crate::story::Story;
+use crate::scenario::Scenario;
 
 /// The pages that every system has.
 const COMMON_PAGES: [&str; 12] = [
@@ -63,10 +61,10 @@ const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
   new MutationObserver((records) => records.forEach((record) => seen[draws(record) ? 'drawn' : 'changed']++))
     .observe(document.querySelector('.picture'), { subtree: true, childList: true, characterData: true, attributes: true });";
 
-pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
+pub(crate) fn the_console_works_in_a_browser(scenario: &mut Scenario) {
     // The pages need payments to show.
-    nothing_is_lost(story);
-    let (console, mut browser) = (&address(story), Browser::start());
+    nothing_is_lost(scenario);
+    let (console, mut browser) = (&address(scenario), Browser::start());
     let pages = [&COMMON_PAGES[..], &SHOP_PAGES, &ACTION_PAGES].concat();
     are_sound(&mut browser, console, &pages, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
     the_search_opens_with_a_slash(&mut browser, console);
@@ -79,8 +77,8 @@ pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
 }
 
 /// The pages over another cluster, whose overview says this of its controller. Colours and widths do not depend on the cluster.
-pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
-    let console = address(story);
+pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
+    let console = address(scenario);
     poll::until("the overview names the controller", 30, || {
         let page = ureq::get(&console).call().and_then(|mut page| page.body_mut().read_to_string());
         let page = page.map_err(|error| error.to_string())?;
@@ -91,8 +89,8 @@ pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
 }
 
 /// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
-pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
-    let (console, mut browser) = (Standalone::start(bank), Browser::start());
+pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
+    let (console, mut browser) = (Console::start(&bank.shop(), &[], &[]), Browser::start());
     let entity = "/services/account?tab=events&id=eve";
     let pages = [&COMMON_PAGES[..], &["/topics/account-events", "/services/account", entity]].concat();
     are_sound(&mut browser, &console.address, &pages, |_| Vec::new());
@@ -103,29 +101,6 @@ pub(crate) fn the_console_shows_the_bank(bank: &mut Story) {
     browser.open(&format!("{}/groups/bank-wages.outbox", console.address));
     wait_for_text(&mut browser, "Empty");
     assert_eq!(browser.evaluate("document.querySelector('.heading .badge').innerText"), "Unknown");
-}
-
-/// `topology console` for a running system.
-struct Standalone {
-    process: Child,
-    address: String,
-}
-
-impl Standalone {
-    fn start(story: &mut Story) -> Self {
-        let mut command = binary::command();
-        command.args(["console", "--port", "0"]).current_dir(story.shop()).stdout(Stdio::piped());
-        let mut process = command.stderr(Stdio::null()).spawn().expect("the binary starts");
-        let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
-        Self { address: lines.next().and_then(Result::ok).expect("it prints its address"), process }
-    }
-}
-
-impl Drop for Standalone {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
-    }
 }
 
 /// Clicks the first element that matches a selector, once there is one.
@@ -142,9 +117,9 @@ fn wait_for_text(browser: &mut Browser, text: &str) {
     browser.wait_until(&format!("document.querySelector('main').innerText.includes({})", json!(text)));
 }
 
-fn address(story: &mut Story) -> String {
+fn address(scenario: &mut Scenario) -> String {
     let status =
-        story.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
+        scenario.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
     status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
 }
 
@@ -157,22 +132,22 @@ fn are_sound(browser: &mut Browser, console: &str, pages: &[&str], more: fn(&mut
         let found = [violations(browser, "light"), more(browser)].concat();
         wrong.extend(found.iter().map(|found| format!("{page}: {found}")));
     }
-    wrong.append(&mut browser.complaints);
+    wrong.append(&mut browser.errors);
     wrong.extend(browser.requests.iter().filter(|address| !is_own(console, address)).cloned());
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
     let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
-    browser.ask("Emulation.setEmulatedMedia", &features);
+    browser.call("Emulation.setEmulatedMedia", &features);
     browser.evaluate(VIOLATIONS).as_array().into_iter().flatten().map(|found| format!("{scheme}: {found}")).collect()
 }
 
 fn on_a_phone(browser: &mut Browser) -> Vec<String> {
     let phone = json!({ "width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true });
-    browser.ask("Emulation.setDeviceMetricsOverride", &phone);
+    browser.call("Emulation.setDeviceMetricsOverride", &phone);
     let width = browser.evaluate("document.documentElement.scrollWidth");
-    browser.ask("Emulation.clearDeviceMetricsOverride", &json!({}));
+    browser.call("Emulation.clearDeviceMetricsOverride", &json!({}));
     (width != 360).then(|| format!("{width} wide on a phone with 360")).into_iter().collect()
 }
 
@@ -182,8 +157,8 @@ fn is_own(console: &str, address: &str) -> bool {
 
 fn the_search_opens_with_a_slash(browser: &mut Browser, console: &str) {
     browser.open(console);
-    browser.ask("Input.dispatchKeyEvent", &json!({ "type": "keyDown", "key": "/", "text": "/" }));
-    browser.ask("Input.insertText", &json!({ "text": "billi" }));
+    browser.call("Input.dispatchKeyEvent", &json!({ "type": "keyDown", "key": "/", "text": "/" }));
+    browser.call("Input.insertText", &json!({ "text": "billi" }));
     click(browser, "#suggestions a[href='/services/billing']");
     browser.wait_until(
         "document.querySelector('h1').innerText === 'billing' && !!document.querySelector('time-chart')?.shadowRoot?.querySelector('canvas')",
@@ -193,7 +168,7 @@ fn the_search_opens_with_a_slash(browser: &mut Browser, console: &str) {
 fn the_graph_fits_and_zooms(browser: &mut Browser, console: &str) {
     let overflows = "(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)(document.querySelector('.picture'))";
     let laptop = json!({ "width": 1280, "height": 800, "deviceScaleFactor": 1, "mobile": false });
-    browser.ask("Emulation.setDeviceMetricsOverride", &laptop);
+    browser.call("Emulation.setDeviceMetricsOverride", &laptop);
     browser.open(&format!("{console}/graph"));
     assert_eq!(browser.evaluate(overflows), false);
     click(browser, "[data-zoom='+']");
@@ -210,7 +185,7 @@ fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Brow
     browser.open(console);
     click(browser, "#search input");
     browser.evaluate("document.querySelector('#search input').focus()");
-    browser.ask("Input.insertText", &json!({ "text": order }));
+    browser.call("Input.insertText", &json!({ "text": order }));
     click(browser, "#suggestions a[href^='/follow']");
     browser.wait_until(
         "['orders', 'payments'].every((topic) => [...document.querySelectorAll('.record summary')].some((line) => line.innerText.includes(topic)))",
@@ -255,7 +230,7 @@ fn a_tail_survives_a_pause_and_reports_an_interruption(browser: &mut Browser, co
 }
 
 fn works_without_its_script(browser: &mut Browser, console: &str) {
-    browser.ask("Emulation.setScriptExecutionDisabled", &json!({ "value": true }));
+    browser.call("Emulation.setScriptExecutionDisabled", &json!({ "value": true }));
     browser.open(&format!("{console}/graph"));
     browser.wait_until("document.querySelectorAll('.picture [data-node]').length > 5");
     browser.evaluate("document.querySelector('nav a[href=\"/topics\"]').click()");

@@ -7,10 +7,10 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::clusters;
-use crate::once::each_is_there_once;
+use crate::exactly_once::each_is_there_once;
+use crate::fixtures::WRITE;
 use crate::process::Service;
-use crate::roles::WRITE;
-use crate::sizes;
+use crate::record_sizes;
 
 /// What "within seconds" means, on a machine that does other things too.
 const SECONDS: Duration = Duration::from_secs(30);
@@ -18,16 +18,16 @@ const SECONDS: Duration = Duration::from_secs(30);
 /// The claims about topics that change, one after the other on Apache Kafka.
 pub(crate) fn topics_change_under_services_on_apache_kafka() {
     let cluster = clusters::apache();
-    let claims: [fn(&dyn Servers); 6] = [
+    let tests: [fn(&dyn Servers); 6] = [
         new_partitions_are_counted_read_and_written,
         a_topic_made_anew_is_read_whole_and_committed,
         a_topic_made_anew_is_copied_once,
-        records_deleted_before_they_are_read_are_passed_over,
-        records_deleted_under_a_transaction_are_passed_over,
-        sizes::a_lower_limit_costs_only_records_above_it,
+        records_that_are_deleted_before_they_are_read_are_passed_over,
+        records_that_are_deleted_under_a_transaction_are_passed_over,
+        record_sizes::a_lower_limit_costs_only_the_records_above_it,
     ];
-    for claim in claims {
-        claim(&cluster);
+    for test in tests {
+        test(&cluster);
         for topic in admin::topics(&cluster).iter().filter(|topic| !topic.starts_with("__")) {
             admin::delete(&cluster, topic);
         }
@@ -38,7 +38,7 @@ pub(crate) fn new_partitions_are_counted_read_and_written(cluster: &dyn Servers)
     admin::create(cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_for("owns orders[0]", 1);
     admin::grow(cluster, "orders", 2);
     // Nothing of the new partition is ever committed before its lag is looked at.
@@ -59,7 +59,7 @@ pub(crate) fn what_waits_behind_a_full_queue_is_counted() {
     admin::create(&cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", &cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", &cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_ready();
     // A partition with 10,000 records in its queue is not fetched from.
     let mut many = vec!["next"; 12_001];
@@ -152,12 +152,13 @@ pub(crate) fn a_topic_made_anew_is_copied_once(cluster: &dyn Servers) {
     each_is_there_once(cluster, "copies", &copied);
 }
 
-pub(crate) fn records_deleted_under_a_transaction_are_passed_over(cluster: &dyn Servers) {
+pub(crate) fn records_that_are_deleted_under_a_transaction_are_passed_over(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
     admin::create(cluster, "copies", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let copier = Service::start("patient once", cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let copier =
+        Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     copier.wait_ready();
     let mut many: Vec<String> = (0..30_000).map(|number| format!("order-{number}")).collect();
     "wait".clone_into(&mut many[0]);
@@ -177,11 +178,11 @@ pub(crate) fn records_deleted_under_a_transaction_are_passed_over(cluster: &dyn 
     each_is_there_once(cluster, "copies", &copies);
 }
 
-pub(crate) fn records_deleted_before_they_are_read_are_passed_over(cluster: &dyn Servers) {
+pub(crate) fn records_that_are_deleted_before_they_are_read_are_passed_over(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", cluster, &[(crate::roles::GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_ready();
     // More than the reader fetches ahead, so that it finds its next record gone.
     let mut many = vec!["next"; 30_000];
@@ -199,7 +200,7 @@ pub(crate) fn records_deleted_before_they_are_read_are_passed_over(cluster: &dyn
     assert_eq!(reader.end(), 0);
 }
 
-pub(crate) fn who_begins_at_the_end_says_so() {
+pub(crate) fn who_begins_at_the_end_says_so_and_misses_no_new_partition() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["before"]);

@@ -19,9 +19,8 @@ use rdkafka::producer::{
     BaseRecord, DefaultProducerContext, DeliveryResult, Producer, ProducerContext, ThreadedProducer,
 };
 use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
-use topology_tests::poll;
-
-use crate::server::Server;
+use topology_tests::cluster::Cluster;
+use topology_tests::{poll, ports};
 
 const KILLS: usize = 100;
 /// Over how many clusters they are spread: between two kills, most of the time passes until clients try again.
@@ -30,7 +29,7 @@ const PARTITIONS: i32 = 3;
 /// Records of a transaction, over two partitions.
 const RECORDS: usize = 5;
 /// How long a client may take to come through a restart.
-const PATIENCE: Duration = Duration::from_mins(1);
+const RESTART_TIMEOUT: Duration = Duration::from_mins(1);
 
 #[test]
 fn two_kills_lose_nothing_and_double_nothing() {
@@ -50,16 +49,16 @@ fn a_hundred_kills_lose_nothing_and_double_nothing() {
 /// Kills a cluster under both producers, and looks for every record.
 fn survive(kills: Range<usize>) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let mut server = Server::start(folder.path());
-    create_topics(&server.servers);
+    let mut cluster = Cluster::serve(folder.path(), &ports::ephemeral::<3>(), &[]);
+    create_topics(&cluster.servers);
     let stop = Arc::new(AtomicBool::new(false));
     let (acknowledged, ended) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     let idempotent = {
-        let (servers, stop, acknowledged) = (server.servers.clone(), Arc::clone(&stop), Arc::clone(&acknowledged));
+        let (servers, stop, acknowledged) = (cluster.servers.clone(), Arc::clone(&stop), Arc::clone(&acknowledged));
         thread::spawn(move || write_idempotently(&servers, &stop, &acknowledged))
     };
     let transactional = {
-        let (servers, stop, ended) = (server.servers.clone(), Arc::clone(&stop), Arc::clone(&ended));
+        let (servers, stop, ended) = (cluster.servers.clone(), Arc::clone(&stop), Arc::clone(&ended));
         thread::spawn(move || write_transactions(&servers, &stop, &ended))
     };
     for kill in kills {
@@ -70,14 +69,13 @@ fn survive(kills: Range<usize>) {
         });
         // The moment of the kill is what is tried: each comes elsewhere in what the producers do.
         thread::sleep(Duration::from_millis(u64::try_from(kill * 37 % 29).expect("it is small")));
-        server.kill();
-        server = server.again();
+        cluster.restart();
     }
     stop.store(true, Ordering::Relaxed);
     let written = idempotent.join().expect("the idempotent producer comes through");
     let transactions = transactional.join().expect("the transactional producer comes through");
-    check_idempotent(&server.servers, written);
-    check_transactions(&server.servers, &transactions);
+    check_idempotent(&cluster.servers, written);
+    check_transactions(&cluster.servers, &transactions);
 }
 
 fn client(servers: &str) -> ClientConfig {
@@ -132,7 +130,7 @@ fn write_idempotently(servers: &str, stop: &AtomicBool, acknowledged: &Arc<Atomi
             thread::sleep(Duration::from_millis(1));
         }
     }
-    producer.flush(PATIENCE).expect("everything is acknowledged");
+    producer.flush(RESTART_TIMEOUT).expect("everything is acknowledged");
     written
 }
 
@@ -150,7 +148,7 @@ enum End {
 fn transactional(servers: &str) -> Transactional {
     let mut config = client(servers);
     config.set("transactional.id", "crash").set("transaction.timeout.ms", "60000").set("linger.ms", "0");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
         let producer: Transactional = config.create().expect("a client can be made");
         match producer.init_transactions(Duration::from_secs(20)) {
@@ -199,7 +197,7 @@ fn abort(producer: &Transactional) -> End {
 
 /// Tries until the end is known; `None` where the transaction has to be aborted.
 fn finish(mut attempt: impl FnMut() -> Result<(), KafkaError>, end: End) -> Option<End> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
         match attempt() {
             Ok(()) => return Some(end),
@@ -222,7 +220,7 @@ fn read(servers: &str, topic: &str, isolation: &str) -> BTreeMap<i32, Vec<String
     consumer.assign(&all).expect("partitions can be assigned");
     let mut values: BTreeMap<i32, Vec<String>> = BTreeMap::new();
     let mut at_end = BTreeSet::new();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     while at_end.len() < usize::try_from(PARTITIONS).expect("it is small") {
         assert!(Instant::now() < deadline, "{topic} is not read to its end: {at_end:?}");
         match consumer.poll(Duration::from_millis(200)) {

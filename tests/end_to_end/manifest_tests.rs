@@ -1,0 +1,129 @@
+//! Tests in the manifest, as `topology test` runs them, and those of services in Rust. They need no cluster, but the services
+//! as they are built here.
+
+use std::process::Command;
+
+use topology_tests::binary::{self, Outcome};
+use topology_tests::project::edit;
+
+use crate::scenario::Scenario;
+
+/// A processor with dead letters, and a test whose records are one of each kind.
+const LETTERS: &str = "\
+doc: Turns paid orders into payments.
+    on_error: { then: dead_letter }
+    tests:
+      what is no order is given up:
+        given:
+          - { in: orders, key: o1, value: null }
+          - { in: orders, key: o2, value: { id: o2, customer: ada, region: EU, status: PAID, amount: 1.005, created_at: 0 } }
+        expect: { payments: [{ key: o2, value: { customer: ada } }] }
+        dead_letters: [{ in: orders, key: o1, error: it is null }]
+      orders are counted by two fields, and a late one is given up:
+        given:
+          - { in: orders, key: o1, at: 65s, value: &new { id: o1, customer: ada, region: EU, status: NEW, amount: 500, created_at: 0 } }
+          - { in: orders, key: o2, at: 66s, value: { <<: *new, amount: 5 } }
+          - crash
+          - { in: orders, key: o3, at: 67s, value: *new }
+          - { in: orders, key: o4, at: 5s, value: *new }
+        expect:
+          habits:
+            - { key: { customer: ada, is_large: true }, value: 1 }
+            - { key: { customer: ada, is_large: false }, value: 1 }
+            - { key: { customer: ada, is_large: true }, value: 2 }
+        dead_letters: [{ in: orders, key: o4, error: too late for the windows of stage `habits` }]
+";
+
+/// Keys with a schema, and windows that give up what comes too late.
+const HABITS: &str = "\
+out:    { from: payment, sink: payments }
+      buyers: { from: orders, into: buyer, key_by: { customer: customer, is_large: amount > 100.0 } }
+      habits: { from: buyers, window: { tumbling: 1m, late: dead_letter }, aggregate: count(), into: long }
+      habits-out: { from: habits, sink: habits }
+";
+
+const BUYER: &str = r#"{"type": "record", "name": "Buyer", "namespace": "shop",
+  "fields": [{"name": "customer", "type": "string"}, {"name": "is_large", "type": "boolean"}]}"#;
+
+/// What comes too late for a minute goes somewhere else.
+const LATE: &str = "\
+revenue:   { from: minutes, sink: revenue-per-minute }
+      late:      { late: minutes }
+      late-out:  { from: late, sink: late-payments }
+";
+
+/// What customers have paid is multiplied, and divided out again when a payment is another one. A test that fails shows who they
+/// were.
+const PRODUCTS: &str = "\
+orders:    { source: orders }
+      rows:      { table: payments }
+      payers:    { from: rows, key_by: customer }
+      told:      { from: payers, peek: 'tracing::info!(key, amount, \"a customer pays\")' }
+      products:
+        from: payers
+        into: long
+        aggregate: \"fold(before.unwrap_or(1) * amount as i64, remove = before / amount as i64)\"
+      products-out: { from: products, sink: products }
+";
+
+/// A payment that comes twice.
+const CORRECTED: &str = "\
+a payment that is corrected counts once:
+        given:
+          - { in: payments, key: o1, value: *payment }
+          - { in: payments, key: o2, value: { <<: *payment, amount: 7 } }
+          - crash
+          - { in: payments, key: o1, value: { <<: *payment, amount: 2 } }
+        expect: { products: { ada: 14 } }
+      word counts ignore case:
+";
+
+/// Everything from the first test on: what comes before depends on what was built already.
+fn verdicts(outcome: &Outcome) -> String {
+    let is_verdict = |line: &&str| line.trim_start().starts_with("Passed ") || line.trim_start().starts_with("Failed ");
+    let lines = outcome.stderr.lines().skip_while(|line| !is_verdict(line));
+    let lines: Vec<&str> = lines.collect();
+    assert!(!lines.is_empty(), "no test was run: {}", outcome.transcript());
+    format!("exit code: {}\n{}\n", outcome.code, lines.join("\n"))
+}
+
+pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(scenario: &mut Scenario) {
+    let manifest = scenario.shop().join("topology.yaml");
+    let written = std::fs::read_to_string(&manifest).expect("the manifest can be read");
+    edit(&manifest, "doc: Turns paid orders into payments.\n", LETTERS);
+    edit(
+        &manifest,
+        "topics:\n",
+        "topics:\n  late-payments: { key: string, value: payment }\n  products: { key: string, value: long }\n",
+    );
+    std::fs::write(scenario.shop().join("schemas/buyer.avsc"), BUYER).expect("the folder is writable");
+    edit(&manifest, "schemas:\n", "schemas:\n  buyer: schemas/buyer.avsc\n");
+    edit(&manifest, "topics:\n", "topics:\n  habits: { key: buyer, value: long }\n");
+    edit(&manifest, "out:    { from: payment, sink: payments }\n", HABITS);
+    edit(&manifest, "revenue:   { from: minutes, sink: revenue-per-minute }\n", LATE);
+    edit(&manifest, "orders:    { source: orders }\n", PRODUCTS);
+    edit(&manifest, "word counts ignore case:\n", CORRECTED);
+    let left_out = "revenue-per-minute: []";
+    let late = "{ revenue-per-minute: [], late-payments: [{ key: EU, value: { order_id: o1 } }] }";
+    edit(&manifest, &format!("expect:\n          {left_out}"), &format!("expect: {late}"));
+    insta::assert_snapshot!("passing_tests", verdicts(&scenario.run(&["test"])));
+
+    edit(&manifest, "total: 20, payments: 2", "total: 21, payments: 2");
+    edit(&manifest, "revenue-per-minute: []", "revenue-per-minute: [{ key: US, value: { total: 1 } }]");
+    edit(&manifest, "tea: 2, and: 1, coffee: null", "tea: 3, and: 1, coffee: 1");
+    edit(&manifest, "dead_letters: [{ in: orders, key: o1, error: it is null }]", "dead_letters: []");
+    insta::assert_snapshot!("failing_tests", verdicts(&scenario.run(&["test"])));
+    std::fs::write(&manifest, written).expect("the manifest can be written");
+    scenario.run(&["generate"]).expect_code(0);
+}
+
+pub(crate) fn tests_of_services_pass(scenario: &mut Scenario) {
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.args(["test", "--package", "billing", "--package", "board", "--package", "checkout"]);
+    cargo.args(["--package", topology_tests::project::FEATURES_PACKAGE]);
+    let output =
+        cargo.current_dir(scenario.shop()).env("CARGO_TARGET_DIR", binary::target()).output().expect("cargo starts");
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{stdout}\n{stderr}");
+    assert_eq!(stdout.matches(" ... ok").count(), 4, "{stdout}");
+}

@@ -1,0 +1,225 @@
+//! What the test cases share: the copy of the shop, and the `up` that runs it.
+
+use std::io::{BufRead as _, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+use topology_tests::binary::{self, Outcome};
+use topology_tests::up::Up;
+use topology_tests::{poll, project};
+
+/// How long a cold build of the services and the start of the cluster may take, in seconds.
+pub(crate) const COLD: u64 = 900;
+
+/// The directory of every scenario about the shop. A build in another directory would first clean the shop's packages.
+pub(crate) const SHOP: &str = "live-shop";
+
+/// The directory of every scenario about the parcel service, for the same reason.
+pub(crate) const PARCELS: &str = "live-parcels";
+
+const WITH_CONSOLE: (&str, &str) = ("TOPOLOGY_NO_CONSOLE", "no");
+
+/// The state of the scenario.
+#[derive(Debug, Default)]
+pub(crate) struct Scenario {
+    shop: Option<PathBuf>,
+    up: Option<Up>,
+    parcels: Option<Box<Scenario>>,
+    /// The variables of its `up`.
+    environment: Vec<(&'static str, &'static str)>,
+}
+
+impl Scenario {
+    /// A scenario of its own, about a system that runs.
+    pub(crate) fn of(shop: PathBuf, up: Up) -> Self {
+        Self { shop: Some(shop), up: Some(up), ..Self::default() }
+    }
+
+    /// A scenario whose shop takes fewer orders than by default. Every order costs CPU time, and every audit reads it again.
+    pub(crate) fn with_few_orders() -> Self {
+        Self { environment: vec![("ORDERS_PER_SECOND", "3")], ..Self::default() }
+    }
+
+    /// The copy of the shop; made on first use.
+    pub(crate) fn shop(&mut self) -> PathBuf {
+        self.shop.get_or_insert_with(|| project::shop(SHOP)).clone()
+    }
+
+    /// The running system; started if a test case runs alone or an earlier one stopped it.
+    pub(crate) fn up(&mut self) -> &mut Up {
+        let shop = self.shop();
+        // It has a console, until a test case runs `up` again.
+        let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
+        self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
+    }
+
+    /// The running system, which the test case stops itself.
+    pub(crate) fn take_up(&mut self) -> Up {
+        self.up();
+        self.up.take().expect("it runs")
+    }
+
+    /// Makes a system that a test case started the one that runs.
+    pub(crate) fn put_up(&mut self, up: Up) {
+        self.up = Some(up);
+    }
+
+    /// The scenario of the parcel service, whose system runs; started on first use.
+    pub(crate) fn parcels(&mut self) -> &mut Scenario {
+        self.parcels.get_or_insert_with(|| {
+            let folder = project::example("parcels", PARCELS);
+            let up = started(&folder, &[]);
+            Box::new(Self::of(folder, up))
+        })
+    }
+
+    /// Runs a command on the shop.
+    pub(crate) fn run(&mut self, words: &[&str]) -> Outcome {
+        let shop = self.shop();
+        let target = binary::target();
+        binary::run_with(&shop, words, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
+    }
+
+    /// Runs a command on the shop that builds the services, and interrupts it as Ctrl-C does as soon as that is done. Gives what it has said
+    /// since.
+    pub(crate) fn interrupt(&mut self, words: &[&str]) -> String {
+        let mut command = binary::command();
+        command.args(words).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
+        let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the binary starts");
+        let mut lines = BufReader::new(child.stderr.take().expect("it is piped")).lines();
+        while !lines.next().expect("it builds").expect("it is text").contains("Built") {}
+        let status = poll::until("the command ends", 60, || {
+            // What comes before it listens is lost.
+            send(child.id(), Signal::INT);
+            child.try_wait().expect("it can be waited for").ok_or_else(|| "it runs".to_owned())
+        });
+        assert_eq!(status.code(), Some(3));
+        lines.map(|line| line.expect("it is text") + "\n").collect()
+    }
+
+    /// What `status --format json` says, once `is_expected` holds for it.
+    pub(crate) fn status_until(&mut self, what: &str, seconds: u64, is_expected: impl Fn(&Value) -> bool) -> Value {
+        self.up();
+        let shop = self.shop();
+        poll::until(what, seconds, || {
+            let status = status(&shop);
+            if is_expected(&status) { Ok(status) } else { Err(format!("{status:#}")) }
+        })
+    }
+
+    /// An address of the running system, by its name in the status.
+    pub(crate) fn endpoint(&mut self, name: &str) -> String {
+        let status = self.status_until("the endpoints are known", 60, |status| status["endpoints"].is_object());
+        status["endpoints"][name].as_str().expect("the system has this endpoint").to_owned()
+    }
+
+    /// The process id of a running process.
+    pub(crate) fn pid(&mut self, name: &str) -> u32 {
+        let status = self.status_until(&format!("{name} runs"), 60, |status| pid_in(status, name).is_some());
+        pid_in(&status, name).expect("it runs")
+    }
+
+    /// Kills a process as nothing but `kill -9` does, and waits until another one is ready in its place.
+    pub(crate) fn kill(&mut self, name: &str) {
+        let pid = self.pid(name);
+        send(pid, Signal::KILL);
+        self.status_until(&format!("{name} is ready again"), 60, |status| {
+            pid_in(status, name).is_some_and(|now| now != pid) && phase_in(status, name) == "ready"
+        });
+    }
+
+    /// Where a process serves HTTP.
+    pub(crate) fn http(&mut self, name: &str) -> String {
+        let status = self.status_until(&format!("{name} has a port"), 60, |status| process(status, name).is_some());
+        let ports = &process(&status, name).expect("it is there")["ports"];
+        let http = ports.as_array().into_iter().flatten().find(|port| port["label"] == "http");
+        format!("http://127.0.0.1:{}", http.expect("it serves HTTP")["number"])
+    }
+
+    /// Ends whatever still runs.
+    pub(crate) fn end(&mut self) {
+        self.up = None;
+        self.parcels = None;
+    }
+}
+
+/// Starts `up` and waits until it says that everything is ready.
+pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
+    ready(Up::start(folder, words))
+}
+
+/// The same with a console, which most test cases do without.
+pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
+    ready(Up::start_with(folder, words, &[WITH_CONSOLE]))
+}
+
+fn ready(mut up: Up) -> Up {
+    up.wait_for("in another terminal shows more", 0, COLD);
+    up
+}
+
+pub(crate) fn status(folder: &Path) -> Value {
+    let outcome = binary::run(folder, &["status", "--format", "json"]).expect_code(0);
+    serde_json::from_str(&outcome.stdout).expect("the status is JSON")
+}
+
+pub(crate) fn process<'a>(status: &'a Value, name: &str) -> Option<&'a Value> {
+    status["processes"].as_array()?.iter().find(|process| process["name"] == name)
+}
+
+pub(crate) fn pid_in(status: &Value, name: &str) -> Option<u32> {
+    let pid = process(status, name)?["identity"]["pid"].as_u64()?;
+    u32::try_from(pid).ok()
+}
+
+pub(crate) fn phase_in<'a>(status: &'a Value, name: &str) -> &'a str {
+    process(status, name).and_then(|process| process["phase"].as_str()).unwrap_or_default()
+}
+
+/// A process and when it began, because process ids are used again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Identity {
+    pid: u32,
+    began: u64,
+}
+
+impl Identity {
+    /// The process that has this id now; none if none has, or if it has ended and waits to be forgotten.
+    fn of(pid: u32) -> Option<Self> {
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        // The name, in brackets, may hold anything; fields are counted after it. The state is field 3, the start 22.
+        let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
+        let is_over = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
+        (!is_over).then_some(Self { pid, began: fields.get(19)?.parse().ok()? })
+    }
+
+    fn is_alive(self) -> bool {
+        Self::of(self.pid) == Some(self)
+    }
+}
+
+/// Every process in a status that lives now, the supervisor too.
+pub(crate) fn processes(status: &Value) -> Vec<Identity> {
+    let processes = status["processes"].as_array().into_iter().flatten().map(|process| &process["identity"]["pid"]);
+    let all = processes.chain([&status["supervisor"]]);
+    all.filter_map(|pid| Identity::of(u32::try_from(pid.as_u64()?).ok()?)).collect()
+}
+
+/// Claims that none of these processes lives.
+#[track_caller]
+pub(crate) fn all_gone(processes: &[Identity]) {
+    let command = |process: &Identity| std::fs::read_to_string(format!("/proc/{}/cmdline", process.pid));
+    let alive = processes.iter().filter(|process| process.is_alive());
+    let alive: Vec<String> = alive.map(|process| format!("{process:?} {:?}", command(process))).collect();
+    assert!(alive.is_empty(), "still alive: {alive:#?}");
+}
+
+pub(crate) fn send(pid: u32, signal: Signal) {
+    kill_process(pid_of(pid).expect("a process id"), signal).expect("the process lives");
+}
+
+fn pid_of(pid: u32) -> Option<Pid> {
+    Pid::from_raw(i32::try_from(pid).ok()?)
+}

@@ -1,0 +1,75 @@
+//! The warehouse: processors whose tables refer to each other.
+
+use serde_json::Value;
+use topology_tests::poll;
+use topology_tests::project::example;
+
+use crate::scenario::{Scenario, started};
+
+/// Its tests pass, and on a cluster a row that changes reaches those that refer to it, also after its processor was killed.
+pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
+    let folder = example("warehouse", "live-warehouse");
+    let mut warehouse = Scenario::of(folder.clone(), started(&folder, &[]));
+    warehouse.run(&["test"]).expect_code(0);
+    let produce = |warehouse: &mut Scenario, topic: &str, key: &str, value: &str| {
+        warehouse.run(&["topic", "produce", topic, "--key", key, value]).expect_code(0);
+    };
+    let offered = |warehouse: &mut Scenario, expected: &str| {
+        poll::until(&format!("{expected} is offered"), 60, || {
+            let offers =
+                warehouse.run(&["topic", "tail", "offers", "--from", "earliest", "--until-end"]).expect_code(0);
+            if offers.stdout.contains(expected) { Ok(()) } else { Err(offers.stdout) }
+        });
+    };
+    produce(&mut warehouse, "articles", "salt", r#"{"title": "Salt", "supplier": 70000}"#);
+    produce(&mut warehouse, "suppliers", "70000", r#"{"name": "Ada", "days": 2}"#);
+    offered(&mut warehouse, r#"{"title":"Salt","supplier":"Ada","days":2}"#);
+    warehouse.kill("catalogue");
+    produce(&mut warehouse, "suppliers", "70000", r#"{"name": "Eve", "days": 3}"#);
+    offered(&mut warehouse, r#"{"title":"Salt","supplier":"Eve","days":3}"#);
+    let lines = |warehouse: &mut Scenario, words: &[&str]| warehouse.run(words).expect_code(0).stdout;
+    let asked = lines(&mut warehouse, &["query", "catalogue", "offers", "salt", "--format", "json"]);
+    let asked: Value = serde_json::from_str(&asked).expect("it is JSON");
+    let tail = ["topic", "tail", "offers", "--from", "earliest", "--until-end", "--format", "json"];
+    let tail = lines(&mut warehouse, &tail);
+    let mut told = tail.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let told = told.rfind(|record| record["key"] == "salt").expect("it was found before");
+    assert_eq!(asked["rows"][0]["value"].to_string(), told["value"].to_string(), "{asked:#}");
+    produce(&mut warehouse, "sales", "salt", "2");
+    poll::until("the receipt names the article", 60, || {
+        let receipts =
+            warehouse.run(&["topic", "tail", "receipts", "--from", "earliest", "--until-end"]).expect_code(0);
+        if receipts.stdout.contains("2 x Salt") { Ok(()) } else { Err(receipts.stdout) }
+    });
+    // Nobody commits how far a global table was read.
+    let positions = warehouse.run(&["offsets", "show", "till"]).expect_code(0).stdout;
+    assert!(positions.contains("sales") && !positions.contains("articles"), "{positions}");
+    a_load_is_told_although_nothing_comes_after_it(&mut warehouse);
+    warehouse.take_up().stop();
+}
+
+/// Its time is that of its value, and passes for a process that has not seen any record.
+fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Scenario) {
+    let delivery = r#"{"town": "Kiel", "pieces": 3, "left_at": "2026-01-01T00:00:07Z"}"#;
+    warehouse
+        .run(&["topic", "produce", "deliveries", "--key", "salt", "--header", "carrier=post", delivery])
+        .expect_code(0);
+    let records = |warehouse: &mut Scenario, topic: &str, key: &str| {
+        poll::until(&format!("{topic} has {key}"), 60, || {
+            let tail =
+                warehouse.run(&["topic", "tail", topic, "--from", "earliest", "--until-end", "--format", "json"]);
+            let all = tail.stdout.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            let found: Vec<Value> = all.filter(|record| record["key"] == key).collect();
+            if found.is_empty() { Err(tail.transcript()) } else { Ok(found) }
+        })
+    };
+    assert_eq!(records(warehouse, "postage", "salt")[0]["value"], 500);
+    // Its key would lead to another partition.
+    assert_eq!(records(warehouse, "vans", "salt")[0]["partition"], 1);
+    warehouse.kill("shipping");
+    let loads = records(warehouse, "loads", "Kiel");
+    assert!(
+        loads.len() == 1 && loads[0]["value"] == 3 && loads[0].to_string().contains("2026-01-01T00:00:07"),
+        "{loads:?}"
+    );
+}
