@@ -205,7 +205,7 @@ fn a_state_file_from_a_checkout_names_nothing_to_delete() {
         write(&checkout.project, ".topology/state.json", &state.to_string());
         let before = contents(&outside);
         let said = checkout.run("down --purge").expect_code(0).stderr;
-        assert_eq!(said.contains("cannot be read and is replaced"), environment != "local", "{said}");
+        assert_eq!(said.contains("cannot be read and will be replaced"), environment != "local", "{said}");
         assert_eq!(contents(&outside), before);
     }
 }

@@ -20,7 +20,7 @@ const PAN_AND_ZOOM: &str = "(async () => {
 pub(crate) fn measure(console: &Console) {
     let mut browser = Browser::start();
     let window = json!({ "width": 1280, "height": 800, "deviceScaleFactor": 1, "mobile": false });
-    browser.ask("Emulation.setDeviceMetricsOverride", &window);
+    browser.call("Emulation.setDeviceMetricsOverride", &window);
     browser.open(&format!("{}/graph", console.address));
     let nodes = browser.evaluate("document.querySelectorAll('[data-node]').length");
     assert!(nodes.as_u64() >= u64::try_from(GRAPH_NODES).ok(), "the graph has only {nodes} nodes");
