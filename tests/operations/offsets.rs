@@ -168,3 +168,16 @@ fn nothing_moves_while_somebody_reads_and_they_are_named() {
     assert!(restart.stderr.contains("somebody on 127.0.0.1"), "{}", restart.stderr);
     assert_eq!(project.positions("billing"), [Value::Null, Value::Null]);
 }
+
+#[test]
+fn a_commit_that_succeeds_only_for_some_partitions_is_an_error() {
+    let project = project();
+    let cluster = records::Cluster::new([("bootstrap.servers".to_owned(), project.servers.clone())].into());
+    let partitions = records::Partitions::connect(&cluster, Some("partial")).unwrap();
+    let offsets = |numbers: &[i32]| numbers.iter().map(|number| (("orders".to_owned(), *number), 3)).collect();
+    poll::until("the group has a coordinator", 60, || {
+        partitions.commit(&offsets(&[0, 1])).map_err(|error| error.to_string())
+    });
+    let error = partitions.commit(&offsets(&[0, 99])).unwrap_err();
+    assert!(error.to_string().contains("orders[99]"), "{error}");
+}

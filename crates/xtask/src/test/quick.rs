@@ -15,7 +15,11 @@ const BUDGET: Duration = Duration::from_mins(1);
 /// tests.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
     ("codegen", "codegen/it", &[""]),
-    ("cli", "tests/cli", &["abandoned_offsets::", "cost::", "formats::", "generate::", "lint::", "schema::", "state::"]),
+    (
+        "cli",
+        "tests/cli",
+        &["abandoned_offsets::", "cost::", "formats::", "generate::", "lint::", "schema::", "state::"],
+    ),
 ];
 
 /// Runs the unit and snapshot tests of one crate, named by its directory or its package, or of all.
