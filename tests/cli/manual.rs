@@ -1,4 +1,4 @@
-//! Checks the manual: its manifests pass `lint`, its command lines parse, and its links resolve.
+//! Checks the manual: its manifests pass `lint`, its command lines parse, its links resolve, and the changelog is short.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -97,7 +97,11 @@ fn is_markdown(path: &str) -> bool {
 
 fn pages() -> Vec<Page> {
     let docs = markdown_files("docs");
-    docs.iter().map(String::as_str).chain(["README.md", "CONTRIBUTING.md"]).map(Page::read).collect()
+    docs.iter()
+        .map(String::as_str)
+        .chain(["README.md", "CONTRIBUTING.md", "examples/README.md"])
+        .map(Page::read)
+        .collect()
 }
 
 /// The code blocks of every page but the tutorial, which has its own schemas and its own test.
@@ -141,6 +145,72 @@ fn the_summary_and_the_index_list_every_page() {
         }
         assert!(missing.is_empty(), "{list} does not list {missing:?}");
     }
+}
+
+#[test]
+fn the_index_of_the_examples_lists_every_example() {
+    let links = Page::read("examples/README.md").links();
+    for entry in fs::read_dir(binary::repository().join("examples")).expect("the directory can be listed") {
+        let entry = entry.expect("the directory can be listed");
+        let manifest = format!("{}/topology.yaml", entry.file_name().to_string_lossy());
+        let is_listed = links.iter().any(|(_, link)| *link == manifest);
+        assert!(is_listed || !entry.path().join("topology.yaml").exists(), "the index does not link to {manifest}");
+    }
+}
+
+/// The headings that a version in the changelog can have, in order.
+const CHANGELOG_HEADINGS: [&str; 3] = ["Added", "Changed", "Fixed"];
+const MAX_CHANGELOG_BULLETS: usize = 15;
+/// The maximum length of a bullet, or of a version's introduction, in characters.
+const MAX_CHANGELOG_LINE: usize = 160;
+
+#[test]
+fn each_version_in_the_changelog_has_a_few_short_bullets() {
+    let changelog = Page::read("CHANGELOG.md").text;
+    let versions: Vec<&str> = changelog.split("\n## ").skip(1).collect();
+    assert!(!versions.is_empty(), "the changelog has no version");
+    for text in versions {
+        assert_eq!(check_version(text), Ok(()), "version {}", text.lines().next().unwrap_or_default());
+    }
+}
+
+#[test]
+fn the_changelog_check_refuses_a_long_or_ungrouped_version() {
+    let bullets = |count: usize| "- A change.\n".repeat(count);
+    assert_eq!(check_version(&format!("1.0\nA note.\n### Added\n{}### Fixed\n{}", bullets(14), bullets(1))), Ok(()));
+    for text in [
+        format!("1.0\n### Added\n{}### Fixed\n{}", bullets(15), bullets(1)),
+        format!("1.0\n### Added\n- {}\n", "x".repeat(MAX_CHANGELOG_LINE + 1)),
+        format!("1.0\n### Added\n{}  It continues.\n", bullets(1)),
+        format!("1.0\n### Fixed\n{0}### Added\n{0}", bullets(1)),
+        format!("1.0\n### Security\n{}", bullets(1)),
+        format!("1.0\n{}", bullets(1)),
+        "1.0\nA note.\nAnother note.\n".to_owned(),
+    ] {
+        assert!(check_version(&text).is_err(), "{text}");
+    }
+}
+
+/// Checks one version of the changelog: its number, an optional line of introduction, and one-line bullets under headings.
+fn check_version(text: &str) -> Result<(), String> {
+    let mut remaining_headings = CHANGELOG_HEADINGS.into_iter();
+    let (mut has_heading, mut bullets) = (false, 0);
+    for (index, line) in text.lines().skip(1).filter(|line| !line.is_empty()).enumerate() {
+        match (line.strip_prefix("### "), line.strip_prefix("- ")) {
+            (Some(heading), _) if remaining_headings.any(|allowed| allowed == heading) => has_heading = true,
+            (Some(_), _) => return Err(format!("the headings must be {CHANGELOG_HEADINGS:?}, in this order: {line}")),
+            (None, Some(_)) if has_heading => bullets += 1,
+            (None, None) if index == 0 => {}
+            (None, _) => return Err(format!("expected a one-line bullet under a heading: {line}")),
+        }
+        if line.trim_start_matches("- ").chars().count() > MAX_CHANGELOG_LINE {
+            return Err(format!("more than {MAX_CHANGELOG_LINE} characters: {line}"));
+        }
+    }
+    if bullets > MAX_CHANGELOG_BULLETS {
+        return Err(format!("{bullets} bullets; at most {MAX_CHANGELOG_BULLETS} are allowed"));
+    }
+    Ok(())
 }
 
 /// A schema that the manual uses in addition to those of the shop.
