@@ -153,7 +153,7 @@ fn has_metrics_for_every_alert(project: &TestProject, console: &Console) {
     assert!(metrics.ends_with("\n# EOF\n"), "{metrics}");
     project.run(&["export", "grafana", "monitoring"]).expect_code(0);
     let of_services =
-        std::fs::read_to_string(binary::repository().join("docs/reference/services.md")).expect("it is a text");
+        std::fs::read_to_string(binary::repository().join("docs/reference/monitoring.md")).expect("it is a text");
     for file in ["monitoring/dashboard.json", "monitoring/alerts.yaml"] {
         let text = std::fs::read_to_string(project.path().join(file)).expect("it was written");
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');

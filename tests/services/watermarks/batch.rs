@@ -1,6 +1,6 @@
 //! Draws input for the fixture, and computes its results from the complete input.
 //!
-//! The computation knows nothing of partitions, watermarks or the runtime: it goes by what `docs/reference/processors.md` says of each stage.
+//! The computation knows nothing of partitions, watermarks or the runtime: it goes by what the manual says of each stage.
 
 use std::collections::BTreeMap;
 
