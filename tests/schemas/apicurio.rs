@@ -1,4 +1,4 @@
-//! Apicurio Registry, a real registry of another house: one process that keeps nothing, asked what fits what.
+//! Runs Apicurio Registry, an independent implementation, in memory as an oracle for compatibility checks.
 //!
 //! Its archive comes from Maven Central. Version 3.0.9 is the newest that runs on Java 17.
 
@@ -23,18 +23,19 @@ pub(crate) struct Pair {
     pub(crate) reader: String,
 }
 
-/// What Apicurio says of a pair at level BACKWARD.
+/// Apicurio's verdict on a pair at the level `BACKWARD`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The reader may follow the writer.
+    /// The reader's schema is a compatible successor of the writer's.
     Accepts,
-    /// It may not: each reason, with its path. Protobuf has one reason for everything.
+    /// The schemas are incompatible, for these reasons, each with its path. Protobuf always has a single generic
+    /// reason.
     Refuses(Vec<String>),
-    /// One of the two is no schema for it, or it gave up, in its own words.
+    /// Apicurio rejected one of the schemas or failed, with this message.
     Fails(String),
 }
 
-/// A running registry, which ends with this value.
+/// A running registry, which is killed on drop.
 pub(crate) struct Apicurio {
     process: Child,
     base: String,
@@ -42,7 +43,7 @@ pub(crate) struct Apicurio {
     artifacts: AtomicUsize,
 }
 
-/// The one that runs while a test needs it.
+/// The shared instance, which runs for as long as a test holds it.
 static RUNNING: Mutex<Weak<Apicurio>> = Mutex::new(Weak::new());
 
 impl Apicurio {
@@ -87,7 +88,7 @@ impl Apicurio {
         Ok(answer.body_mut().read_json::<Value>()?["version"].take())
     }
 
-    /// What it says of each pair, in their order.
+    /// Returns the verdict on each pair, in order.
     pub(crate) fn judge(&self, kind: &str, pairs: &[Pair]) -> Vec<Verdict> {
         let next = AtomicUsize::new(0);
         let verdicts: Vec<OnceLock<Verdict>> = pairs.iter().map(|_| OnceLock::new()).collect();
@@ -145,7 +146,7 @@ fn content_type(kind: &str) -> &'static str {
     if kind == "PROTOBUF" { "application/x-protobuf" } else { "application/json" }
 }
 
-/// The unpacked archive, fetched once.
+/// The directory of the unpacked archive, which is downloaded on first use.
 fn home() -> PathBuf {
     let home = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
     let complete = home.join("complete");
@@ -153,7 +154,7 @@ fn home() -> PathBuf {
         std::fs::create_dir_all(&home).expect("the target folder is writable");
         let output = Command::new("mvn")
             .args(["-B", "-q", "-ntp", "dependency:unpack"])
-            // It leaves notes about what it unpacked in the current folder.
+            // Maven writes marker files to the current directory.
             .current_dir(&home)
             .arg(format!("-Dartifact=io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"))
             .arg(format!("-DoutputDirectory={}", home.display()))

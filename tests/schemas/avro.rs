@@ -1,4 +1,4 @@
-//! Avro beside Apache Avro's Java library: which texts are schemas, how they are printed, and what reads what.
+//! Compares Avro parsing, printing and compatibility with Apache Avro's Java library.
 
 mod generate;
 
@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 
 use crate::oracle;
 
-/// How many families of schemas are made, each with some versions.
+/// The number of generated families. A family is a schema with several versions.
 const FAMILIES: u64 = 900;
-/// How many versions of each family there are.
+/// The number of versions in each family.
 const VERSIONS: u64 = 4;
 
-/// A schema as people write it.
+/// A generated schema, in one of several formatting styles.
 pub(crate) fn sample(seed: u64) -> String {
     let mut generator = Generator::new(seed);
     let schema = generator.schema();
@@ -42,11 +42,11 @@ fn avro(document: &Document) -> &Avro {
     document
 }
 
-/// Where the engine and Java disagree about one schema.
+/// Describes how this implementation and Java disagree about a schema, if they do.
 fn disagreement(text: &str, references: &[String], java: &Value) -> Option<String> {
     let strict = parse(text, references, Strictness::Strict);
     let java_strict = java["strict"].as_str().expect("every schema is judged");
-    // References are stored schemas for us; Java holds them to the rules for new ones.
+    // This implementation validates references as stored schemas, whereas Java validates them as new ones.
     let is_comparable = references.iter().all(|text| parse(text, &[], Strictness::Strict).is_ok());
     if is_comparable && strict.is_ok() != java_strict.is_empty() {
         return Some(format!("strict: {strict:?}\n  java: {java_strict}", strict = strict.err()));
@@ -55,13 +55,13 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
     let java_lenient = java["lenient"].as_str().expect("every schema is judged");
     let document = match lenient {
         Ok(document) => document,
-        // Java makes a symbol without a name of a number; no data can have it.
+        // Java turns a number into a symbol without a name, which no data can contain.
         Err(error) if error.contains("the name of this symbol must be a string") => return None,
         Err(error) => {
             return Some(format!("lenient: {error}\n  java: {java_lenient}")).filter(|_| java_lenient.is_empty());
         }
     };
-    // Java before 1.12 took such a name, so there are stored schemas with it.
+    // Java accepted such an undefined name before 1.12, so stored schemas may have one.
     if !java_lenient.is_empty() && !java_lenient.starts_with("Undefined schema") {
         return Some(format!("lenient: taken\n  java: {java_lenient}"));
     }
@@ -81,7 +81,7 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
     differs.map(|(key, ours)| format!("{key}: {}\n  java: {}", ours.unwrap_or_default(), java[key]))
 }
 
-/// What does not fit, as Java tells it, each once.
+/// The breaking differences, in the format of the Java oracle.
 fn told(reader: &str, writer: &str) -> Vec<Value> {
     let document = |text| parse(text, &[], Strictness::Lenient).expect("Java takes it");
     let differences = compare(&document(reader), &document(writer), Policy::Strict).expect("both are Avro");

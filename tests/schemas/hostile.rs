@@ -1,5 +1,5 @@
-//! The four parsers and what follows them under texts that nobody meant: noise, valid texts with damage, deep and wide
-//! ones. None makes them panic or exhausts the stack, and none takes more time than its size explains.
+//! Runs the four parsers, the printers and the comparisons on hostile input: noise, corrupted schemas, and deeply
+//! nested or very wide ones. None may panic, overflow the stack, or take time out of proportion to the input.
 
 mod wide;
 
@@ -12,9 +12,9 @@ use schema::{Document, Finding, Format, Severity, Source, Strictness};
 use crate::random::Random;
 use crate::{avro, idl, json_schema, protobuf};
 
-/// How many texts of each kind are tried in each notation.
+/// The number of inputs of each kind for each syntax.
 const TEXTS: u64 = 500;
-/// What one small text may take of a processor in a debug build.
+/// The CPU time that one small input may take in a debug build.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ enum Written {
 const ALL: [Written; 4] = [Written::Avro, Written::Idl, Written::Protobuf, Written::Json];
 
 impl Written {
-    /// A text that is read: generators also make others.
+    /// A valid schema. The generators also produce invalid ones, which are skipped.
     fn valid(self, seed: u64) -> String {
         let sample = match self {
             Self::Avro => avro::sample,
@@ -115,7 +115,7 @@ impl Written {
     }
 }
 
-/// What this thread has taken of a processor; other work on the machine does not count.
+/// The CPU time of this thread, which other load on the machine does not affect.
 fn processor_time() -> Duration {
     static START: std::sync::OnceLock<Instant> = std::sync::OnceLock::new();
     let start = *START.get_or_init(Instant::now);
@@ -124,7 +124,7 @@ fn processor_time() -> Duration {
     nanoseconds.map_or_else(|| start.elapsed(), Duration::from_nanos)
 }
 
-/// Reads a text in both ways, and does with it what a registry does.
+/// Parses the input both strictly and leniently, then prints and compares it as a registry would.
 fn digest(written: Written, text: &str, before: &mut Option<Document>) {
     let start = processor_time();
     for strictness in [Strictness::Strict, Strictness::Lenient] {
@@ -144,7 +144,7 @@ fn digest(written: Written, text: &str, before: &mut Option<Document>) {
     assert!(taken < PATIENCE, "{written:?}: {taken:?} for {text:?}");
 }
 
-/// What is stored reads as what was sent.
+/// Asserts that the canonical text parses back to a schema that is compatible with the original.
 fn assert_is_stable(written: Written, text: &str, strictness: Strictness, document: &Document) {
     let canonical = document.canonical();
     let stored = if written == Written::Idl { Written::Avro } else { written };
@@ -152,13 +152,13 @@ fn assert_is_stable(written: Written, text: &str, strictness: Strictness, docume
     let Some(again) = again else { panic!("{written:?}: {text:?} is stored as {canonical:?}: {findings:#?}") };
     assert_eq!(again.canonical(), canonical, "{written:?}: {text:?}");
     let found = compare(&again, document, Policy::Strict).expect("the formats are the same");
-    // Avro does not choose among fields whose aliases meet, even in a schema's own data.
+    // Overlapping field aliases are ambiguous in Avro, even if a schema reads its own data.
     let is_breaking = |one: &Difference| one.effect == Effect::Breaking && one.rule.name != "SEVERAL_WRITER_FIELDS";
     assert!(!found.iter().any(is_breaking), "{written:?}: {text:?}\n{found:#?}");
     let _ = (document.normalized(), document.record_name(), document.formatted("resolved"));
 }
 
-/// The text with some damage, which may leave no characters: then they are replaced, as a reader of a file would.
+/// Corrupts a text. Bytes that are no longer valid UTF-8 are replaced, as a lossy file reader would do.
 fn damaged(random: &mut Random, written: Written, text: &str, other: &str) -> String {
     let mut bytes = text.as_bytes().to_vec();
     for _ in 0..=random.below(2) {
@@ -212,7 +212,7 @@ fn damaged_schemas_are_read_or_refused() {
             digest(written, &text, &mut before);
             read += usize::from(written.read(&text, Strictness::Lenient).0.is_some());
         }
-        // Damage that nothing survives, or that does nothing, would show little.
+        // The test would prove little if the corruption were always fatal or always harmless.
         assert!(read > 10 && read < 450, "{written:?}: {read} of {TEXTS} were read");
     }
 }
@@ -238,7 +238,7 @@ fn nesting_ends_with_a_limit_that_is_named() {
         let deep = format!("{}{}", open.repeat(50_000), close.repeat(50_000));
         let (document, findings) = written.read(&deep, Strictness::Lenient);
         assert!(document.is_none(), "{open}");
-        // A part of it alone is never closed: a parser that gives up early must not need the end.
+        // Without the closing delimiters, a parser that stops at its limit must still reject the input.
         assert!(written.read(&open.repeat(50_000), Strictness::Lenient).0.is_none());
         let has_limit = findings.iter().any(|finding| finding.message.contains(|c: char| c.is_ascii_digit()));
         let is_syntax = open.starts_with("record") || open.starts_with('@') || written == Written::Protobuf;

@@ -1,4 +1,4 @@
-//! Avro IDL beside Java's `IdlReader`: which texts it reads, and what schemas they are.
+//! Compares the Avro IDL parser with Java's `IdlReader`: which files are valid, and which schemas they define.
 
 mod edges;
 mod generate;
@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 
 use crate::oracle;
 
-/// How many files are made, each with one that is broken.
+/// The number of generated files. Each also has a corrupted copy.
 const FILES: u64 = 700;
 
-/// Where the two disagree about what an IDL text is: a piece of what the one that refuses says, and why.
+/// Known cases that only Java accepts: a fragment of this implementation's error, and the reason.
 const EXPLAINED: &[(&str, &str)] = &[
     (
         "found an unexpected character",
@@ -40,12 +40,12 @@ const EXPLAINED: &[(&str, &str)] = &[
     ),
 ];
 
-/// A file as people write it.
+/// A generated IDL file.
 pub(crate) fn sample(seed: u64) -> String {
     Generator::new(seed).file()
 }
 
-/// The schema, or what is wrong.
+/// The schema, or its errors.
 fn parse(text: &str) -> Result<Document, String> {
     let parsed = Document::parse_notations(&Source::new(Format::Avro, text), &[Notation::Idl], Strictness::Strict);
     let errors = parsed.findings.iter().filter(|finding| finding.severity == Severity::Error);
@@ -64,7 +64,7 @@ fn cases() -> Vec<String> {
     cases
 }
 
-/// How the engine and Java disagree about a text.
+/// Describes how this implementation and Java disagree about a file, if they do.
 fn disagreement(ours: &Result<Document, String>, java: &Value) -> Option<String> {
     let theirs = java["main"].as_str().or_else(|| java["types"].as_object()?.values().next()?.as_str());
     match (ours, java["refused"].as_str()) {
@@ -72,7 +72,7 @@ fn disagreement(ours: &Result<Document, String>, java: &Value) -> Option<String>
         (Ok(ours), Some(java)) => Some(format!("ours: {}\njava refuses: {java}", ours.canonical())),
         (Ok(ours), None) if theirs == Some(&ours.canonical()) => None,
         (Ok(ours), None) => Some(format!("ours: {}\njava: {java}", ours.canonical())),
-        // Every error has an explanation, or the text is a disagreement.
+        // This is a disagreement unless every error has an entry in `EXPLAINED`.
         (Err(ours), None) => Some(format!("ours refuses: {ours}"))
             .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(words, _)| error.contains(words)))),
     }

@@ -1,4 +1,4 @@
-//! JSON Schema beside a real registry: what reads what; and beside Python's library: what is a schema.
+//! Compares JSON Schema compatibility with Apicurio Registry, and validation with Python's `jsonschema`.
 
 #[path = "../../crates/schema/src/json_schema/compatibility/tests/generate.rs"]
 mod generate;
@@ -20,12 +20,12 @@ use crate::apicurio::{Apicurio, Pair, Verdict};
 use crate::oracle;
 use crate::random::Random;
 
-/// How many pairs are judged: those of the table, and made ones.
+/// The number of pairs to check: the table's test cases, plus generated pairs.
 const PAIRS: usize = 900;
-/// How many schemas are made for the meta-schemas, each with one that is broken.
+/// The number of schemas that are generated for metaschema validation. Each also has a corrupted copy.
 const VALUES: u64 = 400;
 
-/// A schema of each draft's words.
+/// A generated schema.
 pub(crate) fn sample(seed: u64) -> String {
     let mut bytes = [7; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());
@@ -42,7 +42,7 @@ fn differences(pair: &Pair) -> Option<Vec<Difference>> {
     compare(&parse(&pair.reader)?, &parse(&pair.writer)?, Policy::Strict)
 }
 
-/// The schema with the draft that both sides are to read it by.
+/// Adds `$schema` if it is missing, so that both implementations use the same draft.
 fn drafted(schema: &str) -> String {
     match schema.strip_prefix('{') {
         Some("}") => r#"{"$schema":"http://json-schema.org/draft-07/schema#"}"#.to_owned(),
@@ -53,7 +53,7 @@ fn drafted(schema: &str) -> String {
     }
 }
 
-/// The pairs of the table, in both directions, and as many others as there shall be.
+/// The table's pairs in both directions, plus generated pairs up to `PAIRS`.
 fn pairs() -> Vec<Pair> {
     let mut runner = TestRunner::deterministic();
     let strategy = generate::pairs();
@@ -66,7 +66,7 @@ fn pairs() -> Vec<Pair> {
     while pairs.len() < PAIRS {
         let (writer, reader) = strategy.new_tree(&mut runner).expect("nothing is filtered").current();
         let pair = Pair { writer: drafted(&writer.to_string()), reader: drafted(&reader.to_string()) };
-        // Apicurio prints the keyword twice, and then cannot read it.
+        // Apicurio prints this keyword twice, and then cannot parse its own output.
         if pair.writer.contains("dependencies") || pair.reader.contains("dependencies") {
             continue;
         }
@@ -77,8 +77,8 @@ fn pairs() -> Vec<Pair> {
     pairs
 }
 
-/// Why Apicurio may say something else than the engine, or `None` if the table does not know. What it says of the same
-/// kind as the engine needs no reason.
+/// The entries in `peer` that explain a different verdict from Apicurio, or `None` if there is no explanation. The list
+/// is empty if the verdicts agree.
 fn reasons(found: &[Difference], verdict: &Verdict) -> Option<Vec<&'static str>> {
     let rules =
         |is_asked: fn(&Difference) -> bool| found.iter().filter(move |one| is_asked(one)).map(|one| one.rule.name);
@@ -88,7 +88,7 @@ fn reasons(found: &[Difference], verdict: &Verdict) -> Option<Vec<&'static str>>
     match verdict {
         Verdict::Accepts if is_compatible => Some(Vec::new()),
         Verdict::Refuses(_) if !is_compatible => Some(Vec::new()),
-        // Every rule that breaks must be one that Apicurio does not have.
+        // Every breaking rule must be one that Apicurio is known to lack.
         Verdict::Accepts => rules(|one| one.effect == Effect::Breaking).map(|rule| known(ACCEPTED, rule)).collect(),
         Verdict::Refuses(_) => {
             let found: Vec<_> = rules(|_| true).filter_map(|rule| known(REFUSED, rule)).collect();
@@ -106,7 +106,7 @@ fn agrees_with_apicurio_or_says_why_not() {
     let mut unexplained = Vec::new();
     for (pair, verdict) in pairs.iter().zip(&verdicts) {
         let found = differences(pair).expect("only schemas are asked about");
-        // The schema `false` has no instance: there is nothing that could not be read, and no difference to name.
+        // The schema `false` has no instances, so nothing can break and there is no difference to report.
         let is_empty = pair.writer == "false" && found.is_empty();
         match reasons(&found, verdict) {
             Some(reasons) => used.extend(reasons),
@@ -153,9 +153,9 @@ fn the_python_library_takes_the_same_values_for_schemas() {
     for (schema, answer) in schemas.iter().zip(&answers) {
         let text = schema.to_string();
         let parsed = Document::parse(&Source::new(Format::Json, text.as_str()), Strictness::Strict);
-        // Other findings are about what no meta-schema says: references, patterns, keywords that are ignored.
+        // Other findings are outside the metaschemas: references, patterns and ignored keywords.
         let mut ours = parsed.findings.iter().filter(|finding| finding.code == "schema::keyword-value");
-        // Draft 4 says nothing of `$ref`; the specification wants a string.
+        // The metaschema of draft 4 does not cover `$ref`, but the specification requires a string.
         let ours =
             ours.find(|finding| !finding.message.starts_with("`$ref` must be a string") || !text.contains("draft-04"));
         refused += usize::from(!answer["refused"].is_null());
@@ -177,7 +177,7 @@ fn the_python_library_takes_the_same_values_for_schemas() {
     );
 }
 
-/// The schema with one of its values replaced by one of another kind.
+/// The schema with one value replaced by an arbitrary one.
 fn broken(random: &mut Random, schema: &Value) -> Value {
     let text = schema.to_string();
     let starts: Vec<usize> = text.match_indices(':').map(|(at, _)| at + 1).collect();

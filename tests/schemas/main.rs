@@ -1,11 +1,11 @@
-//! The schema engine beside the programs that it must agree with, over thousands of generated schemas.
+//! Differential tests of the `schema` crate against other implementations, on thousands of generated schemas.
 //!
-//! * `avro` and `idl`: Apache Avro's Java libraries.
-//! * `json_schema` and `protobuf`: `apicurio`, a real registry, and the opinions of `jsonschema` and `protoc`.
-//! * `hostile`: the parsers under texts that nobody meant.
-//! * `oracle` runs the programs that ask those libraries, and `random` gives every machine the same numbers.
+//! * `avro` and `idl` compare with Apache Avro's Java libraries.
+//! * `json_schema` and `protobuf` compare with Apicurio Registry (`apicurio`), Python's `jsonschema` and `protoc`.
+//! * `hostile` runs the parsers on hostile input.
+//! * `oracle` runs the programs that wrap those libraries, and `random` is a portable random number generator.
 //!
-//! What a module compares with is fetched when it is first needed.
+//! Each external implementation is downloaded on first use.
 
 mod apicurio;
 mod avro;

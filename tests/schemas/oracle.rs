@@ -1,4 +1,4 @@
-//! Programs that other people's libraries answer with: one process that reads a request on each line.
+//! Runs oracles: programs that wrap a third-party library, and answer one JSON request per line.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -7,7 +7,7 @@ use serde_json::Value;
 use topology_tests::binary::repository;
 use topology_tests::jars;
 
-/// The answers of a program in `tests/peers/java`, in the order of the requests.
+/// Runs a program in `tests/peers/java`, and returns its responses in request order.
 pub(crate) fn java(program: &str, requests: &[Value]) -> Vec<Value> {
     let mut command = Command::new("java");
     command.args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::folder().join("*"));
@@ -15,7 +15,7 @@ pub(crate) fn java(program: &str, requests: &[Value]) -> Vec<Value> {
     ask(command, requests)
 }
 
-/// The answers of a program in `tests/peers/python`, in the order of the requests.
+/// Runs a program in `tests/peers/python`, and returns its responses in request order.
 pub(crate) fn python(program: &str, requests: &[Value]) -> Vec<Value> {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
         .expect("TOPOLOGY_TEST_PYTHON names a Python with grpcio-tools; `cargo xtask test interop` sets it");

@@ -1,4 +1,4 @@
-//! Protobuf beside a real registry: what reads what; and beside `protoc`: what is a file.
+//! Compares Protobuf compatibility with Apicurio Registry, and validation with `protoc`.
 
 mod edges;
 mod file;
@@ -13,10 +13,10 @@ use schema::{Document, Format, Source, Strictness};
 
 use crate::apicurio::{Apicurio, Pair, Verdict};
 
-/// How many pairs are made.
+/// The number of generated pairs.
 const PAIRS: u64 = 500;
 
-/// A file as people write it.
+/// A generated `.proto` file.
 pub(crate) fn sample(seed: u64) -> String {
     Generator::new(seed).file().text()
 }
@@ -49,7 +49,7 @@ fn row(rule: &str) -> &'static rows::Row {
     ROWS.iter().find(|row| row.0 == rule).unwrap_or_else(|| panic!("{rule} has no row"))
 }
 
-/// What the table says Apicurio says of these differences.
+/// The verdict that the table predicts from Apicurio for these differences.
 fn foretold(found: &[Difference]) -> Peer {
     found.iter().map(|one| row(one.rule.name).2).max().unwrap_or(Peer::Accepts)
 }
@@ -93,7 +93,7 @@ fn agrees_with_apicurio_or_says_why_not() {
     }
     let shown = wrong.iter().take(4).cloned().collect::<Vec<_>>().join("\n\n");
     assert!(wrong.is_empty(), "{} of {} pairs are not as the table says:\n\n{shown}", wrong.len(), pairs.len());
-    // The two have different rules, and the table decides nearly always what that means.
+    // The rules differ, so the verdicts often do too, but the table must predict most of Apicurio's.
     assert!(agreed > pairs.len() / 3, "the verdicts agree on {agreed} of {}", pairs.len());
     assert!(decided > pairs.len() * 3 / 4, "the table decides {decided} of {}", pairs.len());
 }

@@ -1,4 +1,4 @@
-//! Numbers that are the same on every machine for the same seed.
+//! A random number generator that yields the same sequence for a seed on every machine.
 
 pub(crate) struct Random {
     state: u64,

@@ -1,12 +1,12 @@
-//! Avro: files of `.avsc` JSON or `.avdl` IDL to typed schemas, and what is derived from them.
+//! Parses Avro schemas (`.avsc` JSON, `.avpr` protocols and `.avdl` IDL), and prints and compares them.
 //!
-//! * [`model`]: the types as data.
-//! * `tree` and `idl` make JSON of a file in any notation.
-//! * [`parse()`] reads all files of a project at once and links names across them.
-//! * `canonical` writes the Parsing Canonical Form and its fingerprint, the identity of a schema.
-//! * `text` writes a schema back: as registries store it, and as one text that needs no other file.
-//! * [`document`]: one schema with its references, as a registry has it.
-//! * [`compatibility`]: whether one schema reads what another wrote.
+//! * [`model`]: the typed representation of schemas.
+//! * `tree` and `idl` convert a file in any notation to JSON.
+//! * [`parse()`] parses all files of a project together and resolves names across them.
+//! * `canonical` computes the Parsing Canonical Form and its fingerprint.
+//! * `text` serializes a schema, either as a registry stores it or with every reference inlined.
+//! * [`document`]: one schema with its references, as a registry stores it.
+//! * [`compatibility`]: whether a reader's schema can read data written with a writer's schema.
 
 pub mod model;
 mod name;

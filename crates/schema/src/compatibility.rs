@@ -1,10 +1,10 @@
-//! Whether schemas of one subject can be used together, and what breaks if not.
+//! Checks compatibility between the versions of a subject, and explains what breaks.
 //!
-//! * [`level`]: what a subject promises.
-//! * [`difference`]: one difference between two schemas, and the rule that judges it.
-//! * `check`: a new schema against the versions before it.
+//! * [`level`]: compatibility levels, directions and policies.
+//! * [`difference`]: a difference between two schemas, and the rule that classifies it.
+//! * `check`: checks a new schema against earlier versions.
 //!
-//! The comparison itself is a matter of the format: `avro::compatibility`, `protobuf::compatibility`,
+//! Each format implements its own comparison, in `avro::compatibility`, `protobuf::compatibility` and
 //! `json_schema::compatibility`.
 
 pub mod level;

@@ -1,21 +1,20 @@
-//! What a schema carries beside its text: metadata and rules, as Confluent's registry stores them.
+//! Data contracts: the metadata and rules that Confluent's registry stores with a schema.
 //!
-//! They are data contracts: clients interpret them, a registry keeps them, merges them with what a subject's
-//! configuration gives to all its schemas, and makes them part of a schema's identity. Fields that this crate does not
-//! know are kept and returned.
+//! Clients interpret them. A registry stores them, merges them with the defaults and overrides in the subject's
+//! configuration, and includes them in a schema's identity. Unknown fields are preserved.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
-/// The property in which a registry notes the version of a schema.
+/// The property in which a registry records the version of a schema.
 pub const VERSION_PROPERTY: &str = "confluent:version";
 
-/// The property that names fields, separated by commas, that no version may use or stop to reserve.
+/// The property with a comma-separated list of reserved field names. No version may use or unreserve them.
 pub const RESERVED_PROPERTY: &str = "confluent:reserved";
 
-/// Tags of parts of a schema, properties of the whole, and which of those are secret.
+/// The metadata of a schema: tags on its fields, properties, and the names of the sensitive properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Metadata {
     /// Tags by path, for example `**.ssn` to `PII`.
@@ -27,55 +26,55 @@ pub struct Metadata {
     /// The names of properties whose values must not be shown.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BTreeSet::is_empty")]
     pub sensitive: BTreeSet<String>,
-    /// Fields of other versions of the format.
+    /// Unknown fields, which are preserved.
     #[serde(flatten)]
     pub other: Map<String, Value>,
 }
 
-/// The rules of a schema, by when they apply.
+/// The rules of a schema, grouped by the phase in which they run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RuleSet {
-    /// Rules between versions.
+    /// Rules that migrate data between versions.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
     pub migration_rules: Vec<Rule>,
-    /// Rules on the data of one version.
+    /// Rules that validate or transform the data of one version.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
     pub domain_rules: Vec<Rule>,
-    /// Rules on encoded bytes.
+    /// Rules that apply to the encoded bytes.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
     pub encoding_rules: Vec<Rule>,
-    /// From when on they apply.
+    /// The `enableAt` setting, which controls when the rules are enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enable_at: Option<String>,
-    /// Fields of other versions of the format.
+    /// Unknown fields, which are preserved.
     #[serde(flatten)]
     pub other: Map<String, Value>,
 }
 
-/// One rule.
+/// A data contract rule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Rule {
     /// The name, unique in its rule set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// What it is for.
+    /// The description of the rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doc: Option<String>,
-    /// What it does to data.
+    /// Whether the rule transforms or validates data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<RuleKind>,
-    /// When it runs.
+    /// When the rule runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<RuleMode>,
-    /// Who runs it, for example `CEL`.
+    /// The type of the rule's executor, for example `CEL`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub rule_type: Option<String>,
-    /// The tags of the fields that it is for.
+    /// The tags of the fields that the rule applies to.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BTreeSet::is_empty")]
     pub tags: BTreeSet<String>,
-    /// Parameters of whoever runs it.
+    /// Parameters for the executor.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
     pub params: BTreeMap<String, String>,
     /// The expression.
@@ -87,10 +86,10 @@ pub struct Rule {
     /// The action after failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<String>,
-    /// Whether it is off.
+    /// Whether the rule is disabled.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
-    /// Fields of other versions of the format.
+    /// Unknown fields, which are preserved.
     #[serde(flatten)]
     pub other: Map<String, Value>,
 }
@@ -101,12 +100,12 @@ macro_rules! words {
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum $name {
             $($(#[$of])* $variant,)*
-            /// A word of another version of the format.
+            /// An unknown value, which is preserved.
             Other(String),
         }
 
         impl $name {
-            /// The registry's word.
+            /// The name in the registry's API.
             pub fn as_str(&self) -> &str {
                 match self {
                     $(Self::$variant => $word,)*
@@ -141,9 +140,9 @@ macro_rules! words {
 words! {
     /// What a rule does to data.
     RuleKind {
-        /// Changes it.
+        /// The rule transforms data.
         Transform = "TRANSFORM",
-        /// Judges it.
+        /// The rule validates data.
         Condition = "CONDITION",
     }
 }
@@ -155,24 +154,24 @@ words! {
         Upgrade = "UPGRADE",
         /// From a newer version to an older one.
         Downgrade = "DOWNGRADE",
-        /// Both.
+        /// On both upgrade and downgrade.
         UpDown = "UPDOWN",
         /// Before data is written.
         Write = "WRITE",
         /// After data is read.
         Read = "READ",
-        /// Both.
+        /// On both write and read.
         WriteRead = "WRITEREAD",
     }
 }
 
-/// Clients write `null` for what they leave out.
+/// Deserializes `null` as the default, because clients send `null` for absent fields.
 fn or_default<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(deserializer: D) -> Result<T, D::Error> {
     Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
 impl Metadata {
-    /// What `self` and `over` say together; `over` wins.
+    /// Merges `over` into a copy of `self`. On a conflict, `over` wins.
     #[must_use]
     pub fn merged(&self, over: &Self) -> Self {
         let mut merged = self.clone();
@@ -188,34 +187,34 @@ impl Metadata {
         self.properties.get(name).map(String::as_str)
     }
 
-    /// The same with the note of the version that it is.
+    /// Returns the metadata with the version property set.
     #[must_use]
     pub fn with_version(mut self, version: u32) -> Self {
         self.properties.insert(VERSION_PROPERTY.to_owned(), version.to_string());
         self
     }
 
-    /// The same without the note of the version; `None` if nothing else is in it.
+    /// Returns the metadata without the version property, or `None` if nothing else remains.
     pub fn without_version(&self) -> Option<Self> {
         let mut rest = self.clone();
         rest.properties.remove(VERSION_PROPERTY);
         (!rest.is_empty()).then_some(rest)
     }
 
-    /// The names that no field may have.
+    /// The reserved field names.
     pub fn reserved(&self) -> BTreeSet<&str> {
         let names = self.property(RESERVED_PROPERTY).into_iter().flat_map(|names| names.split(','));
         names.map(str::trim).filter(|name| !name.is_empty()).collect()
     }
 
-    /// Whether it says nothing.
+    /// Whether the metadata has no entries.
     pub fn is_empty(&self) -> bool {
         self.tags.is_empty() && self.properties.is_empty() && self.sensitive.is_empty() && self.other.is_empty()
     }
 }
 
 impl RuleSet {
-    /// What `self` and `over` say together: a rule of `over` replaces the one of the same name.
+    /// Merges `over` into a copy of `self`. A rule of `over` replaces the rule with the same name.
     #[must_use]
     pub fn merged(&self, over: &Self) -> Self {
         let mut other = self.other.clone();
@@ -229,17 +228,17 @@ impl RuleSet {
         }
     }
 
-    /// All rules, in the order of the kinds.
+    /// All rules: migration rules, then domain rules, then encoding rules.
     pub fn rules(&self) -> impl Iterator<Item = &Rule> {
         self.migration_rules.iter().chain(&self.domain_rules).chain(&self.encoding_rules)
     }
 
-    /// Whether it says nothing.
+    /// Whether the rule set has no rules and no settings.
     pub fn is_empty(&self) -> bool {
         self.rules().next().is_none() && self.enable_at.is_none() && self.other.is_empty()
     }
 
-    /// What makes it unusable, in words: rules need names that are not shared, and a mode that fits their kind of rule.
+    /// Describes the first validation error, if any. Each rule needs a unique name, and a mode that suits its phase.
     pub fn fault(&self) -> Option<String> {
         let migration = self.migration_rules.iter().map(|rule| (rule, "migrationRules"));
         let domain = self.domain_rules.iter().map(|rule| (rule, "domainRules"));
@@ -274,7 +273,7 @@ fn merged_rules(base: &[Rule], over: &[Rule]) -> Vec<Rule> {
     base.iter().filter(|rule| !replaced(rule)).chain(over).cloned().collect()
 }
 
-/// What a schema gets: `default`, overruled by what it brings itself, overruled by `overriding`.
+/// The effective metadata of a schema: `specific` takes precedence over `default`, and `overriding` over both.
 pub fn effective_metadata(
     default: Option<&Metadata>,
     specific: Option<&Metadata>,
@@ -284,7 +283,7 @@ pub fn effective_metadata(
     layers.fold(None, |below, layer| Some(below.map_or_else(|| layer.clone(), |below: Metadata| below.merged(layer))))
 }
 
-/// The same for rules.
+/// The effective rule set of a schema: `specific` takes precedence over `default`, and `overriding` over both.
 pub fn effective_rule_set(
     default: Option<&RuleSet>,
     specific: Option<&RuleSet>,

@@ -1,10 +1,10 @@
-//! A schema of any format, parsed: the value that everything else asks.
+//! A parsed schema of any format, which is the main entry point of this crate.
 
 use crate::identity::Identity;
 use crate::{Finding, Format, Severity, Source, Strictness};
 use crate::{avro, json_schema, protobuf};
 
-/// The largest text that is read. Confluent's own limit is that of a Kafka record.
+/// The maximum size of a schema's text. Confluent's registry is limited by the size of a Kafka record.
 pub const MAX_BYTES: usize = 16 * 1024 * 1024;
 
 /// A parsed schema.
@@ -18,22 +18,21 @@ pub enum Document {
     Json(json_schema::Document),
 }
 
-/// What a text says, and what is wrong with it.
+/// The result of parsing a schema.
 #[derive(Clone, Debug)]
 pub struct Parsed {
-    /// The schema; `None` exactly if one of the findings is an error.
+    /// The schema. `None` if and only if one of the findings is an error.
     pub document: Option<Document>,
-    /// Everything that is wrong, in the order of the text. Places in file 0 are in the schema, places in file `n` in
-    /// the reference `n - 1`.
+    /// The findings, in source order. File 0 is the schema, and file `n` is the reference at index `n - 1`.
     pub findings: Vec<Finding>,
 }
 
 impl Parsed {
-    /// The schema, or the first thing that keeps it from being read.
+    /// Returns the schema, or the message of the first error.
     ///
     /// # Errors
     ///
-    /// One lower-case phrase, where there is no document.
+    /// Returns one lower-case phrase if the schema is invalid.
     pub fn or_reason(self) -> Result<Document, String> {
         let first = || self.findings.into_iter().find(|finding| finding.severity == Severity::Error);
         self.document.ok_or_else(|| first().map(|finding| finding.message).unwrap_or_default())
@@ -41,7 +40,7 @@ impl Parsed {
 }
 
 impl Document {
-    /// Reads a schema. Never panics and never takes more than time and memory in proportion to the text.
+    /// Parses a schema. This never panics, and its time and memory are proportional to the size of the input.
     pub fn parse(source: &Source, strictness: Strictness) -> Parsed {
         let mut findings = Vec::new();
         let document = match source.format {
@@ -52,8 +51,8 @@ impl Document {
         Parsed { document, findings }
     }
 
-    /// Reads an Avro schema whose texts may be IDL: the first notation is that of the schema, the next that of its first
-    /// reference, and so on. Schemas of other formats have one notation.
+    /// Parses an Avro schema whose files may be IDL. `notations` lists the schema first and then its references. Other
+    /// formats ignore `notations`.
     pub fn parse_notations(source: &Source, notations: &[avro::Notation], strictness: Strictness) -> Parsed {
         if source.format != Format::Avro {
             return Self::parse(source, strictness);
@@ -63,7 +62,7 @@ impl Document {
         Parsed { document: document.map(Self::Avro), findings }
     }
 
-    /// How it is written.
+    /// The format of the schema.
     pub fn format(&self) -> Format {
         match self {
             Self::Avro(_) => Format::Avro,
@@ -72,7 +71,7 @@ impl Document {
         }
     }
 
-    /// The text that it was read from, and those that it refers to.
+    /// The source text of the schema and of its references.
     pub fn source(&self) -> &Source {
         match self {
             Self::Avro(document) => document.source(),
@@ -81,7 +80,7 @@ impl Document {
         }
     }
 
-    /// The text that Confluent's registry stores for it.
+    /// The text that Confluent's registry stores for the schema.
     pub fn canonical(&self) -> String {
         match self {
             Self::Avro(document) => document.canonical(),
@@ -90,8 +89,8 @@ impl Document {
         }
     }
 
-    /// The text that Confluent's registry stores for it under `normalize=true`: equal for schemas that differ only in
-    /// how they are written.
+    /// The text that Confluent's registry stores with `normalize=true`. It is equal for schemas that differ only in
+    /// notation.
     pub fn normalized(&self) -> String {
         match self {
             Self::Avro(document) => document.normalized(),
@@ -100,16 +99,16 @@ impl Document {
         }
     }
 
-    /// Whether a registry takes both for one schema, however they are written: Confluent's `ParsedSchema.equivalent`.
+    /// Whether a registry treats both as the same schema, as in Confluent's `ParsedSchema.equivalent`.
     ///
-    /// Avro schemas are the same if Avro's `Schema.equals` says so and their docs and aliases are: attributes, aliases
-    /// and the members of defaults may stand in any order, and types may come from references or stand in the text.
-    /// Others are the same if their canonical texts are; what they refer to is not looked at.
+    /// Avro schemas are equivalent if they satisfy Java's `Schema.equals` and have the same docs and aliases. The order
+    /// of attributes, aliases and object keys in defaults is irrelevant, and types may be referenced or inlined.
+    /// Schemas of other formats are equivalent if their canonical texts are equal; their references are not compared.
     pub fn is_equivalent(&self, other: &Self) -> bool {
         self.format() == other.format() && self.equivalence() == other.equivalence()
     }
 
-    /// A hash that two schemas of one format share exactly if they are equivalent, for comparing one with many.
+    /// A hash that two schemas of one format share if and only if they are equivalent. Use it to compare many schemas.
     pub fn equivalence(&self) -> Identity {
         let text = match self {
             Self::Avro(document) => document.compared(),
@@ -118,8 +117,8 @@ impl Document {
         Identity::of(&text, [], None, None)
     }
 
-    /// The text in one of the registry's output formats: `resolved` (Avro), `ignore_extensions` and `serialized`
-    /// (Protobuf). `None` for a format that this kind of schema does not have, which registries ignore.
+    /// Renders the schema in one of the registry's output formats: `resolved` for Avro, and `ignore_extensions` or
+    /// `serialized` for Protobuf. Returns `None` for an unsupported format, which registries ignore.
     pub fn formatted(&self, format: &str) -> Option<String> {
         match self {
             Self::Avro(document) => document.formatted(format),
@@ -128,8 +127,8 @@ impl Document {
         }
     }
 
-    /// The name that subject name strategies by record use: the full name of an Avro type, the full name of the first
-    /// message of a Protobuf file, the `title` of a JSON Schema.
+    /// The record name for subject name strategies: the full name of an Avro type, the full name of the first message
+    /// in a Protobuf file, or the `title` of a JSON Schema.
     pub fn record_name(&self) -> Option<String> {
         match self {
             Self::Avro(document) => document.record_name(),

@@ -1,13 +1,13 @@
-//! What is wrong with a schema, where, why it matters and what to do.
+//! Diagnostics about a schema, each with a location, an explanation and a fix.
 //!
-//! `topology` turns each into one of its diagnostics word by word; nothing here prints.
+//! `topology` converts each finding verbatim into one of its own diagnostics. This crate prints nothing.
 
 use crate::span::Place;
 
-/// How much a finding matters.
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
-    /// Worth knowing.
+    /// Informational.
     Advice,
     /// Likely a mistake; the schema can be used.
     Warning,
@@ -15,24 +15,24 @@ pub enum Severity {
     Error,
 }
 
-/// One finding.
+/// A diagnostic about a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The stable code, such as `schema::unknown-type`.
     pub code: &'static str,
-    /// How much it matters.
+    /// The severity.
     pub severity: Severity,
     /// What is wrong: one lower-case phrase without a period.
     pub message: String,
-    /// The exact place.
+    /// The primary location.
     pub place: Place,
-    /// What is to be seen there.
+    /// The label of the primary location.
     pub label: String,
-    /// Why it matters, in full sentences.
+    /// Why the problem matters, in full sentences.
     pub note: Option<String>,
     /// What to do, in the imperative.
     pub help: Option<String>,
-    /// The causes: other places and what is to be seen there.
+    /// Related locations, each with its label.
     pub secondary: Vec<(Place, String)>,
 }
 

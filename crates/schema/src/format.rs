@@ -1,4 +1,4 @@
-//! The three schema formats, by the registry's names.
+//! The three schema formats.
 
 use std::fmt;
 
@@ -29,14 +29,14 @@ impl Format {
         }
     }
 
-    /// The format of this registry name, which is written in capitals.
+    /// The format with this registry name, which must be in upper case.
     pub fn from_registry(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|format| format.as_str() == name)
     }
 }
 
 impl fmt::Display for Format {
-    /// The name as people write it.
+    /// Writes the name for use in prose, such as `JSON Schema`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Avro => "Avro",

@@ -1,6 +1,6 @@
-//! When two registrations are the same schema: Confluent's MD5, and the GUID that it is printed as.
+//! The identity of a registered schema: Confluent's MD5 hash, which is displayed as a GUID.
 //!
-//! The hash covers the text, the references, the metadata and the rules, and not the format.
+//! The hash covers the text, the references, the metadata and the rules, but not the format.
 
 use std::fmt::{self, Write as _};
 use std::str::FromStr;
@@ -11,18 +11,18 @@ use md5::{Digest as _, Md5};
 
 use crate::contract::{Metadata, Rule, RuleSet};
 
-/// A reference as the identity sees it.
+/// The parts of a schema reference that the hash covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReferenceKey<'a> {
-    /// How the text refers to it.
+    /// The name by which the schema imports the reference.
     pub name: &'a str,
-    /// The subject that it is registered under.
+    /// The subject of the referenced schema.
     pub subject: &'a str,
-    /// Its version; -1 for the latest.
+    /// The version of the referenced schema, or -1 for the latest.
     pub version: i32,
 }
 
-/// An identity: 16 bytes that are equal for equal schemas in every registry.
+/// A 16-byte hash that is the same for equal schemas in every registry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identity(pub [u8; 16]);
 
@@ -55,12 +55,12 @@ impl Identity {
         Self(hash.finalize().into())
     }
 
-    /// As the log writes it.
+    /// Encodes the hash in Base64, as the `_schemas` topic stores it.
     pub fn to_base64(self) -> String {
         STANDARD.encode(self.0)
     }
 
-    /// As the log writes it, read again.
+    /// Decodes the output of [`Self::to_base64`].
     pub fn from_base64(text: &str) -> Option<Self> {
         STANDARD.decode(text).ok()?.try_into().ok().map(Self)
     }
@@ -79,7 +79,7 @@ impl fmt::Display for Identity {
     }
 }
 
-/// The text is not a GUID.
+/// The error for a string that is not a GUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a GUID is written as 00112233-4455-6677-8899-aabbccddeeff")]
 pub struct NotAGuid;

@@ -1,20 +1,20 @@
-//! What a text refers to by name, before anything understands it.
+//! Finds the imports of a schema before it is fully parsed.
 //!
-//! The engine needs the texts behind imports to parse a schema, so they are found by a look at the text alone. What is
-//! wrong with the text is the engine's to say.
+//! Parsing needs the contents of every import, so the caller must discover the imports first, from the schema's text
+//! alone. This module reports no errors; the parser does that later.
 
 use crate::{Format, Source, Span, Strictness, avro, json_schema};
 
-/// A name in a text.
+/// An import in a schema file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Import {
     /// An import's path (Protobuf, Avro IDL), or a URI without its fragment (JSON Schema).
     pub name: String,
-    /// Where it is written, with its quotes.
+    /// The span of the name, including its quotes.
     pub span: Span,
 }
 
-/// The imports of an Avro IDL text, each name once.
+/// The imports of an Avro IDL file, without duplicates.
 pub fn of_idl(text: &str) -> Vec<Import> {
     let found = avro::imports(text).into_iter();
     let mut seen = std::collections::BTreeSet::new();
@@ -22,7 +22,7 @@ pub fn of_idl(text: &str) -> Vec<Import> {
     found.map(|import| Import { name: import.name, span: import.span }).collect()
 }
 
-/// The imports of a text, each name once. Avro names are found in the types instead.
+/// The imports of a schema, without duplicates. Avro's JSON has none, because it references types by name.
 pub fn of(format: Format, text: &str) -> Vec<Import> {
     let mut found = match format {
         Format::Avro => Vec::new(),
@@ -54,7 +54,7 @@ fn protobuf(text: &str) -> Vec<Import> {
     found
 }
 
-/// The edition that a Protobuf text chooses in its first statement.
+/// The edition that a Protobuf file declares in its first statement.
 pub(crate) fn edition(text: &str) -> Option<Import> {
     let mut tokens = Tokens { text, at: if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 } };
     let Some(Token::Word(word @ "edition")) = tokens.next() else { return None };
@@ -67,7 +67,7 @@ pub(crate) fn edition(text: &str) -> Option<Import> {
 
 enum Token<'a> {
     Word(&'a str),
-    /// What is between the quotes, and where it is with them. Paths need no escapes.
+    /// The contents of a string and its span, which includes the quotes. Escapes are not decoded: paths need none.
     String(&'a str, Span),
     Other(u8),
 }
@@ -88,7 +88,7 @@ impl<'a> Iterator for Tokens<'a> {
             if rest.starts_with("//") {
                 self.at += rest.find('\n').unwrap_or(rest.len());
             } else if let Some(inside) = rest.strip_prefix("/*") {
-                // The star that opens it does not close it.
+                // The `*` of the opening `/*` cannot also be part of the closing `*/`.
                 self.at += inside.find("*/").map_or(rest.len(), |end| end + 4);
             } else if first == b'"' || first == b'\'' {
                 let inside = &rest[1..];
@@ -122,8 +122,7 @@ fn string_length(inside: &str, quote: u8) -> usize {
     at
 }
 
-/// Every `$ref` that leaves the text.
-/// References to the metaschemas are not among them: those need no text.
+/// Every `$ref` to another document, except those to the built-in metaschemas.
 fn json_refs(text: &str) -> Vec<Import> {
     let source = Source::new(Format::Json, text);
     let document = json_schema::Document::parse(&source, Strictness::Lenient, &mut Vec::new());

@@ -1,7 +1,7 @@
-//! A JSON reader whose every value knows its span.
+//! A JSON parser that records the span of every value.
 //!
-//! `serde_json` gives positions only for syntax errors; a finding about a schema must point at the value.
-//! The reader is strict (RFC 8259) and total: every text, however hostile, is a value or an error with a place.
+//! `serde_json` reports positions only for syntax errors, but a finding about a schema must point at a value. The
+//! parser is strict (RFC 8259) and never panics: every input yields either a value or an error with a span.
 
 mod text;
 mod scan;
@@ -24,10 +24,10 @@ pub use read::{MAX_DEPTH, read, read_shared, read_with_comments};
 pub use text::Text;
 pub(crate) use write::Quoted;
 
-/// A JSON value and the bytes that it was read from.
+/// A JSON value with its span.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Json {
-    /// The bytes of the whole value.
+    /// The span of the whole value.
     pub span: Span,
     /// The value.
     pub kind: JsonKind,
@@ -46,7 +46,7 @@ pub enum JsonKind {
     String(Text),
     /// An array.
     Array(Vec<Json>),
-    /// An object in the order of the text; duplicate keys are findings of the reader.
+    /// An object, with its members in source order. Duplicate keys are kept; see [`Json::duplicate_keys`].
     Object(Vec<Member>),
 }
 
@@ -55,7 +55,7 @@ pub enum JsonKind {
 pub struct Member {
     /// The key with its escapes resolved.
     pub key: Text,
-    /// The bytes of the key, with its quotes.
+    /// The span of the key, including its quotes.
     pub key_span: Span,
     /// The value.
     pub value: Json,
@@ -66,20 +66,20 @@ pub struct Member {
 pub struct DuplicateKey<'a> {
     /// The key.
     pub key: &'a str,
-    /// Where it is written first; this member is the one that [`Json::get`] answers.
+    /// The span of the first occurrence, which is the member that [`Json::get`] returns.
     pub first: Span,
-    /// Where it is written again.
+    /// The span of the repeated key.
     pub again: Span,
 }
 
 impl Json {
-    /// The member of this name, if this is an object that has one; the first of duplicates.
+    /// The value of `key`, if this is an object that has it. Of duplicate keys, the first wins.
     #[inline]
     pub fn get(&self, key: &str) -> Option<&Json> {
         self.member(key).map(|member| &member.value)
     }
 
-    /// The member of this name with its key.
+    /// Like [`Self::get`], but returns the whole member.
     #[inline]
     pub fn member(&self, key: &str) -> Option<&Member> {
         match &self.kind {
@@ -88,7 +88,7 @@ impl Json {
         }
     }
 
-    /// The text, if this is a string.
+    /// The contents, if this is a string.
     pub fn as_str(&self) -> Option<&str> {
         match &self.kind {
             JsonKind::String(text) => Some(text),
@@ -96,7 +96,7 @@ impl Json {
         }
     }
 
-    /// The same as a string that is cheap to keep.
+    /// Like [`Self::as_str`], but returns a [`Text`], which is cheap to clone.
     pub fn as_text(&self) -> Option<&Text> {
         match &self.kind {
             JsonKind::String(text) => Some(text),
@@ -112,7 +112,7 @@ impl Json {
         }
     }
 
-    /// What this is, with its article, for messages.
+    /// The JSON type with its article, such as "an array", for messages.
     pub fn describe(&self) -> &'static str {
         match self.kind {
             JsonKind::Null => "null",
@@ -124,7 +124,7 @@ impl Json {
         }
     }
 
-    /// Whether both say the same, wherever it was written and in whichever order the members of objects stand.
+    /// Whether the values are equal, ignoring spans and the order of object members.
     pub fn same(&self, other: &Self) -> bool {
         match (&self.kind, &other.kind) {
             (JsonKind::Array(left), JsonKind::Array(right)) => {
@@ -135,7 +135,7 @@ impl Json {
         }
     }
 
-    /// The value that was read from exactly these bytes, if it is part of this one.
+    /// The nested value with exactly this span.
     pub(crate) fn at(&self, span: Span) -> Option<&Json> {
         let mut json = self;
         while json.span != span {
@@ -148,7 +148,7 @@ impl Json {
         Some(json)
     }
 
-    /// Leaves of each key the last value, at the place and with the key of the first, as Java's Jackson does.
+    /// Removes duplicate keys as Java's Jackson does: the first member keeps its position and takes the last value.
     pub(crate) fn keep_last_of_duplicates(&mut self) {
         match &mut self.kind {
             JsonKind::Array(items) => items.iter_mut().for_each(Self::keep_last_of_duplicates),
@@ -169,7 +169,7 @@ impl Json {
         }
     }
 
-    /// Every duplicate key at any depth, in the order of the text.
+    /// Every duplicate key at any depth, in source order.
     pub fn duplicate_keys(&self) -> Vec<DuplicateKey<'_>> {
         let mut found = Vec::new();
         self.collect_duplicate_keys(&mut found);
@@ -202,7 +202,7 @@ impl Json {
     }
 }
 
-/// Whether two lists of one length have the same members. Most stand in one order.
+/// Whether two lists of equal length have the same members. A common prefix needs no sorting, which is the usual case.
 fn same_members(left: &[Member], right: &[Member]) -> bool {
     let same = |(left, right): (&Member, &Member)| left.key == right.key && left.value.same(&right.value);
     let keys = left.iter().zip(right).take_while(|(left, right)| left.key == right.key).count();
@@ -219,18 +219,18 @@ fn same_members(left: &[Member], right: &[Member]) -> bool {
     positions.map(|(left, right)| (&left_rest[left], &right_rest[right])).all(same)
 }
 
-/// Up to how many keys are compared with each other: almost all objects are smaller, and a map would cost more.
+/// Objects with up to this many keys are checked for duplicates pairwise. That covers most, and is cheaper than a map.
 const FEW: usize = 12;
 
-/// The member whose value holds a span. Keys are in the order of the text; a value that came later than its key, because
-/// the key was given again, is not where it is looked for first.
+/// The member whose value contains a span. A binary search over the keys usually finds it. The linear fallback is for a
+/// value that `keep_last_of_duplicates` has moved to an earlier key.
 fn member_at(members: &[Member], span: Span) -> Option<&Member> {
     let holds = |member: &&Member| member.value.span.start <= span.start && span.end <= member.value.span.end;
     let nearest = members.get(last_from(members, span, |member| member.key_span)?);
     nearest.filter(holds).or_else(|| members.iter().find(holds))
 }
 
-/// The last of the values, which are in the order of the text, that starts at or before a span.
+/// The index of the last value that starts at or before `span`. `values` must be in source order.
 fn last_from<T>(values: &[T], span: Span, span_of: impl Fn(&T) -> Span) -> Option<usize> {
     values.partition_point(|value| span_of(value).start <= span.start).checked_sub(1)
 }

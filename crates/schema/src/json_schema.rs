@@ -1,7 +1,7 @@
 //! JSON Schema: drafts 4, 6, 7, 2019-09 and 2020-12.
 //!
-//! * [`document`]: one schema with its references, as a registry has it.
-//! * [`compatibility`]: whether everything that one schema accepts is accepted by another.
+//! * [`document`]: one schema with its references, as a registry stores it.
+//! * [`compatibility`]: whether a reader's schema accepts every instance that a writer's schema accepts.
 
 pub mod document;
 pub mod compatibility;

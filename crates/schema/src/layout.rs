@@ -1,7 +1,7 @@
-//! Schema texts laid out for people: the same text with other white space.
+//! Formats schema files. Only whitespace changes.
 //!
-//! * [`json()`]: JSON Schemas, and [`avro()`]: `.avsc` and `.avpr` files.
-//! * [`braces()`]: `.proto` and `.avdl` files, whose comments and line breaks stay.
+//! * [`json()`] formats JSON Schemas, and [`avro()`] formats `.avsc` and `.avpr` files.
+//! * [`braces()`] formats `.proto` and `.avdl` files, and preserves their comments and line breaks.
 
 mod json;
 mod braces;
@@ -11,8 +11,8 @@ mod tests;
 pub use braces::braces;
 pub use json::{avro, json};
 
-/// The columns that a line may fill before it is broken.
+/// The maximum line width.
 const WIDTH: usize = 100;
 
-/// The blanks of one level.
+/// The number of spaces per indentation level.
 const INDENT: usize = 2;

@@ -1,19 +1,19 @@
-//! Schemas as text, data and identity: parse with spans, canonical form, fingerprints, compatibility.
+//! Parses Avro, Protobuf and JSON Schema with spans, and computes canonical forms, fingerprints and compatibility.
 //!
 //! In reading order:
-//! * [`span`]: a range of bytes in a source text.
-//! * [`json`]: a JSON reader whose every value knows its span.
-//! * [`finding`]: what is wrong with a schema, and where.
-//! * [`mod@format`] and [`source`]: a schema as text, with the texts that it refers to.
-//! * [`imports`]: what a text refers to by name.
-//! * [`near`]: the name that somebody may have meant.
-//! * [`avro`], [`protobuf`], [`json_schema`]: the three formats.
-//! * [`document`]: a schema of any format, parsed.
-//! * [`compatibility`]: whether schemas of one subject can be used together.
-//! * [`layout`]: schema texts laid out for people.
-//! * [`contract`] and [`identity`]: what a registry keeps beside a text, and when two schemas are the same.
+//! * [`span`]: byte ranges in source text.
+//! * [`json`]: a JSON parser that records the span of every value.
+//! * [`finding`]: diagnostics about a schema.
+//! * [`mod@format`] and [`source`]: the source text of a schema and of its references.
+//! * [`imports`]: finds the imports of a schema before it is parsed.
+//! * [`suggest`]: "did you mean" suggestions for misspelled names.
+//! * [`avro`], [`protobuf`] and [`json_schema`]: the three formats.
+//! * [`document`]: a parsed schema of any format.
+//! * [`compatibility`]: checks a new schema against the earlier versions of its subject.
+//! * [`layout`]: formats schema files.
+//! * [`contract`] and [`identity`]: the metadata and rules that a registry stores with a schema, and the schema's hash.
 //!
-//! This crate touches memory only. It never sees generated code: services do not compile the compiler.
+//! This crate performs no I/O. Generated code does not depend on it, so services do not have to compile it.
 
 pub mod span;
 pub mod json;

@@ -1,30 +1,30 @@
-//! The name that somebody may have meant: one measure for everything that is mistyped, from keys to files.
+//! Suggests the intended name for a misspelled one, with the same measure for everything from keys to file names.
 //!
-//! A candidate is near if no more than a third of its letters differ, whatever their case. Parts that both names share
-//! (`com.example.`, `google/protobuf/`, `topic::`) say nothing about the rest and are not counted as letters.
-//! The first of the candidates that are equally near wins, so give them in an order that does not change.
+//! A candidate is similar if at most a third of its characters differ, ignoring case. Leading and trailing segments
+//! that both names share (`com.example.`, `google/protobuf/`, `topic::`) do not count towards the length. Ties go to
+//! the first candidate, so pass the candidates in a stable order.
 
 use rapidfuzz::distance::osa;
 
-/// Longer names are compared with none: the time grows with the product of the lengths.
+/// Longer names get no suggestion, because the cost of a comparison is the product of the lengths.
 const LONGEST: usize = 256;
-/// How many candidates one search looks at, so that ten thousand wrong names among ten thousand do not take minutes.
+/// The comparison budget of a [`Search`], so that 10,000 unknown names among 10,000 candidates do not take minutes.
 const COMPARISONS: usize = 200_000;
 
-/// The candidate that `word` most likely means, if one is near. A candidate that equals the word is none.
+/// The candidate that is most similar to `word`, if any is similar enough. A candidate that equals `word` is skipped.
 ///
-/// For the names of one text, which may all be wrong, use one [`Search`].
+/// To look up many names of one file, all of which may be wrong, share one [`Search`].
 ///
 /// ```
 /// let topics = ["orders", "payments"];
-/// assert_eq!(topology_schema::near::nearest("ordres", topics), Some("orders"));
-/// assert_eq!(topology_schema::near::nearest("refunds", topics), None);
+/// assert_eq!(topology_schema::suggest::nearest("ordres", topics), Some("orders"));
+/// assert_eq!(topology_schema::suggest::nearest("refunds", topics), None);
 /// ```
 pub fn nearest<C: AsRef<str>>(word: &str, candidates: impl IntoIterator<Item = C>) -> Option<C> {
     Search::default().nearest(word, candidates)
 }
 
-/// Look-ups that share one bound on their cost: when it is reached, nothing is near any more.
+/// A series of lookups with a shared comparison budget. Once the budget is spent, lookups find nothing.
 #[derive(Clone, Debug)]
 pub struct Search {
     comparisons_left: usize,
@@ -37,7 +37,7 @@ impl Default for Search {
 }
 
 impl Search {
-    /// The candidate that `word` most likely means, as [`nearest`] finds it.
+    /// Like [`nearest`], but charges the comparisons to this search's budget.
     pub fn nearest<C: AsRef<str>>(&mut self, word: &str, candidates: impl IntoIterator<Item = C>) -> Option<C> {
         if word.len() > LONGEST {
             return None;
@@ -63,17 +63,17 @@ fn letters(name: &str) -> Vec<char> {
     name.chars().map(|letter| letter.to_ascii_lowercase()).collect()
 }
 
-/// How many letters one name is away from the other, if they are near.
+/// The edit distance between two names, if they are similar.
 fn edits(word: &[char], name: &[char]) -> Option<usize> {
     let longest = word.len().max(name.len());
     let own = longest - shared(word, name);
-    // One slip is forgiven in short names too, but `id` is no slip for `is`, and `a.json` none for `b.json`.
+    // Short names may still have one typo, but `id` must not suggest `is`, nor `a.json` suggest `b.json`.
     let limit = if longest < 3 { 0 } else { (own / 3).max(1).min(own.saturating_sub(1)) };
     let limit = osa::Args::default().score_cutoff(limit);
     osa::distance_with_args(word.iter().copied(), name.iter().copied(), &limit)
 }
 
-/// How many letters at both ends belong to parts that the names share.
+/// The total length of the leading and trailing segments that the names share.
 fn shared(word: &[char], name: &[char]) -> usize {
     let is_separator = |letter: &char| matches!(letter, '.' | '/' | ':' | '#');
     let same = word.iter().zip(name).take_while(|(one, other)| one == other).count();
@@ -84,8 +84,7 @@ fn shared(word: &[char], name: &[char]) -> usize {
     start + end.iter().position(is_separator).map_or(0, |separator| end.len() - separator)
 }
 
-/// How many bytes are added, removed, replaced or swapped with their neighbour between two words, if that are no more
-/// than the limit (optimal string alignment distance).
+/// The optimal string alignment distance (insertions, deletions, substitutions and adjacent swaps), if within `limit`.
 pub(crate) fn distance(left: &[u8], right: &[u8], limit: usize) -> Option<usize> {
     let limit = osa::Args::default().score_cutoff(limit);
     osa::distance_with_args(left.iter().copied(), right.iter().copied(), &limit)

@@ -1,11 +1,11 @@
-//! Protobuf files: proto2 and proto3, as text or as a serialised descriptor.
+//! Parses, prints and compares Protobuf files: proto2 and proto3, as text or as a serialized descriptor.
 //!
-//! * [`document`]: one file with its imports, as a registry has it.
-//! * [`compatibility`]: whether one file reads what another wrote.
+//! * [`document`]: one file with its imports, as a registry stores it.
+//! * [`compatibility`]: whether a reader's file can read data written with a writer's file.
 //!
-//! Reading is `protox`'s work. What it leaves to us: limits on hostile texts (`limits`), the imports that need no
-//! reference (`known`), linking with every error and its place (`load`, `errors`, `validity`, `places`),
-//! descriptors instead of texts (`serialized`), and printing (`print`).
+//! `protox` does the parsing. This module adds limits for hostile input (`limits`), the well-known imports that need no
+//! reference (`known`), linking that reports every error with its span (`load`, `errors`, `validity`, `spans`),
+//! serialized descriptors as input (`serialized`), and printing (`print`).
 
 pub mod document;
 pub mod compatibility;

@@ -1,44 +1,44 @@
-//! A schema as text, with the texts that it refers to.
+//! The source text of a schema and of its references.
 
 use std::sync::Arc;
 
 use crate::Format;
 
-/// A schema's text and everything that is needed to understand it.
+/// The text of a schema, with everything that is needed to parse it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
-    /// How the text is written.
+    /// The format of the schema.
     pub format: Format,
-    /// The text.
+    /// The text of the schema.
     pub text: Arc<str>,
-    /// The texts that it refers to, directly or through others, each after those that it refers to itself.
+    /// All direct and transitive references in dependency order: each follows the schemas that it references.
     pub references: Vec<Referenced>,
 }
 
-/// A text that a schema refers to.
+/// A schema that another schema references.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Referenced {
-    /// How texts refer to it: a full name (Avro), an import (Protobuf), a URI (JSON Schema).
+    /// The name of the reference: a full name in Avro, an import path in Protobuf, and a URI in JSON Schema.
     pub name: Arc<str>,
-    /// The subject that it is registered under; empty for a file.
+    /// The subject of the referenced schema, or an empty string for a file.
     pub subject: Arc<str>,
-    /// The version of that subject; 0 for a file.
+    /// The version of the referenced schema, or 0 for a file.
     pub version: u32,
-    /// The text.
+    /// The text of the referenced schema.
     pub text: Arc<str>,
 }
 
-/// How much is asked of a schema.
+/// How strictly a schema is validated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Strictness {
-    /// Of a new schema: names and defaults must be valid (Confluent's `validateNewSchemas`).
+    /// For a new schema: names and defaults must be valid, as with Confluent's `validateNewSchemas`.
     Strict,
-    /// Of a stored schema: what can be understood is, because it is in use already.
+    /// For a stored schema, which is already in use: everything that can be parsed is accepted.
     Lenient,
 }
 
 impl Source {
-    /// A text that refers to no other.
+    /// A schema without references.
     pub fn new(format: Format, text: impl Into<Arc<str>>) -> Self {
         Self { format, text: text.into(), references: Vec::new() }
     }

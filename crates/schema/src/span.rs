@@ -1,7 +1,7 @@
-//! A range of bytes in a source text.
+//! Byte ranges in source text.
 //!
-//! Every node that a person wrote carries one, so that a finding can point at it. Which text it belongs to is
-//! known to the holder: a position in a list of files here, a `FileId` in `topology`.
+//! Every parsed node has a span, so that a finding can point at it. A span does not identify its file: a [`Place`] adds
+//! an index into a list of files, and `topology` adds a `FileId`.
 
 use std::ops::Range;
 
@@ -14,13 +14,13 @@ pub struct Span {
     pub end: u32,
 }
 
-/// The place of something in one of several texts.
+/// A source location: a span in one of several files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
-    /// The position of the text: 0 is the schema itself and `n` its reference `n - 1`, or the position in the files
-    /// given to [`avro::parse()`](crate::avro::parse()).
+    /// The index of the file. 0 is the schema itself and `n` is its reference `n - 1`; for
+    /// [`avro::parse()`](crate::avro::parse()), it is the index in the list of files.
     pub file: usize,
-    /// The bytes in that text.
+    /// The span in that file.
     pub span: Span,
 }
 
@@ -35,14 +35,14 @@ impl Span {
         self.start as usize..self.end as usize
     }
 
-    /// The smallest range that holds both.
+    /// The smallest span that contains both spans.
     pub fn to(self, other: Self) -> Self {
         Self { start: self.start.min(other.start), end: self.end.max(other.end) }
     }
 }
 
 impl From<Range<usize>> for Span {
-    /// Offsets above 4 GiB are clamped: no file of that size is read.
+    /// Clamps offsets above 4 GiB. No file of that size is accepted.
     fn from(range: Range<usize>) -> Self {
         let clamp = |offset: usize| u32::try_from(offset).unwrap_or(u32::MAX);
         Self { start: clamp(range.start), end: clamp(range.end) }

@@ -1,15 +1,15 @@
-//! Schemas from numbers: the same number gives the same schema on every machine.
+//! Generates Avro schemas from a seed. A seed yields the same schema on every machine.
 
 use serde_json::{Map, Value, json};
 
 use crate::random::Random;
 
-/// Makes schemas, and schemas that are close to others.
+/// Generates schemas and edited versions of them.
 pub(crate) struct Generator {
     random: Random,
-    /// How many named types the schema has, for their names.
+    /// The number of named types so far, from which their names are derived.
     names: u64,
-    /// The named types that can be referred to.
+    /// The named types that can be referenced.
     known: Vec<String>,
 }
 
@@ -44,7 +44,7 @@ impl Generator {
         }
     }
 
-    /// The schema as a person might write it.
+    /// Serializes a schema in one of several formatting styles.
     pub(crate) fn text(&mut self, schema: &Value) -> String {
         match self.below(4) {
             0 => serde_json::to_string_pretty(schema).expect("it is JSON"),
@@ -53,7 +53,7 @@ impl Generator {
         }
     }
 
-    /// The schema with one value replaced, which mostly leaves no schema.
+    /// The schema with one string replaced by an arbitrary value, which usually makes it invalid.
     pub(crate) fn broken(&mut self, schema: &Value) -> String {
         const VALUES: [&str; 13] = [
             "null",
@@ -80,7 +80,7 @@ impl Generator {
         format!("{}{value}{}", &text[..marks[pair]], &text[marks[pair + 1] + 1..])
     }
 
-    /// A schema that uses types of another, which comes with it.
+    /// A schema that uses types from a reference, together with that reference.
     pub(crate) fn with_reference(&mut self) -> (String, Vec<String>) {
         let other = self.record(2);
         let names = self.known.clone();
@@ -271,7 +271,7 @@ impl Generator {
         Value::Object(fixed)
     }
 
-    /// The schema with one to three changes. It stays one that Java reads when it checks nothing.
+    /// The schema with one to three changes. Java can still parse it with validation disabled.
     pub(crate) fn changed(&mut self, schema: &Value) -> Value {
         let mut changed = schema.clone();
         for _ in 0..=self.below(3) {
@@ -392,7 +392,7 @@ impl Generator {
     }
 }
 
-/// How many values there are.
+/// The number of JSON values in a tree.
 fn count(json: &Value) -> usize {
     1 + match json {
         Value::Array(items) => items.iter().map(count).sum(),
@@ -401,7 +401,7 @@ fn count(json: &Value) -> usize {
     }
 }
 
-/// Cases that chance would not find.
+/// Edge cases that random generation would miss.
 pub(crate) fn edges() -> Vec<(String, Vec<String>)> {
     let alone = [
         r#""string""#,

@@ -1,4 +1,4 @@
-//! Many of one thing: four times as many may take four times as long, and not sixteen times.
+//! Tests that wide schemas scale linearly: four times the input may take four times as long, but not sixteen times.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -8,11 +8,11 @@ use schema::compatibility::{Policy, compare};
 
 use super::{Written, processor_time};
 
-/// What the larger of two texts takes at most, so that the test ends where it would fail.
+/// The CPU time that one step may take for the larger input, however long it takes for the smaller one.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A name, how it is written, how many parts the smaller text has, and the text with so many parts; the flag is
-/// whether some of them are changed.
+/// A test case: its name, its syntax, the number of elements in the smaller input, and a function that builds an input
+/// of a given size. The function's flag changes some of the elements.
 type Wide = (&'static str, Written, usize, fn(usize, bool) -> String);
 
 fn list(count: usize, separator: &str, part: impl Fn(usize) -> String) -> String {
@@ -109,7 +109,7 @@ const TEXTS: &[Wide] = &[
     }),
 ];
 
-/// How long each step takes: reading both, printing one, comparing them.
+/// The CPU time of each step: parsing both schemas, printing one in each form, and comparing them.
 fn times(written: Written, writer: &str, reader: &str) -> [(&'static str, Duration); 4] {
     let read = |text: &str| {
         let (document, findings) = written.read(text, Strictness::Strict);
@@ -133,7 +133,7 @@ fn four_times_as_much_takes_hardly_more_than_four_times_as_long() {
     let mut slow = String::new();
     for &(name, written, count, text) in TEXTS {
         let measure = |count| times(written, &text(count, false), &text(count, true));
-        // The first one fills caches.
+        // The first run warms the caches.
         let _ = measure(count);
         let too_long = || {
             let steps = measure(count).into_iter().zip(measure(4 * count));
@@ -145,7 +145,7 @@ fn four_times_as_much_takes_hardly_more_than_four_times_as_long() {
             }
             told
         };
-        // Whatever else runs on the machine is not there each time.
+        // Fail only after three slow runs in a row, because other load on the machine is intermittent.
         let told: Vec<String> = (0..3).map(|_| too_long()).take_while(|told| !told.is_empty()).collect();
         slow += told.get(2).map_or("", String::as_str);
     }

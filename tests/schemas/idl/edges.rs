@@ -1,4 +1,4 @@
-//! IDL that chance would not find: one place of the grammar each.
+//! Edge cases of Avro IDL that random generation would miss. Each exercises one point of the grammar.
 
 pub(crate) const TEXTS: &[&str] = &[
     "record A { int a = 1; }",

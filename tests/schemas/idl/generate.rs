@@ -1,11 +1,11 @@
-//! Avro IDL from numbers: files of each form, and files that are broken in one place.
+//! Generates Avro IDL from a seed: files of every form, and copies with a single error.
 
 use crate::random::Random;
 
-/// Makes files.
+/// Generates IDL files.
 pub(crate) struct Generator {
     random: Random,
-    /// Types that can be named, each with a default that fits where it has one.
+    /// The types that can be referenced, each with a valid default if one is known.
     known: Vec<(String, Option<String>)>,
     count: usize,
 }
@@ -111,7 +111,7 @@ impl Generator {
         }
     }
 
-    /// Whether others can name the type without its namespace.
+    /// Makes a type available for references, under its full name if it has its own namespace.
     fn declare(&mut self, annotations: &str, name: &str, default: Option<String>) {
         let name = if annotations.contains("@namespace") { format!("other.place.{name}") } else { name.to_owned() };
         self.known.push((name, default));
@@ -133,7 +133,7 @@ impl Generator {
     fn record(&mut self) -> String {
         let (name, doc, annotations) = (self.name(), self.doc(), self.annotations());
         let keyword = if self.random.one_in(8) { "error" } else { "record" };
-        // A record may hold itself where data can end.
+        // A record may contain itself through an array, which can be empty.
         let own = if annotations.contains("@namespace") { format!("other.place.{name}") } else { name.clone() };
         let mut fields = if self.random.one_in(4) { format!("  array<{own}> children;\n") } else { String::new() };
         let names = self.random.below(FIELDS.len() - 1);
@@ -162,7 +162,7 @@ impl Generator {
         format!("  {doc} {kind} {annotations} {own} {name}{}{more};\n", default.unwrap_or_default())
     }
 
-    /// A type with a default that fits.
+    /// A type with a valid default, if one is known.
     fn kind(&mut self, depth: usize) -> (String, Option<String>) {
         let choice = if depth == 0 { 5 } else { self.random.below(11) };
         match choice {

@@ -1,9 +1,9 @@
-//! Where Apicurio says something else than the engine about JSON Schema: by which rule, who is right, and why.
+//! The known disagreements with Apicurio about JSON Schema, by rule, with which side is right and why.
 //!
-//! Both began with the same rules. Apicurio compares more keywords, takes every other kind of schema for another type,
-//! and does not follow Confluent's later changes.
+//! Apicurio and Confluent started from the same rules. Apicurio compares more keywords, treats every change of schema
+//! kind as a type change, and has not adopted Confluent's later changes.
 
-/// Rules that find nothing breaking, and Apicurio refuses the pair.
+/// Rules that are not breaking, but for which Apicurio rejects the pair.
 pub(crate) const REFUSED: &[(&str, &str)] = &[
     ("SUM_TYPE_EXTENDED", "Confluent is right: what one alternative accepts, a schema with more of them accepts."),
     ("PRODUCT_TYPE_NARROWED", "Confluent is right: without one of the parts of `allOf`, more is accepted."),
@@ -55,7 +55,7 @@ pub(crate) const REFUSED: &[(&str, &str)] = &[
     ),
 ];
 
-/// Rules that break by Confluent's verdict, and Apicurio accepts the pair.
+/// Rules that are breaking for Confluent, but for which Apicurio accepts the pair.
 pub(crate) const ACCEPTED: &[(&str, &str)] = &[
     (
         "COMBINED_TYPE_SUBSCHEMAS_CHANGED",
@@ -79,7 +79,7 @@ pub(crate) const ACCEPTED: &[(&str, &str)] = &[
     ),
 ];
 
-/// Pairs that Apicurio does not judge: a piece of what it says, and why.
+/// Pairs that Apicurio cannot check: a fragment of its error, and the reason.
 pub(crate) const FAILED: &[(&str, &str)] = &[
     ("Value out of sequence", "It cannot print a boolean schema within a list of alternatives."),
     ("could not determine version", "Its reader of the later drafts takes `http` for the scheme of the draft's name."),

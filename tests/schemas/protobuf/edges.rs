@@ -1,4 +1,4 @@
-//! Protobuf files that chance would not find: one place of the language each.
+//! Edge cases of Protobuf that random generation would miss. Each exercises one point of the language.
 
 pub(crate) const TEXTS: &[&str] = &[
     "",

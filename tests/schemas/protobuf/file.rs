@@ -1,4 +1,4 @@
-//! A Protobuf file as data, which can be changed and written.
+//! A model of a Protobuf file, which the generator edits and prints.
 
 use std::fmt::Write as _;
 
@@ -29,7 +29,7 @@ pub(crate) struct Oneof {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Field {
-    /// `repeated`, `optional`, `required` or nothing.
+    /// `repeated`, `optional`, `required` or an empty string.
     pub(crate) label: &'static str,
     pub(crate) kind: String,
     pub(crate) name: String,
@@ -53,7 +53,7 @@ pub(crate) struct Enum {
 #[derive(Clone, Debug)]
 pub(crate) struct Service {
     pub(crate) name: String,
-    /// Name, request, response; a type may begin with `stream `.
+    /// The name, request type and response type of each method. A type may begin with `stream `.
     pub(crate) methods: Vec<[String; 3]>,
 }
 

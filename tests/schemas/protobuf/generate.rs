@@ -1,4 +1,4 @@
-//! Protobuf files from numbers, and files that are close to others.
+//! Generates Protobuf files from a seed, and edited versions of them.
 
 use super::file::{Enum, Field, File, Message, Oneof, Reserved, Service};
 use crate::random::Random;
@@ -9,10 +9,10 @@ const SCALARS: [&str; 15] = [
 ];
 const NAMES: [&str; 8] = ["id", "amount", "created_at", "tags", "note", "status", "lines", "zip_code"];
 
-/// Makes files.
+/// Generates `.proto` files.
 pub(crate) struct Generator {
     random: Random,
-    /// For names and numbers that nothing else has.
+    /// A counter for unique names and numbers.
     unique: i32,
 }
 

@@ -1,32 +1,32 @@
-//! One pair of files for each rule, what Apicurio says of it, and who is right where it says something else.
+//! One pair of files for each rule, with Apicurio's verdict, and the reason where that differs from Confluent's.
 //!
-//! Confluent's rules are about bytes: whether a reader can read them. Apicurio's are those of a lock file, which is
-//! about people: names and numbers must not change unless they are reserved, whatever the bytes say. It compares fields
-//! by name, labels as the words that are written, and does not look at packages and positions.
+//! Confluent's rules check wire compatibility. Apicurio's are those of a lock file: names and numbers must not change
+//! unless they are reserved, regardless of the encoding. Apicurio matches fields by name, compares labels literally,
+//! and ignores packages and message positions.
 
-/// What Apicurio says of pairs in which a rule finds something; of several rules the last in this order decides.
+/// Apicurio's verdict on pairs that trigger a rule. If several rules fire, the greatest variant wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Peer {
     Accepts,
-    /// It depends on what this rule does not look at.
+    /// The verdict depends on something that the rule does not check.
     Either,
     Refuses,
 }
 
 use Peer::{Accepts, Either, Refuses};
 
-/// The rule; the writer's file and the reader's, without the syntax if that is proto3; what Apicurio says; and why, if
-/// that is not the rule's effect.
+/// A test case: the rule; the writer's and the reader's file, in which `syntax` defaults to proto3; Apicurio's verdict;
+/// and the reason, if that verdict differs from the rule's effect.
 pub(crate) type Row = (&'static str, [&'static str; 2], Peer, &'static str);
 
-/// Why Apicurio refuses what Confluent accepts and the engine warns of.
+/// The reason why Apicurio rejects a change that Confluent accepts and this implementation warns about.
 const LOCKED: &str = "Apicurio refuses what is a warning of ours: bytes can still be read, so Confluent accepts it.";
-/// Why Apicurio accepts what Confluent refuses.
+/// The reason why Apicurio accepts a change that Confluent rejects.
 const UNSEEN: &str = "Confluent refuses it, and Apicurio has no rule for it.";
-/// Why a removal that reserves number and name may be refused all the same.
+/// The reason why Apicurio may reject a removal although the number and the name are reserved.
 const RESERVED: &str = "Apicurio wants the number and the name to be reserved, and only finds that in a message that had \
                         reservations before.";
-/// Why it is not the rule that decides.
+/// The reason why Apicurio's verdict depends on labels rather than on the rule.
 const LABELS: &str = "Apicurio compares labels as words: `optional` that is written on one side alone is a change, \
                       though nothing changes in the bytes.";
 

@@ -1,4 +1,4 @@
-//! Which texts are files for `protoc`, and whether what the engine prints is the same file for it.
+//! Checks that `protoc` accepts the same files, and that printing a file does not change its descriptor.
 
 use std::collections::BTreeSet;
 
@@ -11,18 +11,18 @@ use super::generate::Generator;
 use crate::oracle;
 use crate::random::Random;
 
-/// How many files are made, each with one that is broken.
+/// The number of generated files. Each also has a corrupted copy.
 const FILES: u64 = 400;
 
-/// What the engine takes and `protoc` refuses: a piece of what `protoc` says, and why. None of it changes what bytes
-/// mean, and the registries of others take it; our compiler, protox, does not look.
+/// Known cases that only `protoc` rejects: a fragment of its error, and the reason. None affects the wire format, other
+/// registries accept them, and `protox` does not check them.
 const TAKEN: &[(&str, &str)] = &[
     ("Expected type name.", "An empty statement in a oneof, which the grammar had for long, and Wire reads."),
     ("if you ignore case and strip out the enum name prefix", "A rule for languages that strip prefixes."),
     ("must define 0 as the first value", "proto2 alone: what an absent value of a map is, no byte says."),
 ];
 
-/// What `protoc` takes and the engine refuses: a piece of what the engine says, and why.
+/// Known cases that only `protoc` accepts: a fragment of this implementation's error, and the reason.
 const REFUSED: &[(&str, &str)] = &[
     ("schema::edition", "Editions are not supported, which the finding says."),
     ("invalid identifier", "`protoc` warns of a reserved name that nothing can have; it reserves nothing."),
@@ -39,7 +39,7 @@ fn parse(text: &str) -> Result<Document, String> {
     parsed.document.ok_or_else(|| errors.join("\n"))
 }
 
-/// What `protoc` makes of texts that are files of one name.
+/// Compiles each text with `protoc`, always under the same file name.
 fn protoc(texts: &[String]) -> Vec<Value> {
     let known = repository().join("crates/schema/src/protobuf/known");
     let requests: Vec<Value> = texts.iter().map(|text| json!({"proto": text, "known": known})).collect();
@@ -106,7 +106,7 @@ fn protoc_takes_the_same_texts_for_files() {
         refused += usize::from(theirs.is_some());
         let reason = match (&ours, theirs) {
             (Ok(_), None) | (Err(_), Some(_)) => continue,
-            // An import that is not given is a warning until a registry knows the references.
+            // A missing import is only a warning until a registry supplies the references.
             (Ok(_), Some(words)) if words.contains("File not found") => continue,
             (Ok(_), Some(words)) => TAKEN.iter().find(|(piece, _)| words.contains(piece)),
             (Err(words), None) => REFUSED.iter().find(|(piece, _)| words.contains(piece)),

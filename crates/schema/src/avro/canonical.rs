@@ -1,7 +1,7 @@
 //! The Parsing Canonical Form of a schema and its fingerprint (Avro 1.12 specification, "Schema Fingerprints").
 //!
-//! Two schemas with one canonical form read and write the same bytes; docs, defaults, aliases and logical types do
-//! not count. Like `text`, it writes with a list of work instead of recursion.
+//! Schemas with the same canonical form read and write the same bytes; the form omits docs, defaults, aliases and
+//! logical types. Like `text`, this module uses a work stack instead of recursion.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -40,7 +40,7 @@ struct Canon<'a> {
     schemas: &'a Schemas,
     out: String,
     defined: BTreeSet<TypeId>,
-    /// What is still to be written, the next on top.
+    /// The pending output, as a stack.
     work: Vec<Work<'a>>,
 }
 

@@ -1,11 +1,11 @@
-//! Whether an Avro schema reads what another wrote.
+//! Checks whether a reader's Avro schema can read data written with a writer's schema.
 //!
-//! * `rules`: every rule, with what it means and what to do.
-//! * `check`: the comparison of Java's `SchemaCompatibility`, difference by difference.
-//! * `fields`: which field of the writer a field of the reader takes.
-//! * `location`: where in the reader's schema, in Java's notation.
-//! * `hazard`: what Java does not look at, and what goes wrong all the same.
-//! * `words`: differences as they are told.
+//! * `rules`: the rules, each with its explanation and fix.
+//! * `check`: a port of Java's `SchemaCompatibility`.
+//! * `fields`: matches the reader's fields to the writer's fields.
+//! * `location`: paths in the reader's schema, in Java's notation.
+//! * `hazard`: risky changes that Java's check accepts.
+//! * `messages`: the messages for incompatibilities.
 
 mod rules;
 mod check;
@@ -27,19 +27,19 @@ pub use rules::RULES;
 
 pub(crate) use hazard::changes_unit;
 
-/// Every difference between the reader's and the writer's schema: first those of Java in its order, then the hazards.
+/// Returns the incompatibilities that Java reports, in Java's order, followed by the hazards.
 pub(crate) fn compare(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
     let mut differences = failures(reader, writer, direction);
     differences.extend(hazard::differences(reader, writer, direction));
     differences
 }
 
-/// Those of Java alone, each of which breaks.
+/// Returns only the incompatibilities that Java reports. All of them are breaking.
 pub(crate) fn failures(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
     check::differences(reader, writer, direction)
 }
 
-/// A type in a document, with the JSON that it was read from.
+/// A type in a document, with the JSON that it was parsed from.
 #[derive(Clone, Copy)]
 struct Node<'a> {
     document: &'a Document,
@@ -53,7 +53,7 @@ impl<'a> Node<'a> {
         Self { document, schema: document.root(), file: 0, json: document.tree() }
     }
 
-    /// The type as its definition writes it, if it is a named one, and not the place where its name is used.
+    /// Follows a reference to the definition of a named type. Returns any other type unchanged.
     fn definition(self) -> Self {
         let Type::Named(id) = self.schema else { return self };
         let schemas = self.document.schemas();
@@ -96,14 +96,14 @@ impl<'a> Node<'a> {
         Some(Self { schema: branches.get(position)?, json, ..self })
     }
 
-    /// The fields of a record whose definition this is.
+    /// The fields of a record. This node must be the record's definition.
     fn fields(self) -> Fields<'a> {
         Fields::of(self)
     }
 
-    /// Whether both say the same and none of it is the name of a type: such types cannot differ.
+    /// Whether both types have equal JSON and contain no named type, in which case they cannot differ.
     ///
-    /// Most fields of two versions are so, and need no more than this.
+    /// This fast path covers most fields of two versions of a schema.
     fn is_same_without_names(self, other: Self) -> bool {
         is_without_names(self.schema) && self.says_the_same(other)
     }
@@ -117,7 +117,7 @@ impl<'a> Node<'a> {
         Place { file: self.file, span: self.json.span }
     }
 
-    /// The place of an attribute of the definition.
+    /// The source location of an attribute of the type's definition.
     fn attribute(self, key: &str) -> Place {
         let definition = self.definition();
         let span = definition.json.get(key).map_or(definition.json.span, |json| json.span);
@@ -138,7 +138,7 @@ fn is_without_names(schema: &Type) -> bool {
     }
 }
 
-/// The types that matter for compatibility; logical types do not.
+/// The kind of a type for schema resolution, which ignores logical types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Null,
@@ -185,7 +185,7 @@ impl Kind {
         }
     }
 
-    /// As Java's messages write it.
+    /// The name of the kind in Java's messages.
     fn as_str(self) -> &'static str {
         match self {
             Self::Null => "NULL",
@@ -205,7 +205,7 @@ impl Kind {
         }
     }
 
-    /// Whether a value of the other primitive can be read as this one.
+    /// Whether the primitive type `writer` can be promoted to this type.
     fn reads(self, writer: Self) -> bool {
         match self {
             Self::Long => writer == Self::Int,

@@ -1,4 +1,4 @@
-//! One Avro schema with its references, as a registry has it.
+//! One Avro schema with its references, as a registry stores it.
 
 #[cfg(test)]
 mod tests;
@@ -37,21 +37,21 @@ struct Inner {
 
 #[derive(Debug)]
 struct Model {
-    /// Those of the schema and of its references.
+    /// The named types of the schema and of its references.
     schemas: Schemas,
     root: Type,
 }
 
-/// Which named types a text leaves to other texts.
+/// How referenced schemas are serialized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum References {
-    /// Those that are the schema of a reference.
+    /// The root type of each reference is written as a name.
     Kept,
-    /// None: the text stands alone.
+    /// Every type is inlined, so the output is self-contained.
     Inlined,
 }
 
-/// What identifies the Parsing Canonical Form of a schema (Avro 1.12 specification, "Schema Fingerprints").
+/// The fingerprints of a schema's Parsing Canonical Form (Avro 1.12 specification, "Schema Fingerprints").
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fingerprints {
     /// CRC-64-AVRO, the fingerprint of single-object encoding.
@@ -67,13 +67,13 @@ impl Document {
         Self::parse_notations(source, &[], strictness, findings)
     }
 
-    /// How the schema (0) or one of its references is written.
+    /// The notation of the schema (file 0) or of one of its references.
     pub(super) fn notation(&self, file: usize) -> Notation {
         self.schemas().tree(file).map_or(Notation::Json, |tree| tree.notation)
     }
 
-    /// Reads texts of several notations: the first is that of the schema, the next that of its first reference, and so
-    /// on. Texts beyond the list are JSON.
+    /// Parses a schema whose files may have different notations. `notations` lists the schema first and then its
+    /// references; files beyond the end of the list are JSON.
     pub(crate) fn parse_notations(
         source: &Source,
         notations: &[Notation],
@@ -84,7 +84,7 @@ impl Document {
         Some(Self { inner: Arc::new(Inner { source: source.clone(), notations: notations.into(), strictness, model }) })
     }
 
-    /// The same schema, which holds only its source and parses that again on first use. A parsed schema takes about ten
+    /// Returns a copy that holds only the source, and parses it again on first use. A parsed schema takes about ten
     /// times the memory of its source, and a command uses few of a large project's documents.
     #[must_use]
     pub fn unloaded(&self) -> Self {
@@ -100,39 +100,39 @@ impl Document {
         })
     }
 
-    /// The text that it was read from, and those that it refers to.
+    /// The source text of the schema and of its references.
     pub fn source(&self) -> &Source {
         &self.inner.source
     }
 
-    /// The type that the text means.
+    /// The top-level type of the schema.
     pub fn root(&self) -> &Type {
         &self.model().root
     }
 
-    /// The named types of the text and of its references.
+    /// The named types of the schema and of its references.
     pub fn schemas(&self) -> &Schemas {
         &self.model().schemas
     }
 
-    /// What Java's `Schema.toString(referencedSchemas, false)` prints: references are names.
+    /// The output of Java's `Schema.toString(referencedSchemas, false)`, in which referenced schemas appear as names.
     pub fn canonical(&self) -> String {
         self.written(Style::Plain, self.references())
     }
 
-    /// Confluent's normalised form: as the canonical one, with aliases and properties in order, defaults written as
-    /// values of their types, and no empty docs of types.
+    /// Confluent's normalized form: the canonical text with sorted aliases and properties, with defaults formatted
+    /// according to their types, and without empty docs on types.
     pub fn normalized(&self) -> String {
         self.written(Style::Normalized, self.references())
     }
 
-    /// `resolved`: the canonical text with every reference written out where it is first used.
+    /// Renders the format `resolved`: the canonical text with each reference inlined at its first use.
     pub fn formatted(&self, format: &str) -> Option<String> {
         (format == "resolved").then(|| self.written(Style::Plain, References::Inlined))
     }
 
-    /// A text that two schemas have in common exactly if Avro takes them for equal (`Schema.equals`) and their docs and
-    /// aliases are the same: attributes, aliases and the members of defaults may stand in any order.
+    /// A text that is equal for two schemas if and only if they satisfy Java's `Schema.equals` and have the same docs
+    /// and aliases. The order of attributes, aliases and object keys in defaults is irrelevant.
     pub(crate) fn compared(&self) -> String {
         self.written(Style::Compared, References::Inlined)
     }
@@ -153,7 +153,7 @@ impl Document {
         }
     }
 
-    /// The Parsing Canonical Form: what matters for reading and writing bytes, in one text.
+    /// The Parsing Canonical Form, which has only the attributes that affect the binary encoding.
     pub fn parsing_canonical_form(&self) -> String {
         self.schemas().canonical_form(self.root())
     }
@@ -168,17 +168,17 @@ impl Document {
         }
     }
 
-    /// The JSON that the text stands for.
+    /// The JSON of the top-level type.
     pub(super) fn tree(&self) -> &Json {
         self.schemas().tree(0).and_then(Tree::root).expect("a text that defines nothing is no document")
     }
 
-    /// Imports are a matter of files: what is registered of an IDL text stands alone.
+    /// IDL imports refer to files rather than subjects, so an IDL schema is registered with its references inlined.
     fn references(&self) -> References {
         if self.notation(0) == Notation::Json { References::Kept } else { References::Inlined }
     }
 
-    /// The text of the schema (0) or of a reference, if its values were read from it as they stand there.
+    /// The source text of the schema (file 0) or of a reference. `None` for IDL, whose spans do not contain JSON.
     pub(super) fn json_text(&self, file: usize) -> Option<&str> {
         let source = &self.inner.source;
         let text = match file.checked_sub(1) {
@@ -188,7 +188,7 @@ impl Document {
         (self.schemas().tree(file)?.notation != Notation::Idl).then_some(text)
     }
 
-    /// The types that the references are.
+    /// The top-level types of the references.
     fn referenced_roots(&self) -> impl Iterator<Item = TypeId> + '_ {
         self.schemas().roots.iter().skip(1).filter_map(|root| match root {
             Some(Type::Named(id)) => Some(*id),
@@ -225,8 +225,8 @@ impl Model {
 }
 
 impl Fingerprints {
-    /// The fingerprint of an algorithm by its name in Java (`CRC-64-AVRO`, `MD5`, `SHA-256`), in hexadecimal digits of
-    /// the bytes in the order in which Java gives them.
+    /// The fingerprint in hexadecimal, in Java's byte order. `algorithm` is Java's name: `CRC-64-AVRO`, `MD5` or
+    /// `SHA-256`.
     pub fn hexadecimal(&self, algorithm: &str) -> Option<String> {
         match algorithm {
             "CRC-64-AVRO" => Some(hexadecimal(&self.crc_64_avro.to_le_bytes())),
@@ -238,7 +238,7 @@ impl Fingerprints {
 }
 
 impl Source {
-    /// What a reference is called; nothing for the schema itself.
+    /// The name of a reference, or an empty string for the schema itself.
     fn file_name(&self, file: usize) -> String {
         let reference = file.checked_sub(1).and_then(|position| self.references.get(position));
         reference.map(|reference| reference.name.to_string()).unwrap_or_default()

@@ -1,13 +1,14 @@
-//! Avro IDL (Avro 1.12 specification, "IDL Language"): `.avdl` texts as the JSON that they stand for.
+//! Converts Avro IDL (`.avdl`) to the equivalent JSON (Avro 1.12 specification, "IDL Language").
 //!
-//! * `token` splits a text into tokens.
-//! * `literal` and `documentation` give strings, numbers and comments their values.
-//! * `cursor` walks over tokens, and says what was expected where something else is.
-//! * `annotation` reads `@name(value)`, `schema` types, `declaration` what defines them, and `protocol` messages.
+//! * `token` is the lexer.
+//! * `literal` and `documentation` decode strings, numbers and documentation comments.
+//! * `cursor` consumes tokens and reports unexpected ones.
+//! * `annotation` parses `@name(value)`, `schema` parses types, `declaration` parses files and named types, and
+//!   `protocol` parses protocols.
 //!
-//! Every value of the JSON has its span in the IDL text. A file stands for its `schema` declaration, or else for the last
-//! type that it defines itself: definitions mostly precede their use, and Java has no rule for such a file. Messages of
-//! protocols are read and dropped. This module resolves no names: `parse` does, for all notations.
+//! Every JSON value has a span in the IDL source. The main schema of a file is its `schema` declaration, or else the
+//! last type that it defines. Java has no rule for the second case, but definitions usually precede their use. Protocol
+//! messages are parsed and discarded. This module resolves no names; `parse` does that for all notations.
 
 mod token;
 mod literal;
@@ -25,10 +26,10 @@ use crate::json::{Json, JsonKind, Member, Text};
 use crate::{Finding, Severity, Span};
 use cursor::Cursor;
 
-/// How deep types and values may nest.
+/// The maximum nesting depth of types and values.
 const MAX_DEPTH: usize = 64;
 
-/// Reads a text, unless a finding says why not.
+/// Parses an IDL file. After a syntax error, adds a finding and returns `None`.
 pub(super) fn read(file: usize, text: &str, findings: &mut Vec<Finding>) -> Option<Tree> {
     let mut cursor = Cursor::new(file, text);
     let read = cursor.file();
@@ -47,21 +48,21 @@ pub(super) fn read(file: usize, text: &str, findings: &mut Vec<Finding>) -> Opti
     }
 }
 
-/// A name that a text imports, with its quotes in the span.
+/// The path in an `import` statement. The span includes the quotes.
 pub(crate) struct Imported {
     pub(crate) name: String,
     pub(crate) span: Span,
 }
 
-/// What a text imports, as far as it can be read.
+/// The imports of a file, up to its first syntax error.
 pub(crate) fn imports(text: &str) -> Vec<Imported> {
     let mut cursor = Cursor::new(0, text);
-    // What is wrong with the text is told when it is read for its types.
+    // Syntax errors are reported later, when the file is parsed for its types.
     let _read = cursor.file();
     cursor.imports
 }
 
-/// What a file says.
+/// The declarations of a file.
 struct Contents {
     items: Vec<Json>,
     main: Option<usize>,

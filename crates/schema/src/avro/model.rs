@@ -1,7 +1,7 @@
-//! Avro schemas as data: an arena of named types and the types built from them.
+//! The typed representation of Avro schemas: an arena of named types, and the types that refer to them.
 //!
-//! One [`Schemas`] holds every file of a project, so that a name written in one file can be used in another
-//! (Avro 1.12 specification, "Names"). Types refer to named types by [`TypeId`], which makes recursion plain.
+//! One [`Schemas`] holds every file of a project, so that a name defined in one file can be used in another (Avro 1.12
+//! specification, "Names"). Types refer to named types by [`TypeId`], so recursive types need no special handling.
 
 pub use crate::span::Place;
 
@@ -15,7 +15,7 @@ use crate::json::{Json, Text};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TypeId(pub(super) u32);
 
-/// A name with its namespace, as Avro's "fullname".
+/// A name with its namespace, which Avro calls a "fullname".
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FullName {
     /// The dotted namespace; `None` is the null namespace.
@@ -30,46 +30,46 @@ pub struct Schemas {
     pub(super) types: Vec<NamedType>,
     /// One entry for each input file; `None` where the file has no usable root.
     pub(super) roots: Vec<Option<Type>>,
-    /// The JSON of each file, which has what the types do not say: attributes of a person's own, and how it was written.
+    /// The JSON of each file, which retains what the types omit: custom attributes and the original notation.
     pub(super) trees: Vec<Option<Tree>>,
-    /// The object that defines each type.
+    /// The location of the JSON object that defines each type.
     pub(super) definitions: Vec<Place>,
-    /// The fields of each type, once something was compared with them.
+    /// The field index of each type, built on first use.
     pub(super) records: OnceLock<Vec<Record>>,
 }
 
 /// A record, an enum or a fixed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamedType {
-    /// Its full name, unique in its file and in all that the file uses.
+    /// The full name, which is unique among the types that its file defines or references.
     pub name: FullName,
-    /// Where its name is written.
+    /// The source location of the name.
     pub place: Place,
     /// The `doc` attribute (records and enums).
     pub doc: Option<Text>,
-    /// Its other names, resolved to full names.
+    /// The aliases, resolved to full names.
     pub aliases: Vec<FullName>,
-    /// What it is.
+    /// The kind of the type, with its fields, symbols or size.
     pub kind: NamedKind,
 }
 
 /// The three kinds of named types.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NamedKind {
-    /// A record and its fields in the order of encoding.
+    /// A record, with its fields in encoding order.
     Record(Vec<Field>),
     /// An enum.
     Enum {
-        /// The symbols in the order of encoding.
+        /// The symbols, in encoding order.
         symbols: Vec<Symbol>,
-        /// The symbol that a reader uses for one that it does not know.
+        /// The symbol that a reader substitutes for an unknown symbol.
         default: Option<Box<str>>,
     },
     /// A fixed number of bytes.
     Fixed {
         /// The number of bytes.
         size: u32,
-        /// The meaning of the bytes, if the schema gives one that fits.
+        /// The logical type, if the schema has a valid one.
         logical: Option<FixedLogical>,
     },
 }
@@ -79,24 +79,24 @@ pub enum NamedKind {
 pub struct Symbol {
     /// The symbol.
     pub name: Text,
-    /// Where it is written.
+    /// The source location of the symbol.
     pub place: Place,
 }
 
 /// One field of a record.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Field {
-    /// Its name.
+    /// The field's name.
     pub name: Text,
-    /// Where its name is written.
+    /// The source location of the name.
     pub place: Place,
     /// The `doc` attribute.
     pub doc: Option<Text>,
-    /// Its other names.
+    /// The field's aliases.
     pub aliases: Vec<Box<str>>,
-    /// Its type.
+    /// The field's type.
     pub schema: Type,
-    /// The default for readers of data that lacks the field, as written; checked against the type when parsed.
+    /// The value that a reader uses if the data lacks the field. The parser has validated it against the type.
     pub default: Option<Json>,
 }
 
@@ -119,13 +119,13 @@ pub enum Type {
     Bytes,
     /// `string`
     String,
-    /// A primitive with a logical type that fits it. One that does not fit is ignored, as the specification says.
+    /// A primitive with a valid logical type. An invalid logical type is ignored, as the specification requires.
     Logical(Logical),
     /// `array` and the type of its items.
     Array(Box<Type>),
     /// `map` (keys are strings) and the type of its values.
     Map(Box<Type>),
-    /// A union and its branches in the order of encoding.
+    /// A union, with its branches in encoding order.
     Union(Vec<Type>),
     /// A named type.
     Named(TypeId),
@@ -180,45 +180,45 @@ pub enum FixedLogical {
 }
 
 impl Schemas {
-    /// The named type of an id of this set.
+    /// The named type with this id, which must come from this set.
     pub fn get(&self, id: TypeId) -> &NamedType {
         &self.types[id.0 as usize]
     }
 
-    /// Every named type with its id, in the order of the files and of the text.
+    /// Every named type with its id, in file order and then in source order.
     pub fn iter(&self) -> impl Iterator<Item = (TypeId, &NamedType)> {
         (0..).map(TypeId).zip(&self.types)
     }
 
-    /// The root type of the file at this position of the input, unless the file could not be used.
+    /// The root type of the input file at this index, or `None` if the file has errors.
     pub fn root(&self, file: usize) -> Option<&Type> {
         self.roots.get(file)?.as_ref()
     }
 
-    /// The JSON of the file at this position, unless it could not be read.
+    /// The JSON of the file at this index, or `None` after a syntax error.
     pub(super) fn tree(&self, file: usize) -> Option<&Tree> {
         self.trees.get(file)?.as_ref()
     }
 
-    /// The file and the object that define a type.
+    /// The location of the JSON object that defines a type.
     pub(super) fn definition_place(&self, id: TypeId) -> Place {
         self.definitions[id.0 as usize]
     }
 
-    /// The object that defines a type.
+    /// The JSON object that defines a type.
     pub(super) fn definition(&self, id: TypeId) -> &Json {
         let place = self.definition_place(id);
         self.tree(place.file).and_then(|tree| tree.at(place.span)).expect("definitions are objects of their trees")
     }
 
-    /// Where the fields of a type are written.
+    /// The field index of a type.
     pub(super) fn record(&self, id: TypeId) -> &Record {
         &self.records.get_or_init(|| Record::all(self))[id.0 as usize]
     }
 }
 
 impl Type {
-    /// The name of a type that is only a name.
+    /// The name of a primitive type, or of the type that a logical type annotates.
     pub(super) fn primitive_name(&self) -> &'static str {
         match self {
             Self::Boolean => "boolean",
@@ -235,7 +235,7 @@ impl Type {
 }
 
 impl Logical {
-    /// The primitive under it.
+    /// The name of the underlying primitive type.
     pub(super) fn base_name(self) -> &'static str {
         match self {
             Self::Date | Self::TimeMillis => "int",
@@ -245,7 +245,7 @@ impl Logical {
         }
     }
 
-    /// Its schema, as JSON.
+    /// The schema of the logical type, as JSON.
     pub(super) fn definition(self) -> String {
         let name = match self {
             Self::Date => "date",

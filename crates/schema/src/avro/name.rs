@@ -1,13 +1,13 @@
-//! Avro's names: dotted full names and the enclosing namespace (Avro 1.12 specification, "Names").
+//! Resolves and validates names and namespaces (Avro 1.12 specification, "Names").
 
 use super::model::FullName;
 
-/// The names that can never be defined: `record Order { int int; }` would read as the primitive.
+/// The primitive type names. A named type cannot use one, because references would resolve to the primitive.
 pub(super) const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 
 impl FullName {
-    /// The full name that a written name means: a dotted one is full already, a simple one is in the namespace.
-    /// An empty namespace is the null namespace.
+    /// Resolves a name in the enclosing namespace. A dotted name is already a full name, and an empty namespace is the
+    /// null namespace.
     pub fn resolve(written: &str, namespace: Option<&str>) -> Self {
         let (namespace, name) = match written.rsplit_once('.') {
             Some((namespace, name)) => (Some(namespace), name),
@@ -17,7 +17,7 @@ impl FullName {
     }
 }
 
-/// Which bytes a simple name may have after its first.
+/// The bytes that a simple name may contain after its first byte.
 const IN_NAMES: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = 0;
@@ -30,7 +30,7 @@ const IN_NAMES: [bool; 256] = {
     table
 };
 
-/// What a simple name breaks, as the end of "it ...": `[A-Za-z_][A-Za-z0-9_]*`.
+/// Validates a simple name against `[A-Za-z_][A-Za-z0-9_]*`. Returns the problem as a phrase that completes "it ...".
 pub(super) fn simple_name_problem(name: &str) -> Option<String> {
     let [starts, ..] = name.as_bytes() else { return Some("is empty".to_owned()) };
     if !starts.is_ascii_digit() && name.bytes().all(|byte| IN_NAMES[usize::from(byte)]) {
@@ -43,7 +43,7 @@ pub(super) fn simple_name_problem(name: &str) -> Option<String> {
     Some(format!("has the character {other:?}; letters, digits and `_` are allowed"))
 }
 
-/// What a dotted name breaks, as the end of "it ...".
+/// Validates a dotted name. Returns the problem as a phrase that completes "it ...".
 pub(super) fn dotted_name_problem(name: &str) -> Option<String> {
     name.split('.').find_map(|part| match simple_name_problem(part) {
         Some(_) if part.is_empty() && !name.is_empty() => Some("has an empty part between its dots".to_owned()),
@@ -51,7 +51,7 @@ pub(super) fn dotted_name_problem(name: &str) -> Option<String> {
     })
 }
 
-/// A hash that is quick for names. Names of one hash have to be compared.
+/// A fast hash for names. Collisions are possible, so callers must compare names whose hashes are equal.
 pub(super) fn hash(bytes: &[u8]) -> u64 {
     const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
     let (words, rest) = bytes.as_chunks::<8>();

@@ -1,10 +1,14 @@
-//! Reads all schema files of a project at once.
+//! Parses all Avro files of a project together.
 //!
-//! Names work across files in any order, so reading takes four passes over trees that are already in memory:
-//! `declare` gives every definition its id, `define` reads the definitions, `default` checks defaults against the
-//! types that are now known, and `finite` finds records that no value can fill. Nothing stops at the first mistake:
-//! a part that cannot be read becomes `null` in the model, and its file loses its root. `copies` tells apart what files
-//! define by one name.
+//! A name may be defined in any file and in any order, so the parser makes four passes over the JSON trees:
+//!
+//! 1. `declare` assigns an id to every named type.
+//! 2. `define` reads the definitions.
+//! 3. `default` validates defaults against the resolved types.
+//! 4. `finite` finds recursive records that have no finite value.
+//!
+//! The parser recovers from errors: an invalid type becomes `null` in the model, and its file gets no root. `copies`
+//! handles names that are defined in several files.
 
 mod demand;
 mod declare;
@@ -32,26 +36,26 @@ use crate::{Finding, Severity, Span};
 /// One `.avsc`, `.avdl` or `.avpr` file.
 #[derive(Clone, Copy, Debug)]
 pub struct File<'a> {
-    /// Its name, for telling files apart: two files of one name are one file. The extension tells the notation.
+    /// The file's name. Entries with the same name are treated as one file. The extension determines the notation.
     pub name: &'a str,
-    /// Its text.
+    /// The file's contents.
     pub text: &'a str,
 }
 
-/// What the files say, and what is wrong with them.
+/// The parsed schemas and their findings.
 #[derive(Clone, Debug)]
 pub struct Parsed {
     /// The types. A file with a finding of severity error has no root.
     pub schemas: Schemas,
-    /// Everything that is wrong with any file, in the order of the files and of their text.
+    /// The findings of all files, in file order and then in source order.
     pub findings: Vec<Finding>,
 }
 
-/// Reads schema files and links names across them, whatever their order.
+/// Parses schema files and resolves names across them, regardless of their order.
 ///
-/// Several files may define one full name, as self-contained files of one system do. What says the same is one type;
-/// what differs is a type for each, the first of which comes first in [`Schemas::iter`].
-/// JSON may have comments, as for Java's Avro.
+/// Several files may define the same full name, as self-contained files often do. Identical definitions become one
+/// type. Different definitions become separate types, which [`Schemas::iter`] yields in file order. As in Java's Avro,
+/// the JSON may have comments.
 pub fn parse(files: &[File<'_>]) -> Parsed {
     let mut findings = Vec::new();
     let read = |(position, file): (usize, &File<'_>)| {
@@ -63,13 +67,13 @@ pub fn parse(files: &[File<'_>]) -> Parsed {
     Parsed { schemas: linked.schemas, findings: linked.findings }
 }
 
-/// Schemas that were read together.
+/// Schemas whose names were resolved together.
 pub(super) struct Linked {
     pub(super) schemas: Schemas,
     pub(super) findings: Vec<Finding>,
 }
 
-/// Links the names of trees. `distinct` holds for each file the position of the first one that is the same.
+/// Resolves the names in the trees. `distinct` maps each file to the index of its first occurrence.
 pub(super) fn link(trees: Vec<Option<Tree>>, distinct: &[usize], demand: Demand, findings: Vec<Finding>) -> Linked {
     let mut parser = declare(&trees, distinct, demand, Copies::One);
     if parser.has_stages {
@@ -97,11 +101,11 @@ pub(super) fn link(trees: Vec<Option<Tree>>, distinct: &[usize], demand: Demand,
     linked
 }
 
-/// Gives every definition its id.
+/// Assigns an id to every named type.
 fn declare<'a>(trees: &'a [Option<Tree>], distinct: &[usize], demand: Demand, copies: Copies) -> Parser<'a> {
     let is_idl = trees.iter().map(|tree| tree.as_ref().is_some_and(|tree| tree.notation == Notation::Idl)).collect();
     let mut parser = Parser { demand, is_idl, copies, ..Parser::default() };
-    // The first file comes last: what it defines a second time is its own mistake, and not that of a reference.
+    // In a registry, file 0 is declared last, so that a redefinition is reported in the schema and not in a reference.
     let order = if demand == Demand::Project { 0 } else { 1.min(trees.len()) };
     for file in (order..trees.len()).chain(0..order).filter(|file| distinct[*file] == *file) {
         if let Some(tree) = &trees[file] {
@@ -130,13 +134,13 @@ pub(super) fn syntax_finding(file: usize, name: &str, error: &JsonError) -> Find
     error.finding(file, Severity::Error, format!("{what} is {error}"), rules)
 }
 
-/// For each file the position of the first one of the same name.
+/// Maps each file to the index of the first file with the same name.
 fn first_positions(files: &[File<'_>]) -> Vec<usize> {
     let mut seen = BTreeMap::new();
     files.iter().enumerate().map(|(position, file)| *seen.entry(file.name).or_insert(position)).collect()
 }
 
-/// Where a piece of schema stands: its file and the namespace around it.
+/// The file and the enclosing namespace of a part of a schema.
 #[derive(Clone, Copy)]
 struct Scope<'s> {
     file: usize,
@@ -149,7 +153,7 @@ impl Scope<'_> {
     }
 }
 
-/// The state of one run.
+/// The state that the passes share.
 #[derive(Default)]
 struct Parser<'a> {
     demand: Demand,
@@ -161,28 +165,29 @@ struct Parser<'a> {
     copies: Copies,
     /// Whether two files define a name differently.
     has_stages: bool,
-    /// The definition that each file has of a name, where copies are apart.
+    /// Each file's own definition of a name. Only used with `Copies::Separate`.
     own: BTreeMap<(usize, FullName), TypeId>,
-    /// Names that a file uses and does not define, where copies are apart.
+    /// Names that a file uses without defining them. Only used with `Copies::Separate`.
     borrowed: Vec<(FullName, Place)>,
-    /// The definition of each type, for comparison with a second one of the same name.
+    /// The JSON definition of each type, for comparison with a redefinition.
     definitions: Vec<&'a Json>,
-    /// The type that the object at this place defines.
+    /// The type that each JSON object defines, by file and span.
     defined_at: BTreeMap<(usize, Span), TypeId>,
     findings: Vec<Finding>,
-    /// How many unknown names were searched for a near one; the search is quadratic, so it has a limit.
+    /// The number of unknown names for which a suggestion was searched. It is limited, because the search is quadratic.
     suggestions: usize,
-    /// The attributes of each file of which it was told that they are left out.
+    /// The ignored attributes that have already been reported, by file.
     ignored: BTreeSet<(usize, Text)>,
 }
 
 impl Parser<'_> {
-    /// Reports what Java's parser refuses under any circumstances, or what is no error to begin with.
+    /// Reports a finding with its own severity: an error that Java's parser always rejects, or a warning or advice.
     fn report(&mut self, finding: Finding) {
         self.findings.push(finding);
     }
 
-    /// Reports what Java's parser does not refuse, or not always.
+    /// Reports a violation of the specification that Java's parser may accept. Its severity depends on the
+    /// `Validation`.
     fn report_if(&mut self, refusal: Refusal, finding: Finding) {
         self.findings.push(self.demand.judge(refusal, finding));
     }
@@ -194,7 +199,7 @@ impl Parser<'_> {
         default::check(&schemas, self.demand, &mut self.findings);
         finite::check(&schemas, self.demand, &mut self.findings);
         self.findings.sort_by_key(|finding| (finding.place.file, finding.place.span));
-        // Fields of IDL can share the text of their type.
+        // The fields of one IDL declaration share their type, and so repeat its findings.
         self.findings.dedup();
         let mut is_broken = vec![false; distinct.len()];
         for finding in self.findings.iter().filter(|finding| finding.severity == Severity::Error) {

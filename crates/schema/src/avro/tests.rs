@@ -1,4 +1,4 @@
-//! Claims about Avro files: names, references, defaults, canonical form, and hostile texts.
+//! Tests of the Avro parser: names, references, defaults, the canonical form and hostile input.
 
 use std::fmt::Write;
 
@@ -27,7 +27,7 @@ fn usable(text: &str) -> (Schemas, Type) {
     (parsed.schemas, root)
 }
 
-/// Every finding as one would read it, with the text at its places.
+/// Renders every finding, with the source text of its spans.
 fn narrate(texts: &[&str], parsed: &Parsed) -> String {
     let mut out = String::new();
     for finding in &parsed.findings {
@@ -110,8 +110,8 @@ fn agrees_with_apache_avro_about_canonical_form_and_fingerprint() {
     }
 }
 
-/// The specification writes a primitive as its name and strips logical types with their attributes; apache-avro 0.22
-/// leaves the object and the decimal's attributes behind.
+/// The specification writes a primitive as its name and strips logical types with their attributes. apache-avro 0.22
+/// keeps the object and the decimal's attributes, so this removes them.
 fn without_logical_types(canonical: &str) -> String {
     let simple = canonical.replace(r#","precision":9,"scale":2"#, "");
     simple.replace(r#"{"type":"bytes"}"#, r#""bytes""#).replace(r#"{"type":"long"}"#, r#""long""#)

@@ -1,9 +1,9 @@
-//! Writes a schema back as one line of JSON, with everything that its files say of it.
+//! Serializes a schema as one line of JSON, with all its attributes.
 //!
-//! The types and the JSON that they were read from are walked side by side: the types know what names mean, the JSON
-//! has everything else (docs, defaults, attributes) as it was written. The order of attributes is that of Java
-//! (`type, name, namespace, doc, ..., aliases`), which registries keep. It writes with a list of work instead of
-//! recursion, because a type is written where it is first used, however long the chain.
+//! The writer walks the types and their source JSON together. The types resolve names, and the JSON supplies docs,
+//! defaults and custom attributes as they were written. Attributes are in Java's order (`type, name, namespace, doc,
+//! ..., aliases`), which registries preserve. The writer uses a work stack instead of recursion, because each type is
+//! inlined at its first use, and a chain of types can be arbitrarily long.
 
 mod attribute;
 #[cfg(test)]
@@ -18,41 +18,41 @@ use super::model::{Field, FullName, NamedKind, Schemas, Type, TypeId};
 use crate::Span;
 use crate::json::{Json, JsonKind, write_quoted};
 
-/// How it is written.
+/// The variant of the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Style {
-    /// As Java's `Schema.toString`.
+    /// The output of Java's `Schema.toString`.
     Plain,
-    /// As Confluent normalises: what may be written in any order is sorted.
+    /// Confluent's normalized form, which sorts everything whose order is irrelevant.
     Normalized,
-    /// As a person wrote it, with full names in the place of references: for what is generated and registered.
+    /// Values as they were written, and full names for references. Used for generated code and for registration.
     Standalone,
-    /// So that two texts are equal exactly if Avro takes the schemas for equal.
+    /// A form in which two schemas have equal text if and only if Avro considers them equal.
     Compared,
 }
 
 impl Style {
-    /// Whether names are full wherever they stand, and an `error` is the record that it is.
+    /// Whether references always use full names, and `error` is written as `record`.
     fn is_explicit(self) -> bool {
         matches!(self, Self::Standalone | Self::Compared)
     }
 
-    /// Whether what may stand in any order has one.
+    /// Whether aliases and properties are sorted.
     fn is_sorted(self) -> bool {
         matches!(self, Self::Normalized | Self::Compared)
     }
 }
 
-/// What a type without JSON of its own was read from.
+/// A placeholder for types that have no source JSON.
 static NOTHING: Json = Json { span: Span { start: 0, end: 0 }, kind: JsonKind::Null };
 
 impl Schemas {
-    /// A named type, or the root of a file, as one line of JSON that needs no other file: with docs, defaults, aliases,
-    /// logical types and every attribute, also of the types that it takes from other files.
+    /// Serializes a named type, or the root of a file, as one line of self-contained JSON. The output has all docs,
+    /// defaults, aliases, logical types and custom attributes, including those of types from other files.
     pub fn self_contained(&self, schema: &Type) -> String {
         let is_root = |root: &Option<Type>| root.as_ref() == Some(schema);
         let json = match schema {
-            // Its JSON is its definition.
+            // The writer looks up the JSON of a named type itself.
             Type::Named(_) => None,
             _ => self.roots.iter().position(is_root).and_then(|file| self.tree(file)?.root()),
         };
@@ -60,7 +60,7 @@ impl Schemas {
     }
 }
 
-/// Writes a type that was read from this JSON. The types that are known are not written out.
+/// Serializes a type that was parsed from `json`. The types in `known` are written as names.
 pub(super) fn write(
     schemas: &Schemas,
     (schema, json): (&Type, &Json),
@@ -76,7 +76,7 @@ pub(super) fn write(
     writer.out
 }
 
-/// What says something of a type: not an object whose `type` is another type with all that it says.
+/// Unwraps objects whose `type` is another schema rather than a type name.
 fn innermost(mut json: &Json) -> &Json {
     while let Some(inner) = json.get("type").filter(|inner| inner.as_str().is_none()) {
         json = inner;
@@ -84,11 +84,11 @@ fn innermost(mut json: &Json) -> &Json {
     json
 }
 
-/// What is still to be written, the next on top.
+/// An entry in the stack of pending output.
 #[derive(Clone, Copy)]
 enum Work<'a> {
     Text(&'static str),
-    /// A type, its JSON, and the namespace around it.
+    /// A type, its JSON, and the enclosing namespace.
     Type(&'a Type, &'a Json, Option<&'a str>),
     Field(&'a Field, &'a Json, Option<&'a str>),
     FieldEnd(&'a Field, &'a Json),
@@ -150,7 +150,7 @@ impl<'a> Writer<'a> {
         let name = schema.primitive_name();
         if !attribute::has_properties(json) {
             return match schema {
-                // A part of a schema is written without its JSON.
+                // The type may have no source JSON, so its attributes come from the model.
                 Type::Logical(logical) => self.out.push_str(&logical.definition()),
                 _ => write_quoted(&mut self.out, name),
             };
@@ -230,7 +230,7 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// A name as Java writes it in a namespace: the simple name where that means the same, and is not that of a type.
+/// Formats a name as Java does: without the namespace if that is the enclosing one, unless the name is a type keyword.
 pub(super) fn qualified(name: &FullName, namespace: Option<&str>) -> String {
     const TYPES: [&str; 14] = [
         "record", "enum", "array", "map", "union", "fixed", "string", "bytes", "int", "long", "float", "double",

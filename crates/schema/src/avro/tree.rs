@@ -1,7 +1,7 @@
-//! A schema file as JSON, whichever of Avro's notations it is written in.
+//! Represents a schema file as JSON, whichever Avro notation it uses.
 //!
-//! What follows (`parse`, `text`, `compatibility`) sees only this, so that a schema means the same in every notation and
-//! every finding has its place in the text that a person wrote.
+//! The later stages (`parse`, `text` and `compatibility`) see only this tree. A schema therefore means the same in
+//! every notation, and every finding has a span in the original source.
 
 use std::sync::Arc;
 
@@ -10,9 +10,9 @@ use super::parse::{duplicate_finding, syntax_finding};
 use crate::json::{Comments, Json, JsonKind, Reading, read_noticing};
 use crate::{Finding, Severity, Span};
 
-/// How the text of an Avro schema is written.
+/// The syntax of an Avro file.
 ///
-/// A registry takes JSON only, so the caller says when a text may be something else.
+/// A registry accepts only JSON, so the caller must specify any other notation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Notation {
     /// One JSON value: `.avsc`.
@@ -20,12 +20,12 @@ pub enum Notation {
     Json,
     /// Avro IDL: `.avdl`.
     Idl,
-    /// The JSON of a protocol, of which only the types count: `.avpr`.
+    /// A protocol in JSON, of which only the types are used: `.avpr`.
     Protocol,
 }
 
 impl Notation {
-    /// The notation that the extension of a path stands for; JSON if it stands for none.
+    /// The notation for a path's extension. An unknown extension means JSON.
     pub fn of_path(path: &str) -> Self {
         let name = path.rsplit(['/', '\\']).next().unwrap_or(path);
         match name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).as_deref() {
@@ -39,11 +39,11 @@ impl Notation {
 /// The schemas of one file.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    /// In the order of the text: one for JSON, each definition and the main schema for the other notations.
+    /// The top-level schemas in source order: one for JSON; every definition and the main schema for other notations.
     pub(super) items: Vec<Json>,
-    /// Which of them the file stands for; none in a file that defines nothing.
+    /// The index of the main schema, or `None` if the file defines nothing.
     pub(super) root: Option<usize>,
-    /// The namespace around the items.
+    /// The enclosing namespace of the items.
     pub(super) namespace: Option<String>,
     pub(super) notation: Notation,
 }
@@ -53,8 +53,8 @@ impl Tree {
         Self { items: vec![json], root: Some(0), namespace: None, notation: Notation::Json }
     }
 
-    /// The types of a protocol, the last of which the file stands for. What is no list of types is one wrong type, of
-    /// which the parser says what is wrong.
+    /// Extracts the types of a protocol, of which the last is the main schema. If `types` is not an array, it is
+    /// treated as a single type, which the parser then validates.
     fn of_protocol(mut json: Json) -> Self {
         let namespace = json.get("namespace").and_then(Json::as_str).map(str::to_owned);
         let JsonKind::Object(members) = &mut json.kind else { return Self::of_json(json) };
@@ -68,28 +68,28 @@ impl Tree {
         Self { items, root, namespace, notation: Notation::Protocol }
     }
 
-    /// What the file stands for.
+    /// The main schema of the file.
     pub(super) fn root(&self) -> Option<&Json> {
         self.items.get(self.root?)
     }
 
-    /// The value that was read from exactly these bytes.
+    /// The JSON value with exactly this span.
     pub(super) fn at(&self, span: Span) -> Option<&Json> {
         let after = self.items.partition_point(|item| item.span.start <= span.start);
         self.items.get(after.checked_sub(1)?)?.at(span)
     }
 }
 
-/// What becomes of a key that is given twice.
+/// How duplicate keys are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Duplicates {
-    /// It is an error in a file of a project.
+    /// A duplicate key is an error, as in a project's files.
     Refused,
-    /// The last of them counts, as for Java's parser.
+    /// The last value wins, as in Java's parser.
     LastCounts,
 }
 
-/// Reads one file, unless a finding says why not.
+/// Parses one file. After a syntax error, adds a finding and returns `None`.
 pub(super) fn read_tree(
     (file, name): (usize, &str),
     text: &Arc<str>,

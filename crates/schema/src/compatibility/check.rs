@@ -1,4 +1,4 @@
-//! A new schema against the versions before it.
+//! Checks a new schema against the earlier versions of its subject.
 
 use super::{Difference, Direction, Effect, Level, Policy};
 use crate::{Document, Format, avro, json_schema, protobuf};
@@ -6,31 +6,31 @@ use crate::{Document, Format, avro, json_schema, protobuf};
 /// An earlier version of a subject.
 #[derive(Clone, Copy, Debug)]
 pub struct Older<'a> {
-    /// Its version; 0 where there are none, as in files.
+    /// The version number, or 0 for a schema without one, such as a file.
     pub version: u32,
-    /// Its schema.
+    /// The schema of that version.
     pub document: &'a Document,
 }
 
-/// What a check found.
+/// The result of a compatibility check.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// The level that was asked for.
+    /// The level that was checked.
     pub level: Level,
-    /// One entry for each version and direction with a difference that breaks, the newest version first.
+    /// One entry for each version and direction with a breaking difference, newest version first.
     pub failures: Vec<Failure>,
-    /// The same for differences that only are a hazard.
+    /// One entry for each version and direction with a risky difference, newest version first.
     pub warnings: Vec<Failure>,
 }
 
-/// Two schemas that do not fit in one direction.
+/// The differences from one earlier version, in one direction.
 #[derive(Clone, Debug)]
 pub struct Failure {
     /// The earlier version.
     pub version: u32,
-    /// Who cannot read whose data.
+    /// The direction that was checked.
     pub direction: Direction,
-    /// Why: every such difference, in Confluent's order. Empty exactly if the formats are not the same.
+    /// The differences, in Confluent's order. Empty if and only if the schemas have different formats.
     pub differences: Vec<Difference>,
 }
 
@@ -41,21 +41,21 @@ impl Report {
     }
 }
 
-/// Every difference that matters when `reader` reads what was written with `writer`, in Confluent's order.
+/// Lists the differences that affect `reader` when it reads data written with `writer`, in Confluent's order.
 ///
-/// Safe differences are among them. The reader is taken for the new schema.
+/// The list includes safe differences. Messages treat the reader as the new schema.
 ///
-/// `None` if the formats are not the same, which no level allows.
+/// Returns `None` if the schemas have different formats, which no level allows.
 pub fn compare(reader: &Document, writer: &Document, policy: Policy) -> Option<Vec<Difference>> {
     differences(reader, writer, Direction::Backward, policy)
 }
 
-/// Every difference between a new and an old schema that matters in one direction, in Confluent's order.
+/// Lists the differences between a new and an old schema in one direction, in Confluent's order.
 ///
-/// Safe differences are among them. What they say and suggest is said of these two, whichever of them reads: what is
-/// suggested is a change of the new one.
+/// The list includes safe differences. In both directions, messages describe the change from `old` to `new`, and
+/// suggest changes only to `new`.
 ///
-/// `None` if the formats are not the same, which no level allows.
+/// Returns `None` if the schemas have different formats, which no level allows.
 pub fn differences(new: &Document, old: &Document, direction: Direction, policy: Policy) -> Option<Vec<Difference>> {
     let (reader, writer) = match direction {
         Direction::Backward => (new, old),
@@ -75,16 +75,16 @@ pub fn differences(new: &Document, old: &Document, direction: Direction, policy:
     }
 }
 
-/// What is looked for.
+/// The differences that a check must find.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Search {
-    /// What breaks.
+    /// Only breaking differences.
     Failures,
-    /// What breaks, and what is a hazard.
+    /// Breaking and risky differences.
     Everything,
 }
 
-/// Differences that break, and hazards if they are looked for; what else is found does not matter.
+/// Finds at least the differences that `sought` asks for. The result may include others, which the caller ignores.
 fn search(
     new: &Document,
     old: &Document,
@@ -109,13 +109,13 @@ fn search(
 
 /// Checks a new schema against the live versions of its subject, which are given oldest first.
 ///
-/// Levels that are not transitive look at the last one alone. Every version that does not fit is reported: Confluent's
-/// registry stops at the newest of them.
+/// A non-transitive level checks only the latest version. Every incompatible version is reported, whereas Confluent's
+/// registry stops at the newest incompatible one.
 pub fn check(new: &Document, older: &[Older<'_>], level: Level, policy: Policy) -> Report {
     run(new, older, level, policy, Search::Everything)
 }
 
-/// The same without a look at hazards: the report has no warnings, and takes a fraction of the time.
+/// Like [`check`], but skips risky differences: the report has no warnings, and takes a fraction of the time.
 pub fn verdict(new: &Document, older: &[Older<'_>], level: Level, policy: Policy) -> Report {
     let report = run(new, older, level, policy, Search::Failures);
     Report { warnings: Vec::new(), ..report }
@@ -152,7 +152,7 @@ impl Report {
     }
 }
 
-/// Hazards of what is gone in the new schema, which only looking backward shows.
+/// The hazards of removing Protobuf elements or reusing reserved ones, which only a backward comparison finds.
 fn history(new: &Document, old: &Document, policy: Policy) -> Vec<Difference> {
     if new.format() != Format::Protobuf {
         return Vec::new();

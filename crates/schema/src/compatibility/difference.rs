@@ -1,41 +1,42 @@
-//! One difference between a reader's and a writer's schema, and the rule that judges it.
+//! A difference between a reader's and a writer's schema, and the rule that classifies it.
 
 use super::Direction;
 use crate::span::Place;
 use crate::{Format, avro, json_schema, protobuf};
 
-/// What a difference does to a reader.
+/// The effect of a difference on a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Effect {
     /// Data can still be read.
     Safe,
-    /// Confluent's registry accepts it, and it is a hazard all the same: reported as a warning.
+    /// Confluent's registry accepts the change, but it is a hazard. It is reported as a warning.
     Risky,
-    /// Some data cannot be read any more.
+    /// Some data can no longer be read.
     Breaking,
 }
 
-/// A kind of difference, known by Confluent's name (or by ours, where Confluent does not look).
+/// A kind of difference. It has Confluent's name, unless Confluent has no such check.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Rule {
     /// The name, such as `READER_FIELD_MISSING_DEFAULT_VALUE`.
     pub name: &'static str,
-    /// The format that it belongs to.
+    /// The format that the rule applies to.
     pub format: Format,
-    /// What it does to readers under the strict policy.
+    /// The effect under the strict policy.
     pub effect: Effect,
     /// What has changed, as one sentence.
     pub what: &'static str,
-    /// Why that matters: what happens to which data, in full sentences.
+    /// Why the change matters: what happens to which data, in full sentences.
     pub why: &'static str,
-    /// What to do instead where the reader's schema is the new one, in the imperative.
+    /// The fix if the new schema is the reader's, in the imperative.
     pub fix: &'static str,
-    /// The same where the writer's is, if that is another thing: only the new schema can still be changed.
+    /// The fix if the new schema is the writer's, where it differs from `fix`. Only the new schema can still be
+    /// changed.
     pub forward_fix: Option<&'static str>,
 }
 
 impl Rule {
-    /// A rule by its texts: what, why and fix, and the fix where the writer's schema is the new one if that is another.
+    /// Creates a rule. `texts` holds `what`, `why`, `fix` and, optionally, `forward_fix`.
     pub(crate) const fn new(name: &'static str, format: Format, effect: Effect, texts: &[&'static str]) -> Self {
         let (what, why, fix, forward_fix) = match *texts {
             [what, why, fix] => (what, why, fix, None),
@@ -54,34 +55,35 @@ impl Rule {
     }
 }
 
-/// One difference, as it is told of a new and an old schema of which one reads what the other writes.
+/// One difference between a new and an old schema, of which one is the reader's and the other the writer's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// Its kind.
+    /// The rule that classifies the difference.
     pub rule: &'static Rule,
-    /// What it does here; a policy may make a rule's effect milder.
+    /// The effect in this comparison. A policy may make it milder than the rule's effect.
     pub effect: Effect,
     /// Confluent's path, such as `/fields/1/type` (Avro) or `#/Order/3` (Protobuf) or `#/properties/id` (JSON Schema).
     pub path: String,
-    /// Confluent's words for it, as its registry puts them into `messages`.
+    /// Confluent's message, as its registry returns it in `messages`.
     pub message: String,
-    /// What is different, with the names and types of this case: one lower-case phrase without a period.
+    /// A description with the names and types involved: one lower-case phrase without a period.
     pub what: String,
-    /// What to change in the new schema, with the names of this case, in the imperative.
+    /// What to change in the new schema, with the names involved, in the imperative.
     pub help: Option<String>,
-    /// The place in the reader's schema; `None` where the reader has nothing to show.
+    /// The location in the reader's schema, if there is one.
     pub reader: Option<Place>,
-    /// The place in the writer's schema; `None` where the writer has nothing to show.
+    /// The location in the writer's schema, if there is one.
     pub writer: Option<Place>,
 }
 
 impl Difference {
-    /// What to change in the new schema: with the names of this case, or else what the rule says to all cases.
+    /// What to change in the new schema: the specific help if there is any, or else the rule's general fix.
     pub fn suggestion(&self, direction: Direction) -> &str {
         self.help.as_deref().unwrap_or_else(|| self.rule.fix(direction))
     }
 
-    /// Whether the same number means something else to the reader: a decimal of another scale, or a time in another unit.
+    /// Whether the reader interprets the same number differently: a decimal with another scale, or a time in another
+    /// unit.
     pub fn changes_unit(&self) -> bool {
         avro::compatibility::changes_unit(self)
     }
@@ -93,7 +95,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
     others.into_iter().chain(json_schema::compatibility::RULES.iter().copied()).flatten()
 }
 
-/// The rules of this name, in any case; formats may share one.
+/// The rules with this name, ignoring case. Several formats may use the same name.
 pub fn rule(name: &str) -> impl Iterator<Item = &'static Rule> {
     rules().filter(move |rule| rule.name.eq_ignore_ascii_case(name))
 }

@@ -1,22 +1,22 @@
-//! What a subject promises about its versions.
+//! Compatibility levels, directions and policies.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A compatibility level, by Confluent's names.
+/// A compatibility level, with Confluent's names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Level {
-    /// Nothing.
+    /// Compatibility is not checked.
     None,
-    /// The new schema reads data of the latest version.
+    /// The new schema can read data written with the latest version.
     Backward,
-    /// The new schema reads data of every version.
+    /// The new schema can read data written with every earlier version.
     BackwardTransitive,
-    /// The latest version reads data of the new schema.
+    /// The latest version can read data written with the new schema.
     Forward,
-    /// Every version reads data of the new schema.
+    /// Every earlier version can read data written with the new schema.
     ForwardTransitive,
     /// `BACKWARD` and `FORWARD`.
     Full,
@@ -24,7 +24,7 @@ pub enum Level {
     FullTransitive,
 }
 
-/// Who reads whose data.
+/// Which of two schemas is the reader's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Direction {
     /// The new schema reads data that was written with an older one.
@@ -34,7 +34,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// What the reader's and the writer's schema are called.
+    /// The roles, `new` or `old`, of the reader's and the writer's schema.
     pub(crate) const fn roles(self) -> [&'static str; 2] {
         match self {
             Self::Backward => ["new", "old"],
@@ -42,7 +42,7 @@ impl Direction {
         }
     }
 
-    /// Of what belongs to the reader and to the writer, the new one and then the old one.
+    /// Orders a value of the reader and a value of the writer as `[new, old]`.
     pub(crate) fn by_age<T>(self, reader: T, writer: T) -> [T; 2] {
         match self {
             Self::Backward => [reader, writer],
@@ -58,7 +58,7 @@ pub enum Policy {
     /// Every document that was valid must stay valid.
     #[default]
     Strict,
-    /// Optional properties may be added to, and removed from, content models of any kind.
+    /// Optional properties may be added or removed in any content model.
     Lenient,
 }
 
@@ -87,17 +87,17 @@ impl Level {
         }
     }
 
-    /// The level of this name, in any case.
+    /// The level with this name, ignoring case.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|level| level.as_str().eq_ignore_ascii_case(name))
     }
 
-    /// Whether all versions count, and not only the latest.
+    /// Whether the level checks every earlier version rather than only the latest.
     pub const fn is_transitive(self) -> bool {
         matches!(self, Self::BackwardTransitive | Self::ForwardTransitive | Self::FullTransitive)
     }
 
-    /// Who must be able to read whose data, in the order in which it is checked.
+    /// The directions that the level checks, in order.
     pub const fn directions(self) -> &'static [Direction] {
         match self {
             Self::None => &[],

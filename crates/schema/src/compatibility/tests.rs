@@ -1,4 +1,4 @@
-//! What is said of a difference, whichever of the two schemas reads: every suggestion is a change of the new one.
+//! Tests the messages of differences in both directions. Every suggestion must be a change to the new schema.
 
 mod pairs;
 
@@ -11,7 +11,7 @@ use pairs::{AVRO, PROTOBUF, Pair, json};
 
 const DIRECTIONS: [Direction; 2] = [Direction::Backward, Direction::Forward];
 
-/// Rules that nothing here finds: of what is too large, of metadata, and of registries of the past.
+/// Rules that these pairs do not trigger: size limits, metadata rules, and rules of earlier registry versions.
 const ELSEWHERE: [&str; 6] = [
     "COMPARISON_TOO_COMPLEX",
     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
@@ -21,7 +21,7 @@ const ELSEWHERE: [&str; 6] = [
     "TOO_LARGE_TO_COMPARE",
 ];
 
-/// Rules about what the newer schema leaves to those after it: no older one is asked for it.
+/// Rules that concern the history of a subject, and so fire only in the backward direction.
 const LOOKING_BACK: [&str; 8] = [
     "ENUM_SYMBOL_WITHOUT_DEFAULT",
     "ENUM_VALUE_REMOVED_WITHOUT_RESERVED",
@@ -38,7 +38,7 @@ fn document(format: Format, text: &str) -> Document {
     parsed.document.unwrap_or_else(|| panic!("{text}: {:#?}", parsed.findings))
 }
 
-/// A difference that is told to somebody, with the texts that it is told of.
+/// A risky or breaking difference, with the schemas that produced it.
 struct Told {
     direction: Direction,
     new: String,
@@ -46,7 +46,7 @@ struct Told {
     difference: Difference,
 }
 
-/// What is told of both texts of every pair, each being the new one once.
+/// Compares every pair in both orders and both directions.
 fn told(format: Format, pairs: &[Pair]) -> Vec<Told> {
     let mut told = Vec::new();
     for [first, second] in pairs {
@@ -72,7 +72,7 @@ fn all() -> BTreeMap<Format, Vec<Told>> {
     ])
 }
 
-/// A registry asks for the verdict alone: it must be that of everything else.
+/// A registry calls only `verdict`, so its failures must equal those of the full check.
 #[test]
 fn a_verdict_has_the_failures_of_a_check_and_no_warnings() {
     for (format, told) in all() {
@@ -88,7 +88,7 @@ fn a_verdict_has_the_failures_of_a_check_and_no_warnings() {
     }
 }
 
-/// What a sentence asks to do something with: the first name in each clause that begins with one of the verbs.
+/// The objects of a suggestion: the first name in backticks in each clause that begins with one of the verbs.
 fn objects<'t>(text: &'t str, verbs: &[&str]) -> Vec<&'t str> {
     let mut found = Vec::new();
     for clause in text.split([';', ':', '.']).flat_map(|part| part.split(", ")).flat_map(|part| part.split(" or ")) {

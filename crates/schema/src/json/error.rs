@@ -1,4 +1,4 @@
-//! Texts that are no JSON, and what is to be done about them.
+//! JSON syntax errors, and their conversion to findings.
 
 use thiserror::Error;
 
@@ -6,34 +6,33 @@ use super::MAX_DEPTH;
 use crate::span::Place;
 use crate::{Finding, Severity, Span};
 
-/// Why a text is not JSON, and where reading stopped.
+/// A JSON syntax error with its location.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{message}")]
 pub struct JsonError {
-    /// What kind of mistake it is.
+    /// The kind of error.
     pub fault: JsonFault,
-    /// What was expected and what is there instead.
+    /// What was expected, and what was found instead.
     pub message: String,
-    /// The first bytes that do not fit; empty at the end of the text.
+    /// The span of the unexpected input. It is empty at the end of the input.
     pub span: Span,
-    /// The bracket that was still open, where one is missing.
+    /// The opening delimiter of the value that was left unclosed, if any.
     pub opened: Option<Span>,
 }
 
-/// The mistakes that need different advice.
+/// The kinds of errors, each of which gets different help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JsonFault {
-    /// The text breaks the grammar of RFC 8259.
+    /// The input violates the grammar of RFC 8259.
     Syntax,
-    /// Its arrays and objects nest deeper than [`MAX_DEPTH`].
+    /// Arrays and objects are nested deeper than [`MAX_DEPTH`].
     TooDeep,
-    /// A string has half of a surrogate pair, for which there is no character.
+    /// A string has an unpaired surrogate, which is not a Unicode character.
     HalfOfPair,
 }
 
 impl JsonError {
-    /// The finding about a text that should be JSON. `message` says which text that is, and `rules` what such a text is,
-    /// for the case that its syntax is wrong.
+    /// Converts the error to a finding. `message` names the file, and `rules` is the note for a syntax error.
     pub(crate) fn finding(&self, file: usize, severity: Severity, message: String, rules: &'static str) -> Finding {
         let place = Place { file, span: self.span };
         let finding = |code| Finding::new(severity, code, place, message);

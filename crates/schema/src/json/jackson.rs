@@ -1,7 +1,7 @@
-//! Writes JSON exactly as Java's Jackson does, because registries compare texts.
+//! Serializes JSON exactly as Java's Jackson does, because registries compare schemas as text.
 //!
-//! Integers stay as they are, other numbers go through a double; control characters have short escapes or upper-case
-//! hexadecimal digits, and nothing else is escaped.
+//! Integers are unchanged, and other numbers are converted to a double. Control characters get short escapes or
+//! upper-case hexadecimal escapes. Besides them, only quotes and backslashes are escaped.
 
 use std::fmt::Write;
 
@@ -11,18 +11,18 @@ use super::{Json, JsonKind, Member};
 /// The order of the members of objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keys {
-    /// As they were written.
+    /// In source order.
     Kept,
-    /// By their names.
+    /// Sorted by key.
     Sorted,
 }
 
-/// Appends a value with numbers as Jackson has them in a tree.
+/// Appends a value, with numbers formatted as in Jackson's tree model.
 pub(crate) fn write_jackson(out: &mut String, json: &Json, keys: Keys) {
     write_with(out, json, keys, write_number);
 }
 
-/// The same with numbers written in another way. The depth is that of a text which was read, so recursion is safe.
+/// Appends a value, with a custom number formatter. Recursion is safe, because the parser has limited the depth.
 pub(crate) fn write_with(out: &mut String, json: &Json, keys: Keys, number: fn(&mut String, &str)) {
     match &json.kind {
         JsonKind::Null => out.push_str("null"),
@@ -65,7 +65,7 @@ fn separate(out: &mut String, index: usize) {
     }
 }
 
-/// Appends a text as a JSON string, quotes included.
+/// Appends a JSON string, including its quotes.
 pub(crate) fn write_quoted(out: &mut String, text: &str) {
     out.reserve(text.len() + 2);
     out.push('"');
@@ -101,7 +101,7 @@ fn write_number(out: &mut String, text: &str) {
     }
 }
 
-/// Appends a double as `Double.toString` prints it; what is not finite becomes a string.
+/// Appends a double as `Double.toString` prints it. NaN and infinities become strings.
 pub(crate) fn write_double(out: &mut String, value: f64) {
     write_floating(out, value, &format!("{value:e}"));
 }
@@ -111,7 +111,7 @@ pub(crate) fn write_float(out: &mut String, value: f32) {
     write_floating(out, f64::from(value), &format!("{value:e}"));
 }
 
-/// `scientific` has the digits of the value, such as `1.25e-7`.
+/// `scientific` is the value in scientific notation, such as `1.25e-7`.
 fn write_floating(out: &mut String, value: f64, scientific: &str) {
     if !value.is_finite() {
         let name = if value.is_nan() { "NaN" } else { "Infinity" };
@@ -139,7 +139,7 @@ fn write_floating(out: &mut String, value: f64, scientific: &str) {
     }
 }
 
-/// The number that Java's `Double.parseDouble` reads from a text, except for its hexadecimal notation.
+/// Parses a number as Java's `Double.parseDouble` does, except for hexadecimal notation.
 pub(crate) fn java_double(text: &str) -> Option<f64> {
     let text = text.trim_matches(|c: char| c <= ' ');
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);

@@ -1,4 +1,4 @@
-//! Reads JSON text: a recursive descent with a limit on depth, so that no text can exhaust the stack.
+//! A recursive descent JSON parser. It limits the nesting depth, so that no input can overflow the stack.
 
 mod string;
 
@@ -7,62 +7,62 @@ use std::sync::Arc;
 use super::{Json, JsonError, JsonFault, JsonKind, Member, Text};
 use crate::Span;
 
-/// How deep arrays and objects may nest. Real schemas stay under 20.
+/// The maximum nesting depth of arrays and objects. Real schemas stay under 20.
 pub const MAX_DEPTH: usize = 128;
 
-/// The byte order mark, with which some editors begin a file.
+/// The byte order mark, which some editors put at the start of a file.
 const MARK: char = '\u{feff}';
 
-/// What reading gives. The error is boxed so that a value is moved and not copied around it.
+/// The error is boxed so that the `Result` stays small and is cheap to move.
 type Read<T> = Result<T, Box<JsonError>>;
 
-/// A value, and what was noticed on the way.
+/// A parsed value, with facts that the parser gathered about the input.
 #[derive(Debug)]
 pub(crate) struct Reading {
     pub(crate) json: Json,
-    /// Whether some object may have a key twice; if not, none has.
+    /// Whether an object may have a duplicate key. `false` proves that there is none.
     pub(crate) may_repeat_keys: bool,
-    /// Whether there are comments, which the value does not have.
+    /// Whether the input has comments, which the value omits.
     pub(crate) has_comments: bool,
 }
 
-/// Whether a text may have comments in the manner of Java, which its Avro parser takes before the end of the value.
+/// Whether Java-style comments are allowed. Java's Avro parser accepts them anywhere before the end of the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comments {
     Refused,
     Skipped,
 }
 
-/// Reads one JSON value that is the whole text, but for a byte order mark at its start.
+/// Parses a string that contains exactly one JSON value, after an optional byte order mark.
 ///
-/// The mark is no JSON. Avro's and Jackson's parsers skip it in files all the same, and so does `protoc`.
+/// A byte order mark is not valid JSON, but Avro, Jackson and `protoc` all skip it in files.
 ///
 /// # Errors
 ///
-/// With the first place that is not JSON, or that nests deeper than [`MAX_DEPTH`].
+/// Returns the first syntax error, or an error if the nesting exceeds [`MAX_DEPTH`].
 pub fn read(text: &str) -> Result<Json, JsonError> {
     read_shared(&text.into())
 }
 
-/// The same of a text that the value may keep: its strings are parts of it.
+/// Like [`read`], but without copying: the strings in the result are slices of `text`.
 ///
 /// # Errors
 ///
-/// As [`read`].
+/// The same as for [`read`].
 pub fn read_shared(text: &Arc<str>) -> Result<Json, JsonError> {
     read_noticing(text, Comments::Refused).map(|reading| reading.json)
 }
 
-/// The same of a text that may have comments (`//` and `/* */`) before the end of its value, as Avro schemas may.
+/// Like [`read_shared`], but allows `//` and `/* */` comments before the end of the value, as Avro does.
 ///
 /// # Errors
 ///
-/// As [`read`].
+/// The same as for [`read`].
 pub fn read_with_comments(text: &Arc<str>) -> Result<Json, JsonError> {
     read_noticing(text, Comments::Skipped).map(|reading| reading.json)
 }
 
-/// The same, and what is noticed on the way.
+/// Parses a value, and also reports whether the input has comments or may have duplicate keys.
 pub(crate) fn read_noticing(text: &Arc<str>, comments: Comments) -> Result<Reading, JsonError> {
     let mut reader =
         Reader { whole: text, text, at: 0, depth: 0, comments, may_repeat_keys: false, has_comments: false };
@@ -210,7 +210,7 @@ impl Reader<'_> {
 
     #[inline]
     fn skip_whitespace(&mut self) {
-        // A text that a program wrote has none: most calls end here.
+        // Machine-written JSON has no whitespace, so most calls end here.
         if self.peek().is_some_and(|byte| byte <= b' ' || byte == b'/') {
             self.skip_blank();
         }
@@ -227,7 +227,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Goes to the last byte of the comment that starts here, if one does and ends.
+    /// If a complete comment starts here, moves to its last byte and returns `true`.
     fn skip_comment(&mut self) -> bool {
         let rest = &self.text[self.at..];
         let length = if rest.starts_with("//") {
@@ -306,7 +306,7 @@ impl Reader<'_> {
     }
 }
 
-/// One of 64 bits for a key: keys of different bits are different keys. The factors keep Avro's attributes apart.
+/// Hashes a key to one of 64 bits, so keys with different bits are different. The factors separate Avro's attributes.
 fn key_bit(key: &[u8]) -> u64 {
     let [first, .., last] = key else { return 1 };
     1 << ((key.len() + usize::from(*first) * 5 + usize::from(*last)) % 64)

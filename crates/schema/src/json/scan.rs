@@ -1,4 +1,4 @@
-//! How far a JSON string goes on without an escape, eight bytes at a time: most of a schema's text is in strings.
+//! Scans JSON strings eight bytes at a time, because strings make up most of a schema.
 
 /// The number of bytes before the first quote, backslash or control character.
 pub(super) fn plain_length(bytes: &[u8]) -> usize {
@@ -13,8 +13,8 @@ pub(super) fn plain_length(bytes: &[u8]) -> usize {
     words.len() * 8 + tail.unwrap_or(rest.len())
 }
 
-/// Sets the highest bit of the first special byte. What it says of later bytes may be wrong, because the subtractions
-/// borrow from them.
+/// Sets the high bit of the first special byte. The bits of later bytes may be wrong, because the subtractions borrow
+/// from them.
 const fn special(word: u64) -> u64 {
     const fn eight(byte: u8) -> u64 {
         u64::MAX / 0xff * byte as u64

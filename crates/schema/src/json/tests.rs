@@ -1,4 +1,4 @@
-//! Claims about the JSON reader: spans, messages, limits.
+//! Tests of the JSON parser: spans, messages and limits.
 
 use super::{Json, JsonKind, MAX_DEPTH, read};
 

@@ -1,7 +1,7 @@
-//! A string of a JSON text: a part of that text, and no copy of it, wherever its escapes allow that.
+//! A shared string, which is a slice of the source text unless it has escapes.
 //!
-//! Most of a schema is names and docs. The value that is read, the types that are made of it and the text that it was
-//! read from share them; cloning one counts a reference.
+//! Most of a schema is names and docs. The source, the JSON tree and the typed model share one allocation for them, and
+//! cloning only increments a reference count.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -16,19 +16,19 @@ pub struct Text(Repr);
 
 #[derive(Clone)]
 enum Repr {
-    /// A word that every schema uses.
+    /// A static string, such as a common keyword.
     Word(&'static str),
-    /// A part of a text.
+    /// A slice of a shared string.
     Part { whole: Arc<str>, start: u32, end: u32 },
 }
 
 impl Text {
-    /// A word that is part of this program.
+    /// Wraps a static string without allocating.
     pub const fn word(word: &'static str) -> Self {
         Self(Repr::Word(word))
     }
 
-    /// These bytes of a text; a copy of them if the text is too large to be counted in.
+    /// A slice of `whole`, or a copy if the offsets do not fit in a `u32`.
     pub(crate) fn part(whole: &Arc<str>, range: Range<usize>) -> Self {
         match (u32::try_from(range.start), u32::try_from(range.end)) {
             (Ok(start), Ok(end)) => Self(Repr::Part { whole: whole.clone(), start, end }),
@@ -68,7 +68,7 @@ impl AsRef<str> for Text {
 }
 
 impl From<Arc<str>> for Text {
-    /// A string of 4 GiB or more is cut: no text of that size is read.
+    /// Truncates a string of 4 GiB or more. No schema of that size is accepted.
     fn from(whole: Arc<str>) -> Self {
         let end = u32::try_from(whole.len()).unwrap_or(u32::MAX);
         Self(Repr::Part { whole, start: 0, end })

@@ -1,9 +1,9 @@
-//! The words that every Avro and JSON schema uses, which need no counted reference.
+//! Interns the keywords that are common in Avro and JSON Schema, so that they need no reference count.
 
-/// A function that compares a text with the words of its length only, each as a constant.
+/// Generates a lookup that matches on the length first, and then compares with each keyword as a constant.
 macro_rules! words {
     ($($length:literal: $($word:literal)*;)*) => {
-        /// The same word as a part of this program, if it is one that is common in schemas.
+        /// The static copy of `text`, if it is a common keyword.
         pub(super) fn common_word(text: &[u8]) -> Option<&'static str> {
             match text.len() {
                 $($length => {

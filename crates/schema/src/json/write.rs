@@ -1,4 +1,4 @@
-//! Writes JSON as compact text: members in their order, numbers as they were written.
+//! Formats JSON compactly, with members in source order and numbers as they were written.
 
 use std::fmt::{Display, Formatter, Result, Write};
 
@@ -34,7 +34,7 @@ fn write_list<T: Display>(f: &mut Formatter<'_>, brackets: [char; 2], items: &[T
     f.write_char(brackets[1])
 }
 
-/// A text as a JSON string, quotes included.
+/// Displays a string as a JSON string, including its quotes.
 pub(crate) struct Quoted<'a>(pub(crate) &'a str);
 
 impl Display for Quoted<'_> {

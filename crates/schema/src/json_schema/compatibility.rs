@@ -1,16 +1,17 @@
-//! Whether everything that a JSON Schema accepts is accepted by another.
+//! Checks whether a reader's JSON Schema accepts every instance that a writer's schema accepts.
 //!
-//! * `rule`: every rule with its reasons.
-//! * `model`: a schema as Confluent's rules see it, each of one kind.
-//! * `finding`: what a comparison has found so far; `message`: in Confluent's words.
-//! * `comparison`: pairs of schemas, each compared once, however they refer to each other.
-//! * `diff`: what is compared, kind by kind.
-//! * `identity`: schemas that are the same; `overlap`: schemas that no value satisfies together.
+//! * `rule`: the rules, each with its explanation and fix.
+//! * `model`: Confluent's view of a schema, in which each schema has exactly one kind.
+//! * `finding` collects differences, and `message` formats them for the registry's API.
+//! * `comparison`: compares each pair of subschemas once, even if the schemas are recursive.
+//! * `diff`: the comparison of each kind of schema.
+//! * `identity` detects equal schemas, and `overlap` detects disjoint ones.
 //! * `value` and `pattern`: JSON values and regular expressions.
 //!
-//! The verdict is Confluent's. Where its rules do not look, or accept what breaks readers, a difference is
-//! [`Risky`](crate::compatibility::Effect::Risky): without one of those, and without a breaking one, everything that
-//! the writer's schema accepts is accepted by the reader's. Not so for `$dynamicRef`, which is taken for a `$ref`.
+//! The verdict matches Confluent's. A change that Confluent does not check, or accepts although it can break readers,
+//! is reported as [`Risky`](crate::compatibility::Effect::Risky). If there is no risky or breaking difference, the
+//! reader's schema accepts every instance that the writer's accepts. The exception is `$dynamicRef`, which is treated
+//! as a `$ref`.
 
 mod rule;
 mod model;
@@ -39,7 +40,7 @@ pub(crate) fn compare(reader: &Document, writer: &Document, policy: Policy, dire
     differences([reader, writer], Comparison::new(policy, Wanted::All), direction)
 }
 
-/// The same without safe ones, which saves most of the time where schemas differ in their descriptions alone.
+/// Like [`compare`], but omits safe differences. This is much faster for schemas that differ only in annotations.
 pub(crate) fn hazards(reader: &Document, writer: &Document, policy: Policy, direction: Direction) -> Vec<Difference> {
     differences([reader, writer], Comparison::new(policy, Wanted::Hazards), direction)
 }

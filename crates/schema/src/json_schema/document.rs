@@ -1,10 +1,10 @@
-//! One JSON Schema with its references, as a registry has it.
+//! One JSON Schema with its references, as a registry stores it.
 //!
-//! * `draft`: the versions of JSON Schema; `keyword`: their keywords.
-//! * `uri`, `index`: which names lead to which parts; `built_in`: the metaschemas.
-//! * `node`: a part of the document, and how to get from one to another; `walk`: all of them.
-//! * `read`: texts into an index; `check`: what is wrong with a new schema.
-//! * `canonical`: the text that a registry stores.
+//! * `draft` lists the drafts, and `keyword` their keywords.
+//! * `uri` and `index` map URIs and anchors to subschemas; `built_in` provides the metaschemas.
+//! * `node` navigates between subschemas, and `walk` lists them all.
+//! * `read` parses the source into an index, and `check` validates a new schema.
+//! * `canonical` produces the text that a registry stores.
 
 mod draft;
 mod keyword;
@@ -47,34 +47,34 @@ impl Document {
         is_usable.then_some(document)
     }
 
-    /// The text that it was read from, and those that it refers to.
+    /// The source text of the schema and of its references.
     pub fn source(&self) -> &Source {
         &self.source
     }
 
-    /// The version that `$schema` names, or draft 7.
+    /// The draft that `$schema` names, or draft 7 by default.
     pub fn draft(&self) -> Draft {
         self.root().draft()
     }
 
-    /// The whole schema.
+    /// The root schema.
     pub fn root(&self) -> Node<'_> {
         self.text(0)
     }
 
-    /// The whole schema (0) or one of the texts that it refers to, by its position.
+    /// The root of the schema (file 0) or of one of its references.
     fn text(&self, file: usize) -> Node<'_> {
         let json = &self.index.texts[file];
         let resource = self.index.resource_at(Place { file, span: json.span }).expect("every text is a resource");
         Node { index: &self.index, json, file, resource, entered: None }
     }
 
-    /// The text as Jackson writes it again: without white space, the keys in their order.
+    /// The schema as Jackson serializes it: without whitespace, and with keys in source order.
     pub fn canonical(&self) -> String {
         canonical::print(self.root().json(), Keys::Kept)
     }
 
-    /// Confluent's normalised form: keys are sorted.
+    /// Confluent's normalized form, in which keys are sorted.
     pub fn normalized(&self) -> String {
         canonical::print(self.root().json(), Keys::Sorted)
     }
@@ -84,8 +84,8 @@ impl Document {
         Some(self.root().get("title")?.as_str()?.to_owned())
     }
 
-    /// Every reference that leaves the text: the URI or file name, without its fragment, as it is written, and where.
-    /// References to metaschemas are not among them.
+    /// Every reference to another document, with its location. The name is the URI or file name as written, without its
+    /// fragment. References to metaschemas are omitted.
     pub fn references(&self) -> Vec<(String, Place)> {
         let mut found = Vec::new();
         for node in walk::schemas(self).into_iter().filter(|node| node.own_place().file == 0) {
@@ -101,7 +101,7 @@ impl Document {
         found
     }
 
-    /// The schema at a JSON pointer (`/definitions/order`, or with `#` before it) of the whole text.
+    /// The subschema at a JSON Pointer from the root, such as `/definitions/order`. A leading `#` is allowed.
     #[cfg(test)]
     pub(crate) fn resolve_pointer(&self, pointer: &str) -> Option<Node<'_>> {
         let pointer = pointer.strip_prefix('#').unwrap_or(pointer);

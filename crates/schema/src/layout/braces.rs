@@ -1,10 +1,10 @@
-//! Texts of blocks in braces, line by line: indentation by depth, no blanks at ends, at most one empty line in a row.
+//! Formats brace-delimited languages: indents by depth, trims trailing whitespace, and collapses runs of blank lines.
 //!
-//! Lines are not joined or broken, so that comments stay where their author put them.
+//! Lines are never joined or split, so comments stay where their author put them.
 
 use super::INDENT;
 
-/// Lays a `.proto` or `.avdl` text out, or JSON with comments.
+/// Formats a `.proto` or `.avdl` file, or JSON with comments.
 pub fn braces(text: &str) -> String {
     let mut output = String::with_capacity(text.len() + text.len() / 8);
     let mut state = State::default();
@@ -26,7 +26,7 @@ pub fn braces(text: &str) -> String {
         let indent = match inside_comment {
             false => depth * INDENT,
             true if trimmed.starts_with('*') => depth * INDENT + 1,
-            // The lines of a comment keep their places below its first one.
+            // The lines of a block comment keep their indentation relative to its first line.
             true => (written + state.comment.laid_out).saturating_sub(state.comment.written),
         };
         if !inside_comment {
@@ -44,16 +44,16 @@ fn is_closing(line: &str) -> bool {
     line.starts_with(['}', ']', ')'])
 }
 
-/// Where a line ends: how deep, and whether in a comment.
+/// The lexer state at the end of a line.
 #[derive(Default)]
 struct State {
     depth: usize,
     in_comment: bool,
-    /// The indentation of the line that a comment begins in.
+    /// The indentation of the line on which the current comment began.
     comment: Indent,
 }
 
-/// How far a line was indented, and how far it is.
+/// The indentation of a line before and after formatting.
 #[derive(Default)]
 struct Indent {
     written: usize,

@@ -1,11 +1,11 @@
-//! JSON, two blanks a level; what fits on a line stays on one.
+//! Formats JSON with an indentation of two spaces. A value that fits on one line stays on one line.
 
 use super::{INDENT, WIDTH, braces};
 use crate::json::{Comments, Json, JsonError, JsonKind, read_noticing};
 
-/// Lays a JSON text out. Keys keep their order, strings and numbers the letters in which they are written.
+/// Formats JSON. Keys keep their order, and strings and numbers keep their spelling.
 ///
-/// `value` must have been read from `text`.
+/// `value` must have been parsed from `text`.
 pub fn json(text: &str, value: &Json) -> String {
     let mut output = String::with_capacity(text.len() * 2);
     let mut layout = Layout { text, output: &mut output };
@@ -14,12 +14,11 @@ pub fn json(text: &str, value: &Json) -> String {
     output
 }
 
-/// Lays the JSON of an Avro schema out. One with comments keeps its lines, so that each comment stays where its author
-/// put it.
+/// Formats the JSON of an Avro schema. A file with comments keeps its line breaks, so that each comment stays in place.
 ///
 /// # Errors
 ///
-/// When the text is no JSON.
+/// Returns an error if `text` is not valid JSON.
 pub fn avro(text: &str) -> Result<String, JsonError> {
     let reading = read_noticing(&text.into(), Comments::Skipped)?;
     Ok(if reading.has_comments { braces(text) } else { json(text, &reading.json) })
@@ -31,7 +30,7 @@ struct Layout<'a> {
 }
 
 impl Layout<'_> {
-    /// Writes a value whose line already has `used` columns.
+    /// Writes a value on a line of which `used` columns are already taken.
     fn value(&mut self, value: &Json, depth: usize, used: usize) {
         let start = self.output.len();
         if self.inline(value, start + WIDTH.saturating_sub(used)) {
@@ -65,7 +64,7 @@ impl Layout<'_> {
         for (position, part) in parts.iter().enumerate() {
             self.output.push_str(if position == 0 { "\n" } else { ",\n" });
             self.output.extend(std::iter::repeat_n(' ', column));
-            // The comma behind it needs a column as well.
+            // Reserve a column for the trailing comma.
             write(self, part, column + 1);
         }
         self.output.push('\n');
@@ -73,8 +72,8 @@ impl Layout<'_> {
         self.output.push(close);
     }
 
-    /// Writes a value on the line; `false` once the output is longer than `end` or an object holds another one, which is
-    /// hard to read on a line.
+    /// Tries to write a value on one line. Returns `false` if the output grows beyond `end`, or if the nesting would be
+    /// hard to read on one line.
     fn inline(&mut self, value: &Json, end: usize) -> bool {
         match &value.kind {
             JsonKind::Array(items) => {
@@ -108,7 +107,8 @@ impl Layout<'_> {
     }
 }
 
-/// Whether an array of objects is inside: an object on a line may hold plain values, lists of them, and one more object.
+/// Whether a member is too deeply nested for one line. An inline object may contain scalars, arrays without objects,
+/// and flat objects.
 fn has_nested_object(value: &Json) -> bool {
     match &value.kind {
         JsonKind::Array(items) => items.iter().any(|item| matches!(&item.kind, JsonKind::Object(_))),

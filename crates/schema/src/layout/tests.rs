@@ -1,4 +1,4 @@
-//! The layout changes white space and nothing else.
+//! Tests that formatting changes only whitespace.
 
 use proptest::prelude::*;
 

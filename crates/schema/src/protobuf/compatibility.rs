@@ -1,10 +1,10 @@
-//! Whether a Protobuf file reads what another wrote.
+//! Checks whether a reader's Protobuf file can read data written with a writer's file.
 //!
-//! * `rules`: what is looked at.
-//! * `comparison`: the two files, and what has been found.
-//! * `messages`, `fields`, `oneofs`, `enums`: Confluent's rules, and hazards beside them.
-//! * `history`: hazards for the future: numbers and names that can be used again.
-//! * `services`: hazards for callers.
+//! * `rules`: the rules, each with its explanation and fix.
+//! * `comparison`: the state of a comparison.
+//! * `messages`, `fields`, `oneofs` and `enums`: Confluent's rules, and additional hazards.
+//! * `history`: hazards for later versions, such as numbers and names that can be reused.
+//! * `services`: hazards for RPC clients.
 
 mod rules;
 mod comparison;
@@ -21,7 +21,7 @@ pub(crate) use rules::is_history;
 use super::Document;
 use crate::compatibility::{Difference, Direction};
 
-/// Every difference between the reader's and the writer's schema, and what the newer of the two leaves to be used again.
+/// Every difference between the reader's and the writer's schema, including the hazards for later versions.
 pub(crate) fn compare(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
     comparison::Comparison::new(reader, writer, direction).run()
 }

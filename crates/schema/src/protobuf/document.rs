@@ -1,4 +1,4 @@
-//! One Protobuf file with its imports, as a registry has it.
+//! One Protobuf file with its imports, as a registry stores it.
 
 use std::sync::{Arc, OnceLock};
 
@@ -16,10 +16,11 @@ use crate::{Finding, Source, Strictness};
 #[derive(Clone, Debug)]
 pub struct Document {
     source: Source,
-    /// The text that a schema stands for that came as a descriptor.
+    /// The generated source text, if the schema was submitted as a serialized descriptor.
     printed: Option<Arc<str>>,
     file: FileDescriptor,
-    /// Places by file, read again from the texts when somebody asks: most documents are compared and found equal.
+    /// The spans of each file, computed on demand by parsing it again. Most comparisons find no difference and need
+    /// none.
     places: Arc<Vec<OnceLock<Places>>>,
 }
 
@@ -36,7 +37,7 @@ impl Document {
         Some(Self { source: source.clone(), printed, file, places: Arc::new(places) })
     }
 
-    /// The text that it was read from, and those that it refers to.
+    /// The source text of the schema and of its references.
     pub fn source(&self) -> &Source {
         &self.source
     }
@@ -46,9 +47,9 @@ impl Document {
         &self.file
     }
 
-    /// Where the element at `path` of `file` is written; `path` is as in `SourceCodeInfo.Location` of
-    /// `descriptor.proto`. `None` for a file that the user did not write, such as a well-known type or a schema that
-    /// came as a descriptor.
+    /// The source location of the element at `path` in `file`. `path` is a `SourceCodeInfo.Location` path, as defined
+    /// in `descriptor.proto`. Returns `None` for a file without source text, such as a well-known type or a serialized
+    /// descriptor.
     pub fn place(&self, file: &str, path: &[i32]) -> Option<Place> {
         let (number, text) = if file == self.file.name() {
             (0, &self.source.text)
@@ -63,18 +64,18 @@ impl Document {
         Some(Place { file: number, span: places.exact(path)? })
     }
 
-    /// What Confluent's printer makes of it: comments are lost, the order is kept.
+    /// The output of Confluent's printer, which drops comments and preserves the order.
     pub fn canonical(&self) -> String {
         self.print(false)
     }
 
-    /// Confluent's normalised form: full names, and everything sorted that has no order of its own.
+    /// Confluent's normalized form, with fully qualified names, and with everything sorted whose order is irrelevant.
     pub fn normalized(&self) -> String {
         serialized::normalized(&self.file)
     }
 
-    /// `ignore_extensions`: without options that extensions define; or `serialized`: the `FileDescriptorProto` in
-    /// base64.
+    /// Renders the format `ignore_extensions`, which omits custom options, or `serialized`, which is the
+    /// `FileDescriptorProto` in Base64.
     pub fn formatted(&self, format: &str) -> Option<String> {
         match format {
             "ignore_extensions" => Some(self.print(true)),
@@ -83,7 +84,7 @@ impl Document {
         }
     }
 
-    /// Prints the text as it is written, which is read again: linking has replaced names and options.
+    /// Prints the unlinked file. It must be parsed again, because linking has replaced its names and options.
     fn print(&self, without_extensions: bool) -> String {
         let text = self.printed.as_ref().unwrap_or(&self.source.text);
         let written = load::parse(self.file.name(), text, 0).expect("it was parsed before");
@@ -98,26 +99,26 @@ impl Document {
         self.file.messages().next().map(|message| message.full_name().to_owned())
     }
 
-    /// The files that it imports itself, in order.
+    /// The direct imports of the file, in order.
     pub fn imports(&self) -> impl Iterator<Item = &str> {
         self.file.file_descriptor_proto().dependency.iter().map(String::as_str)
     }
 
-    /// Where a message of this file is, as Confluent's wire format says it: the position of its outermost message,
-    /// and so on inwards. `None` if the file has no message of this name.
+    /// The message indexes of Confluent's wire format: the position of each enclosing message, outermost first. Returns
+    /// `None` if this file does not define the message.
     pub fn message_indexes(&self, full_name: &str) -> Option<Vec<i32>> {
         let message = self.file.parent_pool().get_message_by_name(full_name)?;
         (message.parent_file() == self.file).then(|| indexes(&message))
     }
 }
 
-/// A descriptor does not tell proto2 from nothing written; the places do.
+/// The declared syntax. A descriptor does not distinguish `proto2` from no declaration, but its source locations do.
 fn written_syntax(file: &FileDescriptorProto) -> Option<&str> {
     let is_written = || file.source_code_info.iter().flat_map(|info| &info.location).any(|one| one.path == [12]);
     file.syntax.as_deref().or_else(|| is_written().then_some("proto2"))
 }
 
-/// Loads a file that came as a descriptor: once for what it imports, and again with the options that those define.
+/// Loads a serialized descriptor twice: first to resolve its imports, then with the custom options that they define.
 fn load_serialized(
     descriptor: &Serialized,
     source: &Source,
@@ -143,7 +144,7 @@ fn load_serialized(
     Some((file?, text))
 }
 
-/// What is wrong with the printed text is shown at the descriptor as a whole.
+/// Points a finding in the generated text at the whole descriptor, because the user never sees that text.
 fn in_descriptor(mut finding: Finding, source: &Source) -> Finding {
     let length = source.text.len().min(limits::MAX_BYTES);
     let whole = |place: &mut Place| {
@@ -156,8 +157,8 @@ fn in_descriptor(mut finding: Finding, source: &Source) -> Finding {
     finding
 }
 
-/// The position of each message among its neighbours, from the outside in. Entries of maps are messages that nobody
-/// wrote: they are not counted, as Confluent's serializers find messages in the text.
+/// The position of a message and of each enclosing message among its siblings, outermost first. Generated map entries
+/// are not counted, because Confluent's serializers count the messages in the source text.
 fn indexes(message: &MessageDescriptor) -> Vec<i32> {
     let mut indexes = Vec::new();
     let mut inner = message.clone();

@@ -1,4 +1,4 @@
-//! The compiler's errors as findings: what, where, why and what to do.
+//! Converts the compiler's errors to findings, and adds explanations and help.
 
 use miette::{Diagnostic, LabeledSpan};
 
@@ -6,10 +6,10 @@ use super::places::Places;
 use crate::Finding;
 use crate::span::{Place, Span};
 
-/// How many errors of one text are told: half a million openings of a comment are half a million errors.
+/// The maximum number of syntax errors to report for one file. Half a million `/*` would produce as many errors.
 const MOST: usize = 100;
 
-/// The errors of a text that could not be parsed; spans are bytes of that text.
+/// Converts the syntax errors of a file. Their spans are byte offsets in `text`.
 pub(super) fn parse_errors(error: &dyn Diagnostic, file: usize, text: &str) -> Vec<Finding> {
     each(error)
         .take(MOST)
@@ -24,8 +24,8 @@ pub(super) fn parse_errors(error: &dyn Diagnostic, file: usize, text: &str) -> V
         .collect()
 }
 
-/// Every error of a file that could not be linked. Spans of its labels are positions in `places`, because the
-/// compiler was told that element `n` is written at byte `n`.
+/// Converts the link errors of a file. The offsets in their labels are indexes into `spans`, because the compiler was
+/// told that element `n` is at byte `n`.
 pub(super) fn link_errors(error: &dyn Diagnostic, file: usize, places: &Places) -> Vec<Finding> {
     each(error)
         .filter(|error| !repeats_another(&error.to_string()))
@@ -33,7 +33,7 @@ pub(super) fn link_errors(error: &dyn Diagnostic, file: usize, places: &Places) 
             let mut labels: Vec<_> = labels(error)
                 .filter_map(|(span, label)| Some((Place { file, span: places.nth(span.start as usize)? }, label)))
                 .collect();
-            // Of two places, the one that is wrong is `found here` or comes last; the other is what it conflicts with.
+            // The primary label is `found here`, or else the last one. The others mark the conflicting definitions.
             let wrong = labels.iter().position(|(_, label)| label == "found here").or(labels.len().checked_sub(1));
             let nowhere = || (Place { file, span: Span::default() }, String::new());
             let (place, label) = wrong.map_or_else(nowhere, |wrong| labels.remove(wrong));
@@ -44,7 +44,7 @@ pub(super) fn link_errors(error: &dyn Diagnostic, file: usize, places: &Places) 
         .collect()
 }
 
-/// Two fields with one name also have one name in camel case, which is not worth a second error.
+/// Whether the error is redundant: two fields with the same name necessarily have the same camel-case name.
 fn repeats_another(message: &str) -> bool {
     let names: Vec<_> = message.split('\'').collect();
     message.starts_with("camel-case name") && names.get(1) == names.get(3)
@@ -61,12 +61,12 @@ fn labels(error: &dyn Diagnostic) -> impl Iterator<Item = (Span, String)> {
     })
 }
 
-/// Our messages quote with backticks, the compiler's with apostrophes.
+/// Replaces the compiler's single quotes with backticks, as in this crate's own messages.
 fn quoted(message: &str) -> String {
     message.replace('\'', "`")
 }
 
-/// Adds why it matters, and what to do, to the errors that people make most.
+/// Adds a note and help to the most common errors.
 fn explain(mut finding: Finding, error: &dyn Diagnostic) -> Finding {
     finding.help = error.help().map(|help| quoted(&help.to_string()));
     let Some(known) = EXPLANATIONS.iter().find(|known| finding.message.contains(known.pattern)) else {

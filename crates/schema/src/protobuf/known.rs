@@ -1,6 +1,6 @@
-//! The imports that every registry knows, so that no schema needs a reference for them.
+//! The well-known imports, which every registry provides without a schema reference.
 //!
-//! `google/protobuf/*` comes with `protox`. The definitions of `google/type/*` and `confluent/*` are written here by
+//! `google/protobuf/*` comes with `protox`. The files of `google/type/*` and `confluent/*` are reproduced here from
 //! their published names, numbers and types.
 
 use protox::file::{File, FileResolver, GoogleFileResolver};
@@ -29,7 +29,7 @@ const DEFINITIONS: &[(&str, &str)] = &[
     ("google/type/timeofday.proto", include_str!("known/google/type/timeofday.proto")),
 ];
 
-/// The file of this name, if it is one that needs no reference.
+/// The well-known file with this name, if there is one.
 pub(super) fn open(name: &str) -> Option<File> {
     if let Ok(file) = GoogleFileResolver::new().open_file(name) {
         return Some(file);
@@ -38,7 +38,7 @@ pub(super) fn open(name: &str) -> Option<File> {
     Some(File::from_source(name, text).expect("the embedded definitions are valid, which a test asserts"))
 }
 
-/// The names that a missing import may have meant.
+/// The names of the well-known files, for suggestions.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     const GOOGLE: [&str; 11] = [
         "google/protobuf/any.proto",

@@ -1,24 +1,24 @@
-//! Limits on what is handed to the Protobuf compiler: hostile texts must cost no more than their size.
+//! Limits the input of the Protobuf compiler, so that the cost of a hostile file is proportional to its size.
 
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto};
 
 use crate::Finding;
 use crate::span::{Place, Span};
 
-/// The largest text of one file.
+/// The maximum size of one file.
 pub(super) const MAX_BYTES: usize = 4 * 1024 * 1024;
-/// How deep brackets may nest: messages 31 deep, and the values of options inside them.
+/// The maximum nesting depth of brackets, which leaves room for option values in messages that are 31 deep.
 pub(super) const MAX_DEPTH: usize = 64;
-/// How deep messages may nest; the limit of `protoc` too.
+/// The maximum nesting depth of messages, which is also `protoc`'s limit.
 pub(super) const MAX_MESSAGE_DEPTH: usize = 31;
-/// The longest dotted name.
+/// The maximum length of a dotted name.
 const MAX_NAME: usize = 2048;
-/// The sum of the lengths of all full names. They grow with the product of nesting and width.
+/// The maximum total length of all full names, which grows with the product of nesting depth and width.
 const MAX_NAMES: usize = 64 * 1024 * 1024;
-/// How many pairs of a number and a reserved range are compared.
+/// The maximum number of comparisons between a number and a reserved range.
 const MAX_RANGE_CHECKS: usize = 50_000_000;
 
-/// Checks a text before anything parses it.
+/// Checks the source text before it is parsed.
 pub(super) fn check_text(text: &str, file: usize) -> Result<(), Box<Finding>> {
     if text.len() > MAX_BYTES {
         let place = Place { file, span: Span::default() };
@@ -27,7 +27,7 @@ pub(super) fn check_text(text: &str, file: usize) -> Result<(), Box<Finding>> {
     Scan { text: text.as_bytes(), at: 0, file }.run()
 }
 
-/// A pass over the tokens that matter: brackets and names, outside comments and strings.
+/// Scans the brackets and names of a file, skipping comments and strings.
 struct Scan<'a> {
     text: &'a [u8],
     at: usize,

@@ -1,7 +1,8 @@
-//! Reads a file and everything that it imports, and links them.
+//! Parses a file and its transitive imports, and links them.
 //!
-//! The order is ours, not the compiler's: every file is parsed even if another has an error, and depth is bounded by
-//! memory, not by the stack. What is wrong with imports themselves is told in `imports`.
+//! This module traverses the imports itself instead of leaving that to the compiler. Every file is therefore parsed
+//! even if another has an error, and a long import chain cannot overflow the stack. `imports` reports errors in the
+//! imports themselves.
 
 mod imports;
 
@@ -18,7 +19,7 @@ use super::{errors, known, limits, validity};
 use crate::span::{Place, Span};
 use crate::{Finding, Source, Strictness};
 
-/// Parses and links; `None` exactly if an error was pushed.
+/// Parses and links a schema. Returns `None` if and only if it adds an error to `findings`.
 pub(super) fn load(source: &Source, strictness: Strictness, findings: &mut Vec<Finding>) -> Option<FileDescriptor> {
     let mut loader = Loader {
         source,
@@ -34,7 +35,7 @@ pub(super) fn load(source: &Source, strictness: Strictness, findings: &mut Vec<F
     file
 }
 
-/// The name of the schema among its imports.
+/// A file name for the schema itself that differs from the name of every reference.
 pub(super) fn root_name(source: &Source) -> String {
     let mut name = "schema.proto".to_owned();
     while source.references.iter().any(|reference| *reference.name == *name) {
@@ -43,14 +44,14 @@ pub(super) fn root_name(source: &Source) -> String {
     name
 }
 
-/// One text parsed, without looking at others.
+/// Parses one file without linking it.
 pub(super) fn parse(name: &str, text: &str, file: usize) -> Result<FileDescriptorProto, Vec<Finding>> {
     limits::check_text(text, file).map_err(|finding| vec![*finding])?;
     if let Some(finding) = edition(text, file) {
         return Err(vec![finding]);
     }
     let parsed = match text.strip_prefix('\u{feff}') {
-        // Three spaces are as many bytes as the mark, so that places stay right.
+        // Three spaces are as long as the byte order mark, so the spans stay correct.
         Some(rest) => File::from_source(name, &format!("   {rest}")),
         None => File::from_source(name, text),
     };
@@ -59,7 +60,7 @@ pub(super) fn parse(name: &str, text: &str, file: usize) -> Result<FileDescripto
     Ok(descriptor)
 }
 
-/// Editions are said not to be read in words of our own: the compiler only sees a word that it does not expect.
+/// Reports an `edition` declaration with a clear message. The compiler would only report an unexpected token.
 fn edition(text: &str, file: usize) -> Option<Finding> {
     let edition = crate::imports::edition(text)?;
     let place = Place { file, span: edition.span };
@@ -80,26 +81,26 @@ struct Loader<'a> {
     findings: Vec<Finding>,
     units: Vec<Unit>,
     positions: BTreeMap<String, usize>,
-    /// For how many imports a name was looked for that may be meant.
+    /// The number of missing imports for which a suggestion was searched.
     suggestions: usize,
 }
 
-/// One file that has been read.
+/// One parsed file.
 struct Unit {
-    /// Which text it is: 0 the schema, `n` reference `n - 1`; `None` for a known import.
+    /// 0 for the schema, `n` for the reference at index `n - 1`, and `None` for a well-known import.
     file: Option<usize>,
     descriptor: FileDescriptorProto,
     places: Places,
-    /// Which of the imports in the text each dependency is: some may have been dropped.
+    /// For each dependency, the index of its `import` statement. They differ once an import has been dropped.
     imports: Vec<usize>,
-    /// Dependencies of which nothing is known, to be dropped when all have been looked at; ascending.
+    /// The indexes of unresolved dependencies in ascending order, which are dropped after all imports are visited.
     missing: Vec<usize>,
     state: State,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Its imports are being read: whoever imports it now closes a circle.
+    /// The file's imports are being loaded, so importing it now would close a cycle.
     Open,
     Done,
 }
@@ -109,13 +110,13 @@ impl Loader<'_> {
         self.findings.iter().any(|finding| finding.severity == crate::Severity::Error)
     }
 
-    /// Reads the schema and what it imports; the order is that of linking.
+    /// Parses the schema and its imports, and returns them in link order.
     fn read_all(&mut self) -> Vec<usize> {
         let mut order = Vec::new();
         let name = root_name(self.source);
         let text = self.source.text.clone();
         let Some(root) = self.read(&name, &text, Some(0)) else {
-            // What it imports is not known: all that is given is looked at, so that every error is found at once.
+            // The imports are unknown, so parse every reference in order to report all errors at once.
             for (position, reference) in self.source.references.iter().enumerate() {
                 self.read(&reference.name, &reference.text, Some(position + 1));
             }
@@ -147,7 +148,7 @@ impl Loader<'_> {
         if let Some(reference) = reference {
             let mut text = self.source.references[reference].text.clone();
             if let Some(descriptor) = Serialized::decode(&text) {
-                // Options of extensions are left out: they mean nothing to who imports the file.
+                // Custom options are omitted, because they do not affect the importing file.
                 text = descriptor.text(&DescriptorPool::new()).into();
             }
             return self.read(import, &text, Some(reference + 1)).map_or(Opened::Broken, Opened::Unit);
@@ -190,7 +191,8 @@ impl Loader<'_> {
         for &unit in order {
             let unit = &self.units[unit];
             if pool.add_file_descriptor_proto(unit.descriptor.clone()).is_err() {
-                // The pool is the same as before. Places cost time, so they are computed for files with errors only.
+                // The failure left the pool unchanged. Locating errors is slow, so only a file that fails is linked
+                // again.
                 self.findings.extend(link_errors(&mut pool, unit));
                 return None;
             }
@@ -205,8 +207,8 @@ enum Opened {
     Missing,
 }
 
-/// How many elements a file may have so that every error is looked for, and not only the first: the compiler takes
-/// time in proportion to errors times elements.
+/// The maximum number of elements for which every link error is located, rather than only the first. The compiler's
+/// time is proportional to the number of errors times the number of elements.
 const MAX_LABELLED: usize = 20_000;
 
 fn link_errors(pool: &mut DescriptorPool, unit: &Unit) -> Vec<Finding> {

@@ -1,17 +1,17 @@
-//! Where the elements of a file are written, by their path in its descriptor.
+//! Maps the descriptor paths of a file's elements to their spans.
 
 use prost_types::FileDescriptorProto;
 
 use crate::span::Span;
 
-/// The spans of one text, sorted by path.
+/// The spans of one file, sorted by path.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Places {
     spans: Vec<(Box<[i32]>, Span)>,
 }
 
 impl Places {
-    /// Reads the locations of a parsed file; `text` is what it was parsed from.
+    /// Converts the source locations of a parsed file. `text` is the source that it was parsed from.
     pub(super) fn new(file: &FileDescriptorProto, text: &str) -> Self {
         let mut starts = vec![0];
         starts.extend(text.match_indices('\n').map(|(newline, _)| newline + 1));
@@ -42,7 +42,7 @@ impl Places {
         self.spans.get(found).filter(|(known, _)| **known == *path).map(|(_, span)| *span)
     }
 
-    /// The span of this path, or of the closest element around it.
+    /// The span of this path, or of the nearest enclosing element that has one.
     pub(super) fn around(&self, mut path: &[i32]) -> Option<Span> {
         loop {
             if let Some(span) = self.exact(path) {
@@ -52,12 +52,12 @@ impl Places {
         }
     }
 
-    /// The span of the element at this position, in the order of paths.
+    /// The span at this index, in path order.
     pub(super) fn nth(&self, position: usize) -> Option<Span> {
         self.spans.get(position).map(|(_, span)| *span)
     }
 
-    /// How many elements have a place.
+    /// The number of spans.
     pub(super) fn len(&self) -> usize {
         self.spans.len()
     }

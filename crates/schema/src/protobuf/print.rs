@@ -1,10 +1,10 @@
 //! Prints a descriptor as Confluent's registry stores it.
 //!
-//! The layout is that of Square's Wire, whose parser and printer Confluent's registry uses: comments are lost, every
-//! part of a message is a section with a blank line between, and custom options are spelled out line by line.
-//! Messages come before enums, whatever their order in the text: positions count messages alone.
+//! The layout is that of Square's Wire, whose parser and printer Confluent's registry uses. Comments are dropped, the
+//! parts of a message are separated by blank lines, and custom options are expanded over several lines. Messages
+//! precede enums regardless of their source order, which is safe because message indexes count only messages.
 //!
-//! What is printed can be parsed, and printed again it is the same.
+//! The output can be parsed, and printing it again yields the same text.
 
 mod fields;
 mod layout;
@@ -19,25 +19,25 @@ use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto, Ser
 use layout::{block, sections};
 use options::OptionLine;
 
-/// What of a file is printed, and how.
+/// The settings for printing a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Printer<'a> {
-    /// Where options are, if they are linked; else they are printed as they are written.
+    /// The linked descriptor to read options from. Without it, options are printed as they were written.
     pub(super) linked: Option<&'a DynamicMessage>,
-    /// Where statements that the descriptor merges begin and end.
+    /// The source locations, which recover the boundaries of statements that the descriptor merges.
     pub(super) info: Option<&'a SourceCodeInfo>,
-    /// Sorts what has no order of its own.
+    /// Whether to sort everything whose order is irrelevant.
     pub(super) normalized: bool,
-    /// Fields have labels, outside of oneofs.
+    /// Whether every field outside a oneof needs a label.
     pub(super) is_proto2: bool,
-    /// Leaves out options that extensions define.
+    /// Whether to omit custom options.
     pub(super) without_extensions: bool,
 }
 
 impl Printer<'_> {
-    /// The text of a file. `syntax` is its first line, where it has one.
+    /// Prints a file. `syntax` is the value of its `syntax` statement, if it has one.
     ///
-    /// It recurses into messages, which nest no deeper than [`limits::MAX_MESSAGE_DEPTH`](super::limits).
+    /// Recursion is safe, because messages nest no deeper than [`limits::MAX_MESSAGE_DEPTH`](super::limits).
     pub(super) fn file(&self, file: &FileDescriptorProto, syntax: Option<&str>) -> String {
         let mut text = String::new();
         if let Some(syntax) = syntax {
@@ -99,7 +99,7 @@ impl Printer<'_> {
         block(&format!("message {}", message.name()), &self.message_body(at, message), "\n")
     }
 
-    /// What is between a message's braces.
+    /// Prints the text between a message's braces.
     pub(super) fn message_body(&self, at: &[i32], message: &DescriptorProto) -> String {
         let written = message.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
         let options = self.options(&under(at, 7), written);
@@ -139,7 +139,7 @@ impl Printer<'_> {
                 format!("{} = {}{};\n", value.name(), value.number(), options::list(&options))
             })
             .collect();
-        // Unlike those of messages, the parts of enums follow each other without a blank line.
+        // The sections of an enum, unlike those of a message, are not separated by blank lines.
         let body = [self.reserved_of_enum(at, one), options, constants].concat();
         block(&format!("enum {}", one.name()), &body, "\n")
     }
@@ -168,7 +168,7 @@ impl Printer<'_> {
         block(&format!("service {}", service.name()), &sections(&[options::declarations(&options), methods]), "\n")
     }
 
-    /// The options at a path: as they are linked, or as they are written.
+    /// The options at a path: the linked ones if available, or else the uninterpreted ones.
     fn options(&self, at: &[i32], written: Option<&[prost_types::UninterpretedOption]>) -> Vec<OptionLine> {
         let mut lines = match self.linked {
             Some(file) => options::linked(file, at),

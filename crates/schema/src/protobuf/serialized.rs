@@ -1,6 +1,6 @@
-//! Files that come as a descriptor in base64, as clients send them that have no text.
+//! Handles schemas that are submitted as a Base64 `FileDescriptorProto`, by clients that have no source text.
 //!
-//! They are printed, and the text is read as any other: whatever a descriptor says, what follows sees texts alone.
+//! The descriptor is printed and then parsed like any other file, so later stages never see an untrusted descriptor.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,7 +11,7 @@ use prost_types::FileDescriptorProto;
 use super::limits;
 use super::print::{Printer, options};
 
-/// A descriptor, and the bytes that it was: options of extensions are known by them alone.
+/// A descriptor with its encoded bytes. Custom options are preserved only in the bytes.
 #[derive(Debug)]
 pub(super) struct Serialized {
     descriptor: FileDescriptorProto,
@@ -19,7 +19,7 @@ pub(super) struct Serialized {
 }
 
 impl Serialized {
-    /// The descriptor, if the text is one and not a Protobuf file: no file is valid base64, but for an empty one.
+    /// Decodes `text` if it is a serialized descriptor. No `.proto` source is valid Base64, except an empty file.
     pub(super) fn decode(text: &str) -> Option<Self> {
         let text = text.trim();
         if text.is_empty() || text.len() > limits::MAX_BYTES {
@@ -30,14 +30,14 @@ impl Serialized {
         limits::check_file(&descriptor, 0).is_ok().then_some(Self { descriptor, bytes })
     }
 
-    /// The file as text, with the options that the files of a pool define.
+    /// Prints the file, including the custom options that the files in `pool` define.
     pub(super) fn text(&self, pool: &DescriptorPool) -> String {
         let linked = DynamicMessage::decode(options::descriptor_type(pool), self.bytes.as_slice()).ok();
         print(&self.descriptor, linked.as_ref(), false)
     }
 }
 
-/// A linked file in normalised form.
+/// Prints a linked file in normalized form.
 pub(super) fn normalized(file: &FileDescriptor) -> String {
     print(file.file_descriptor_proto(), Some(&reflect(file)), true)
 }
@@ -52,14 +52,14 @@ fn print(descriptor: &FileDescriptorProto, linked: Option<&DynamicMessage>, norm
 /// The name that Confluent's registry gives to a schema's file.
 const NAME: &str = "default";
 
-/// The descriptor of a file in base64, as the registry answers with it.
+/// The descriptor of a file in Base64, as the registry returns it.
 pub(super) fn encode(file: &FileDescriptor) -> String {
     let mut descriptor = reflect(file);
     descriptor.set_field_by_name("name", Value::String(NAME.to_owned()));
     STANDARD.encode(descriptor.encode_to_vec())
 }
 
-/// The descriptor of a file, with the options of extensions.
+/// The descriptor of a file, including its custom options.
 fn reflect(file: &FileDescriptor) -> DynamicMessage {
     let kind = options::descriptor_type(file.parent_pool());
     DynamicMessage::decode(kind, file.encode_to_vec().as_slice())

@@ -1,4 +1,4 @@
-//! What Protobuf files are read, and what is said of those that are not.
+//! Tests of parsing and printing Protobuf files, and the helpers that they share.
 
 mod hostile;
 mod printing;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::Document;
 use crate::{Finding, Format, Referenced, Source, Strictness};
 
-/// A schema with its references, in the order in which they are given.
+/// A schema with its references, in the given order.
 pub(super) fn source(text: &str, references: &[(&str, &str)]) -> Source {
     let references = references
         .iter()
@@ -29,7 +29,7 @@ pub(super) fn try_parse(source: &Source, strictness: Strictness) -> (Option<Docu
     (document, findings)
 }
 
-/// The document of a text that must be valid.
+/// Parses a file that must be valid.
 pub(super) fn parse(text: &str) -> Document {
     parse_with(text, &[])
 }

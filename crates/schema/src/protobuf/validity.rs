@@ -1,6 +1,6 @@
-//! What `protoc` refuses in a new file and the compiler that we use lets pass.
+//! Rejects what `protoc` rejects but `protox` accepts.
 //!
-//! Who reads a stored file does not ask: it is in use already.
+//! These checks apply only to new schemas, because a stored schema is already in use.
 
 mod options;
 
@@ -10,7 +10,7 @@ use super::places::Places;
 use crate::Finding;
 use crate::span::Place;
 
-/// Everything that is wrong with a parsed file, in the order of its messages and enums.
+/// Validates a parsed file, and returns the findings in the order of its enums and messages.
 pub(super) fn check(descriptor: &FileDescriptorProto, places: &Places, file: usize) -> Vec<Finding> {
     let mut check = Check { places, file, findings: Vec::new() };
     let is_proto3 = descriptor.syntax() == "proto3";
@@ -33,7 +33,7 @@ struct Check<'a> {
     findings: Vec<Finding>,
 }
 
-/// Numbers, both ends included, and where they are written.
+/// An inclusive range of numbers, with its descriptor path.
 struct Range {
     first: i32,
     last: i32,
@@ -85,7 +85,8 @@ impl Check<'_> {
         self.ranges(ranges.collect());
     }
 
-    /// `lists` are the field numbers of the list of what has names, and of the list of reserved names.
+    /// Checks reserved names. `lists` holds the descriptor field numbers of the named elements and of the reserved
+    /// names.
     fn reserved_names<'n>(
         &mut self,
         path: &[i32],

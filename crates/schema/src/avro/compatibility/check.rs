@@ -1,10 +1,12 @@
-//! The comparison of Java's `SchemaCompatibility`: the same rules in the same order, with the same locations.
+//! A port of Java's `SchemaCompatibility`, with the same rules, order and locations.
 //!
-//! Java recurses; this is the same walk with a list of tasks, because chains of records can be as long as a schema.
-//! A pair of types is compared once: a pair that is met again while it is being compared is taken to fit, and later it
-//! has the answer that it had (Java repeats the differences then; here each is told once). What is found goes into a
-//! log. Trying the branches of a union leaves entries in it that do not count, which `Event::Skip` jumps over; `reason`
-//! looks into them for what is wrong with a branch.
+//! Java recurses. This port uses a task stack instead, because a chain of records can be as long as the schema.
+//!
+//! Each pair of types is compared once. A pair that recurs during its own comparison is assumed to be compatible, and
+//! later occurrences use the cached result. Java repeats the differences of such a pair; this port reports each once.
+//!
+//! Results are appended to an event log. Trying the branches of a union logs incompatibilities that must not be
+//! reported, so `Event::Skip` jumps over them. `reason` reads those events to explain why a branch failed.
 
 mod reason;
 
@@ -20,14 +22,14 @@ use crate::avro::{Document, Field};
 use crate::compatibility::{Difference, Direction};
 pub(super) use reason::Reason;
 
-/// How many pairs of types are compared at most. Schemas in use need a few thousand.
+/// The maximum number of type pairs to compare. Real schemas need a few thousand.
 pub(super) const MAX_STEPS: usize = 100_000;
 
-/// How many fields or symbols are looked up in the time that a pair of types takes.
+/// The number of field or symbol lookups that count as one step, because they take about as long as one type pair.
 const NAMES_PER_STEP: usize = 16;
 
-/// How many steps the places of all differences have together at most. A chain of records of which each differs would
-/// otherwise be told in the square of its length.
+/// The maximum total number of path segments in all reported differences. Without this limit, a chain of records that
+/// all differ would produce output that is quadratic in its length.
 pub(super) const MAX_PLACES: usize = 1_000_000;
 
 pub(super) fn differences(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
@@ -59,7 +61,7 @@ pub(super) struct Found<'a> {
     pub(super) at: Location,
 }
 
-/// What does not fit.
+/// The cause of an incompatibility.
 #[derive(Clone)]
 pub(super) enum Problem<'a> {
     Name,
@@ -72,10 +74,11 @@ pub(super) enum Problem<'a> {
     MissingDefault(&'a Field),
     SeveralFields(&'a Field),
     Kinds,
-    /// The type of the writer that no branch of the reader reads, and where the log has what was tried.
+    /// No branch of the reader's union can read this writer type. The index is that of the first trial in the event
+    /// log.
     Branch(Node<'a>, usize),
     TooLarge,
-    /// There are more differences, too deep to be told.
+    /// The remaining differences are omitted, because their paths exceed `MAX_PATH_SEGMENTS`.
     TooDeep,
 }
 
@@ -84,12 +87,12 @@ enum Task<'a> {
     Pair(Node<'a>, Node<'a>, Location),
     EndPair(usize),
     Report(Found<'a>),
-    /// Tries the branches of the reader's union from this position on.
+    /// Tries the branches of the reader's union, starting at `position`.
     Try {
         found: Found<'a>,
         position: usize,
     },
-    /// The end of such a trial, with the event that skips it.
+    /// Ends the trial of one branch. `skip` is the index of the trial's `Event::Skip`.
     EndTry {
         found: Found<'a>,
         position: usize,
@@ -107,15 +110,15 @@ enum Event {
     Found(usize),
     /// The comparison of this pair starts here.
     Begin(usize),
-    /// This pair, which does not fit, is met again.
+    /// A pair that is already known to be incompatible occurs again.
     Again(usize),
-    /// What follows up to this event does not count.
+    /// The events from here to this index belong to a trial, and are not reported.
     Skip(usize),
 }
 
-/// The comparison of a pair of types of which one has a name.
+/// The cached comparison of a pair in which at least one type is named.
 struct Compared {
-    /// Whether it fits; `None` while that is not known.
+    /// `None` while the comparison is in progress.
     fits: Option<bool>,
     events: std::ops::Range<usize>,
 }
@@ -123,9 +126,9 @@ struct Compared {
 #[derive(Default)]
 struct Checker<'a> {
     tasks: Vec<Task<'a>>,
-    /// How many pairs were met.
+    /// The work done so far, which `MAX_STEPS` limits.
     steps: usize,
-    /// Whether everything fits so far, for each comparison or trial that has begun and not ended.
+    /// For each comparison or trial in progress, whether it is compatible so far.
     scopes: Vec<bool>,
     pairs: BTreeMap<(usize, usize), usize>,
     compared: Vec<Compared>,
@@ -164,7 +167,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Drops everything but the fact that the schemas could not be compared to the end.
+    /// Discards all results, and reports only that the schemas are too large to compare.
     fn give_up(&mut self, reader: Node<'a>, writer: Node<'a>) {
         let (reader, writer) = (Node::root(reader.document), Node::root(writer.document));
         self.tasks.clear();
@@ -174,11 +177,11 @@ impl<'a> Checker<'a> {
 
     fn report(&mut self, found: Found<'a>) {
         if matches!(found.problem, Problem::SeveralFields(_)) {
-            // Java throws here, also while it tries a branch: this is all that is known.
+            // Java throws an exception here, even while it tries a branch, so this is the only result.
             self.tasks.clear();
             self.events.clear();
         }
-        // Trials leave many behind that are never told.
+        // Each incompatibility counts as a step, because trials can log many that are never reported.
         self.steps += 1;
         self.events.push(Event::Found(self.found.len()));
         self.found.push(found);
@@ -343,7 +346,8 @@ impl<'a> Checker<'a> {
                     _ => continue,
                 },
                 FieldFound::None if field.default.is_some() => continue,
-                // Java compares an enum that has a default with the whole record, which never fits.
+                // For a missing field whose type is an enum with a default, Java compares the enum with the writer's
+                // whole record, which always fails.
                 FieldFound::None if has_enum_default(node) => Ok((node, writer)),
                 FieldFound::None => report(Problem::MissingDefault(field)),
                 FieldFound::Several => report(Problem::SeveralFields(field)),
@@ -357,7 +361,7 @@ impl<'a> Checker<'a> {
         self.tasks[first..].reverse();
     }
 
-    /// What was found, each once, in Java's order.
+    /// Returns the incompatibilities in Java's order, without duplicates.
     fn in_order(&self) -> Vec<Found<'a>> {
         let mut is_told = vec![false; self.found.len()];
         let mut is_expanded = vec![false; self.compared.len()];
@@ -387,7 +391,7 @@ fn has_enum_default(node: Node<'_>) -> bool {
     matches!(node.named().map(|named| &named.kind), Some(NamedKind::Enum { default: Some(_), .. }))
 }
 
-/// A named type by its id, another by its address: each is visited at one place only.
+/// The cache key of a type: the id of a named type, or the address of an unnamed type, which occurs in only one place.
 fn identity(node: Node<'_>) -> usize {
     match node.schema {
         Type::Named(id) => 2 * id.0 as usize + 1,
@@ -395,12 +399,13 @@ fn identity(node: Node<'_>) -> usize {
     }
 }
 
-/// Java compares names without namespaces; a full name counts in aliases only.
+/// Whether the names match. Java compares names without their namespaces, but aliases as full names.
 pub(super) fn is_name_accepted(reader: &NamedType, writer: &FullName) -> bool {
     reader.name.name == writer.name || is_alias(reader, writer)
 }
 
-/// Java keeps an alias without a namespace, in a type that has one, in a way that never matches.
+/// Whether `writer` is an alias of the reader's type. As in Java, an alias in the null namespace never matches if the
+/// type itself has a namespace.
 pub(super) fn is_alias(reader: &NamedType, writer: &FullName) -> bool {
     let namespace = reader.name.namespace.as_deref();
     if reader.aliases.is_empty() {
@@ -410,7 +415,7 @@ pub(super) fn is_alias(reader: &NamedType, writer: &FullName) -> bool {
     reader.aliases.iter().any(|alias| java_alias(alias, namespace) == writer)
 }
 
-/// The symbols of a writer's enum that a reader's lacks, in the order of the writer's.
+/// The writer's symbols that the reader's enum lacks, in the writer's order.
 pub(super) fn missing_symbols<'a>(symbols: &[Symbol], written: &'a [Symbol]) -> Vec<&'a str> {
     let known: BTreeSet<&str> = symbols.iter().map(|symbol| &*symbol.name).collect();
     written.iter().map(|symbol| &*symbol.name).filter(|name| !known.contains(name)).collect()

@@ -1,8 +1,8 @@
-//! Which field of the writer's record a field of the reader's record takes its value from.
+//! Matches each field of the reader's record to the writer's field that supplies its value.
 //!
-//! Most fields of two versions stand in the same order and say the same, letter by letter. So the next field is looked
-//! at first, and where a name, a type and a default stand in the texts is kept with each document: a history of
-//! hundreds of versions is settled by comparing bytes, without a look at the trees.
+//! Between two versions, most fields keep their order and their exact source text. The lookup therefore tries the
+//! writer's next field first, and each document caches the spans of every field's name, type and default. Checking
+//! against hundreds of versions then mostly compares bytes, without visiting the JSON trees.
 
 use super::{Node, is_without_names};
 use crate::Span;
@@ -10,27 +10,27 @@ use crate::avro::model::{Field, NamedKind, NamedType, Schemas, Type, TypeId};
 use crate::avro::name::hash;
 use crate::json::Json;
 
-/// Where the fields of one record are written, in their order.
+/// The source spans of a record's fields in declaration order, and an index by name.
 #[derive(Clone, Debug, Default)]
 pub(in crate::avro) struct Record {
     marks: Box<[Mark]>,
-    /// The hash of each field's name with its position, in the order of hashes and names.
+    /// The hash of each field's name with the field's position, sorted by hash and then by name.
     by_name: Box<[(u64, u32)]>,
 }
 
-/// Where one field is written.
+/// The source spans of one field.
 #[derive(Clone, Copy, Debug, Default)]
 struct Mark {
     name: Span,
     schema: Span,
-    /// Empty if there is none.
+    /// Empty if the field has no default.
     default: Span,
-    /// Whether it has no aliases, and a type of which nothing is the name of another.
+    /// Whether the field has no aliases and its type contains no named type.
     is_plain: bool,
 }
 
 impl Record {
-    /// The fields of every named type; types that are no records have none.
+    /// Builds an index for every named type. The index of an enum or a fixed is empty.
     pub(in crate::avro) fn all(schemas: &Schemas) -> Vec<Self> {
         schemas.iter().map(|(id, named)| Self::of(schemas, id, named)).collect()
     }
@@ -46,7 +46,7 @@ impl Record {
         Self { marks, by_name }
     }
 
-    /// The position of the field of this name among the fields that this was made of.
+    /// The position of the field called `name`. `fields` must be the fields that this index was built from.
     pub(in crate::avro) fn position(&self, fields: &[Field], name: &str) -> Option<usize> {
         let hash = hash(name.as_bytes());
         let order = |(other, position): &(u64, u32)| {
@@ -70,7 +70,7 @@ fn items(definition: &Json) -> &[Json] {
     definition.get("fields").and_then(Json::as_array).unwrap_or_default()
 }
 
-/// The fields of a record and what they were read from.
+/// The fields of a record, with the JSON that they were parsed from.
 #[derive(Clone, Copy)]
 pub(super) struct Fields<'a> {
     pub(super) declared: &'a [Field],
@@ -79,7 +79,7 @@ pub(super) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Of a record whose definition the node is.
+    /// `node` must be the definition of a record.
     pub(super) fn of(node: Node<'a>) -> Self {
         let fields = match node.named().map(|named| &named.kind) {
             Some(NamedKind::Record(fields)) => &fields[..],
@@ -103,24 +103,24 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Finds the fields of a writer's record for those of a reader's, which are asked for in their order.
+/// Finds the writer's field for each of the reader's fields. Lookups are fastest in declaration order.
 pub(super) struct Lookup<'a> {
     reader: Fields<'a>,
     writer: Fields<'a>,
     marks: [&'a [Mark]; 2],
-    /// The texts of both, if they are what the types were read from, letter by letter.
+    /// The source texts of the reader and the writer. `None` if either is IDL, whose spans do not contain JSON.
     texts: Option<[&'a str; 2]>,
     next: usize,
 }
 
-/// What a reader's field finds.
+/// The writer's fields that match one field of the reader.
 #[derive(Clone, Copy)]
 pub(super) enum Found {
-    /// No field of its name or of one of its aliases.
+    /// No field matches the name or an alias.
     None,
     /// The field at this position.
     One(usize),
-    /// Several, which leaves no answer.
+    /// Several fields match, which is ambiguous.
     Several,
 }
 
@@ -132,8 +132,8 @@ impl<'a> Lookup<'a> {
         Self { reader, writer, marks, texts, next: 0 }
     }
 
-    /// The position of the writer's field that has the name and the type of a reader's field, letter by letter, and
-    /// whether the default is the same, too. Such fields cannot differ otherwise; `None` says nothing.
+    /// The fast path: if the writer's next field has the same name and type byte for byte, returns its position and
+    /// whether its default is also identical. `None` is inconclusive, and the caller must use `find`.
     pub(super) fn same(&mut self, position: usize) -> Option<(usize, bool)> {
         let (mark, other) = (self.marks[0].get(position)?, self.marks[1].get(self.next)?);
         let [left, right] = self.texts?;
@@ -145,7 +145,7 @@ impl<'a> Lookup<'a> {
         Some((self.next - 1, is_same(mark.default, other.default)))
     }
 
-    /// What the reader's field at this position finds.
+    /// Matches the reader's field at `position` by name and aliases.
     pub(super) fn find(&mut self, position: usize) -> Found {
         let Some(reader) = self.reader.declared.get(position) else { return Found::None };
         let mut found = self.position(&reader.name);

@@ -1,7 +1,7 @@
-//! Differences that Java's comparison accepts, and that go wrong all the same.
+//! Finds hazards: changes that Java's check accepts, but that can still lose or corrupt data.
 //!
-//! The two schemas are walked together along the fields and branches that a reader would take. Types that do not fit
-//! are left alone: `check` has told them.
+//! The walk visits both schemas together, following the fields and branches that schema resolution would select. It
+//! skips incompatible types, which `check` reports.
 
 mod likeness;
 
@@ -19,13 +19,13 @@ use crate::json::Json;
 use crate::span::Place;
 use likeness::Likeness;
 
-/// How many pairs of types are looked at.
+/// The maximum number of type pairs to visit.
 const MAX_STEPS: usize = 100_000;
-/// Up to how many pairs of branches are looked at for two unions.
+/// Two unions with more pairs of branches than this are skipped.
 const MAX_BRANCH_PAIRS: usize = 2_500;
-/// How many fields of a record that nobody reads are taken for old names of new fields.
+/// The maximum number of unread writer fields per record that are candidates for a rename.
 const MAX_UNREAD: usize = 64;
-/// For how many new fields of a record an old name is looked for.
+/// The maximum number of new fields per record that are checked for a rename.
 const MAX_MISSING: usize = 1_000;
 
 /// A field with its position and its type.
@@ -47,11 +47,11 @@ struct Walk<'a> {
     visited: BTreeSet<(TypeId, TypeId)>,
     locations: Locations,
     found: Vec<Difference>,
-    /// How many steps the places of what was found have together.
+    /// The total number of path segments in the hazards found so far.
     told: usize,
 }
 
-/// What is told of a hazard.
+/// The message and source locations of a hazard.
 struct Hazard {
     what: String,
     help: Option<String>,
@@ -109,7 +109,7 @@ impl<'a> Walk<'a> {
         });
     }
 
-    /// Branches are paired by kind and name, as a reader does that has the same branch.
+    /// Pairs the branches by kind and name, as schema resolution does when the reader has the same branch.
     fn union(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
         let alone = |node: Node<'a>| if node.kind() == Kind::Union { None } else { Some(node) };
         let left: Vec<Node<'a>> = alone(reader).map_or_else(|| reader.branches().collect(), |node| vec![node]);
@@ -137,7 +137,7 @@ impl<'a> Walk<'a> {
             (NamedKind::Record(_), NamedKind::Record(_)) => self.fields(reader, writer, at),
             (NamedKind::Enum { symbols, .. }, NamedKind::Enum { symbols: written, default }) => {
                 let at = self.locations.below(at, Step::Key("symbols"));
-                // Which symbols old readers do not know is asked of the newer schema alone.
+                // Only symbols that the newer schema adds are a hazard, so one direction is enough.
                 if default.is_none() && self.direction == Direction::Backward {
                     self.new_symbols((symbols, written), reader, writer, at);
                 }
@@ -207,7 +207,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// A new field with a default where a field of the same type is gone: at the same position, or of a similar name.
+    /// Reports a likely rename: a new field with a default replaces a removed field that has the same type, and the
+    /// same position or a similar name.
     fn renamed(&mut self, (position, field, node): Written<'a>, unread: &[(Likeness, Written<'a>)], at: Location) {
         let likeness = Likeness::of(field);
         let is_old = |(old, (other, _, was)): &&(Likeness, Written<'a>)| {
@@ -215,7 +216,8 @@ impl<'a> Walk<'a> {
                 && (*other == position || likeness.has_a_name_like(old))
                 && node.says_the_same(*was)
         };
-        // Only the reader's aliases are used, so an old reader misses the value even of a field that declares its rename.
+        // Schema resolution uses only the reader's aliases, so an old reader loses the value even if the new field has
+        // an alias.
         let has_alias = |(_, (_, written, _)): &&(Likeness, Written<'a>)| {
             self.direction == Direction::Forward && written.aliases.iter().any(|alias| **alias == *field.name)
         };
@@ -342,7 +344,8 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// See [`Difference::changes_unit`]. It reads the descriptions that `logical` writes, since a difference retains no types.
+/// Implements [`Difference::changes_unit`] by parsing the descriptions that `logical` writes, because a difference does
+/// not retain its types.
 pub(crate) fn changes_unit(difference: &Difference) -> bool {
     let sides = difference.what.strip_prefix("the value is ").and_then(|sides| sides.split_once(" and was "));
     let Some((now, before)) = sides else { return false };

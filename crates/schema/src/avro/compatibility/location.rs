@@ -1,10 +1,10 @@
-//! Where in the reader's schema a difference is, in Java's notation: a JSON pointer through the types, not the text.
+//! Paths of differences in the reader's schema, in Java's notation: a JSON Pointer that follows type references.
 
-/// A place, as an index into [`Locations`].
+/// A path, as an index into [`Locations`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Location(usize);
 
-/// One step down.
+/// One segment of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// An attribute, such as `items`.
@@ -13,16 +13,16 @@ pub(super) enum Step {
     Position(usize),
 }
 
-/// Every place that was visited, each with the one above it.
+/// An arena of the visited paths, each stored as its parent and its last segment.
 #[derive(Debug, Default)]
 pub(super) struct Locations {
     steps: Vec<(Location, Step)>,
-    /// How many steps each is from the root.
+    /// The number of segments in each path.
     depths: Vec<usize>,
 }
 
 impl Locations {
-    /// The whole schema.
+    /// The path of the whole schema.
     pub(super) const ROOT: Location = Location(0);
 
     pub(super) fn below(&mut self, location: Location, step: Step) -> Location {
@@ -31,12 +31,12 @@ impl Locations {
         Location(self.steps.len())
     }
 
-    /// How many steps a place is from the root.
+    /// The number of segments in a path.
     pub(super) fn depth(&self, location: Location) -> usize {
         location.0.checked_sub(1).map_or(0, |index| self.depths[index])
     }
 
-    /// The notation of a place, such as `/fields/1/type`.
+    /// Formats a path, such as `/fields/1/type`.
     pub(super) fn show(&self, location: Location) -> String {
         let mut steps = Vec::new();
         let mut at = location;

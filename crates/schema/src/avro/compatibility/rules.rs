@@ -1,11 +1,11 @@
-//! Every rule of Avro, with what it means, why it matters and what to do.
+//! The Avro compatibility rules, each with its explanation and fix.
 //!
-//! The first six are Java's, in its words. The hazards after them are ours: Java does not look at what they are about.
+//! The first six are Java's incompatibility types, with Java's names. The rules after them are specific to this crate.
 
 use crate::Format;
 use crate::compatibility::{Effect, Rule};
 
-/// Every rule, in the order of the explanation.
+/// Every rule, in the order in which they are documented.
 pub const RULES: &[Rule] = &[
     NAME_MISMATCH,
     FIXED_SIZE_MISMATCH,

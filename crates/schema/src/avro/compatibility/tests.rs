@@ -1,4 +1,4 @@
-//! Claims about what one Avro schema reads of another.
+//! Tests of Avro compatibility checks.
 
 use crate::compatibility::{Difference, Effect, Policy, compare};
 use crate::{Document, Format, Source, Strictness};
@@ -8,7 +8,7 @@ fn document(text: &str) -> Document {
     parsed.document.unwrap_or_else(|| panic!("{:#?}", parsed.findings))
 }
 
-/// What does not fit: rule and path, in order.
+/// The rule and path of each difference that has this effect, in order.
 fn told(reader: &str, writer: &str, effect: Effect) -> Vec<String> {
     let differences = differences(reader, writer);
     let told = differences.iter().filter(|difference| difference.effect == effect);
@@ -96,7 +96,7 @@ fn places_are_in_the_texts_of_reader_and_writer() {
     assert_eq!(found.what, "no branch of the union reads `string`");
 }
 
-/// Pairs that Java takes, and what is told of them all the same.
+/// Java accepts each of these pairs, but each has one hazard.
 #[test]
 fn hazards_are_told() {
     let decimal = |scale: u8| format!(r#"{{"type":"bytes","logicalType":"decimal","precision":9,"scale":{scale}}}"#);
@@ -188,7 +188,7 @@ fn what_is_too_large_to_compare_is_said() {
     assert_eq!(told(&text("a"), &text("b"), Effect::Breaking), ["TOO_LARGE_TO_COMPARE /"]);
 }
 
-/// Each branch of one union is tried with each of the other: what such trials find is counted, too.
+/// Every branch of one union is tried against every branch of the other, and those trials count towards the limit.
 #[test]
 fn unions_of_large_types_are_given_up_at_a_limit() {
     let members = |kind: &str, side: &str| {
@@ -211,8 +211,7 @@ fn unions_of_large_types_are_given_up_at_a_limit() {
     }
 }
 
-/// What is told where a type in a union changes, as it would be without the union.
-/// Writes a schema around one part of it.
+/// Builds a schema from a fragment.
 type Written = fn(&str) -> String;
 
 #[test]

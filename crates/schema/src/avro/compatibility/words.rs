@@ -1,4 +1,4 @@
-//! Incompatibilities as they are told: Confluent's message, and ours with names, places and a way out.
+//! Builds the messages for an incompatibility: Confluent's message, and this crate's description and help.
 
 use super::check::{Found, MAX_PLACES, MAX_STEPS, Problem, Reason, missing_symbols};
 use super::location::Locations;
@@ -8,7 +8,7 @@ use crate::avro::{Field, Notation};
 use crate::compatibility::{Difference, Direction, Rule};
 use crate::span::Place;
 
-/// What is told beside the rule and the location.
+/// The texts and source locations of a difference.
 struct Words {
     /// Java's message.
     info: String,
@@ -20,7 +20,7 @@ struct Words {
     writer: Place,
 }
 
-/// An incompatibility, with what its words are made of.
+/// The types, direction and path of an incompatibility, from which its messages are built.
 struct Case<'f, 'a> {
     reader: Node<'a>,
     writer: Node<'a>,
@@ -28,7 +28,8 @@ struct Case<'f, 'a> {
     path: &'f str,
 }
 
-/// `reason` is what is wrong with a branch that the reader has, where Java says that it is missing.
+/// Builds the difference for an incompatibility. If Java reports a missing branch although the reader has that branch,
+/// `reason` is the actual cause.
 pub(super) fn difference(
     found: &Found<'_>,
     reason: Option<&Reason<'_>>,
@@ -88,7 +89,7 @@ impl Case<'_, '_> {
         }
     }
 
-    /// What the new and what the old type is called.
+    /// The display names of the new and the old type.
     fn shown(&self) -> [String; 2] {
         self.direction.by_age(shown(self.reader), shown(self.writer))
     }
@@ -285,7 +286,7 @@ fn name_of(node: Node<'_>) -> String {
     node.named().map(|named| named.name.to_string()).unwrap_or_default()
 }
 
-/// A field with a default, to be pasted where its type is a short one.
+/// A snippet that gives the field a default. For a primitive type, the snippet is a complete nullable field.
 fn with_default(field: &Field, notation: Notation) -> String {
     let name = &field.name;
     let attribute = |value: &str| match notation {
@@ -313,7 +314,7 @@ fn with_default(field: &Field, notation: Notation) -> String {
     }
 }
 
-/// A type as one would name it.
+/// The display name of a type in messages.
 pub(super) fn shown(node: Node<'_>) -> String {
     match node.named() {
         Some(named) => format!("`{}`", named.name),

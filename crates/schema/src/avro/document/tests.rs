@@ -1,4 +1,4 @@
-//! Claims about schemas with references: what is taken, and the texts that are made of them.
+//! Tests of parsing and serializing Avro schemas with references.
 
 use crate::compatibility::{self, Policy};
 use crate::source::Referenced;
@@ -105,14 +105,14 @@ fn a_default_that_needs_too_many_comparisons_is_refused_with_the_limit() {
     );
     let short = Document::parse(&source(&text.replace(&values, r#"{"x":1}"#), &[]), Strictness::Strict);
     assert!(short.document.is_some(), "{:?}", short.findings);
-    // Only the last branch takes them, so that each value is compared with all.
+    // Only the last branch accepts the values, so each value is compared with every branch.
     let last = text.replace(r#""name":"R999","fields":[{"name":"x","type":"int"}]"#, r#""name":"R999","fields":[]"#);
     let long = Document::parse(&source(&last, &[]), Strictness::Strict);
     let messages: Vec<&str> = long.findings.iter().map(|finding| finding.message.as_str()).collect();
     assert_eq!(messages, ["default of field `a` needs more than 1000000 comparisons of values with types"]);
 }
 
-/// Java's parser takes the last of two values, at the place of the first.
+/// Java's parser keeps the last value of a duplicate key, at the position of the first.
 #[test]
 fn a_key_given_twice_counts_as_the_last_at_the_place_of_the_first() {
     let text = r#"{"fields":[],"type":"record","b":1,"name":"A","b":2,"fields":[{"name":"x","type":

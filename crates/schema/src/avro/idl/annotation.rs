@@ -1,4 +1,4 @@
-//! `@name(value)`, documentation, and values: what a definition says beside its structure.
+//! Parses annotations (`@name(value)`), documentation comments and JSON values.
 
 use super::cursor::{Cursor, Stop};
 use super::token::{Kind, Token};
@@ -6,19 +6,19 @@ use super::{documentation, literal, member, string};
 use crate::Finding;
 use crate::json::{Json, JsonKind, Member};
 
-/// The attributes that the syntax itself gives, which no annotation may.
+/// The attributes that no annotation on a type may set, because IDL has dedicated syntax for them.
 pub(super) const OF_TYPES: &[&str] =
     &["doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "type", "aliases"];
-/// The same of definitions, which have two attributes as annotations.
+/// The reserved attributes of named types, which may have `@namespace` and `@aliases`.
 pub(super) const OF_DEFINITIONS: &[&str] = &["doc", "fields", "items", "name", "size", "symbols", "values", "type"];
-/// The same of enums, which also have a default.
+/// The reserved attributes of enums, which also include `default`.
 pub(super) const OF_ENUMS: &[&str] =
     &["default", "doc", "fields", "items", "name", "size", "symbols", "values", "type"];
-/// The same of fields.
+/// The reserved attributes of fields.
 pub(super) const OF_FIELDS: &[&str] = &["default", "doc", "name", "type"];
 
 impl Cursor<'_> {
-    /// The annotations that stand here, the last of each name.
+    /// Parses a sequence of annotations. If a name is repeated, the last value wins.
     pub(super) fn annotations(&mut self) -> Result<Vec<Member>, Stop> {
         let mut found: Vec<Member> = Vec::new();
         while self.eat("@") {
@@ -44,7 +44,7 @@ impl Cursor<'_> {
         Ok(found)
     }
 
-    /// Takes annotations away that Avro gives a meaning of its own, each with a finding.
+    /// Removes and reports the annotations with reserved names.
     pub(super) fn without_reserved(&mut self, annotations: Vec<Member>, reserved: &[&str]) -> Vec<Member> {
         let mut kept = Vec::with_capacity(annotations.len());
         for annotation in annotations {
@@ -72,13 +72,13 @@ impl Cursor<'_> {
         kept
     }
 
-    /// The `doc` that the comment before a token is.
+    /// The `doc` attribute from the documentation comment before a token.
     pub(super) fn doc(&self, token: &Token<'_>) -> Option<Member> {
         let span = token.documentation?;
         Some(member("doc", string(documentation::text(self.slice(span)), span)))
     }
 
-    /// A value, which is JSON with Java's strings and numbers.
+    /// Parses a JSON value, with Java's syntax for strings and numbers.
     pub(super) fn value(&mut self) -> Result<Json, Stop> {
         let start = self.next.span;
         let kind = match (self.next.kind, self.next.text) {

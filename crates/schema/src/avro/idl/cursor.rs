@@ -1,4 +1,4 @@
-//! A walk over tokens, and what is said where another one was expected.
+//! A cursor over IDL tokens, which also builds the errors for unexpected tokens.
 
 use super::token::{self, Kind, Token};
 use super::{Imported, literal};
@@ -6,7 +6,7 @@ use crate::json::{Json, JsonKind};
 use crate::near::nearest;
 use crate::{Finding, Place, Span};
 
-/// The reason why reading stopped.
+/// A syntax error, which stops the parser.
 pub(super) type Stop = Box<Finding>;
 
 pub(super) struct Cursor<'t> {
@@ -14,7 +14,7 @@ pub(super) struct Cursor<'t> {
     text: &'t str,
     /// The token that comes next.
     pub(super) next: Token<'t>,
-    /// The end of the token before.
+    /// The end offset of the previous token.
     end: u32,
     pub(super) depth: usize,
     pub(super) findings: Vec<Finding>,
@@ -40,7 +40,7 @@ impl<'t> Cursor<'t> {
         token
     }
 
-    /// The bytes from an offset to the end of the last token.
+    /// The span from `start` to the end of the previous token.
     pub(super) fn span_from(&self, start: u32) -> Span {
         Span::new(start, self.end.max(start))
     }
@@ -65,7 +65,7 @@ impl<'t> Cursor<'t> {
         if self.is_symbol(symbol) { Ok(self.bump()) } else { Err(self.expected(&format!("`{symbol}` {after}"), &[])) }
     }
 
-    /// A name, with backquotes taken off.
+    /// Parses an identifier, and removes its backticks.
     pub(super) fn name(&mut self, what: &str) -> Result<(String, Span), Stop> {
         if self.next.kind != Kind::Word {
             return Err(self.expected(what, &[]));
@@ -95,7 +95,7 @@ impl<'t> Cursor<'t> {
         Ok(Json { span: token.span, kind: JsonKind::Number(number.to_string().into()) })
     }
 
-    /// Reads something that may hold more of its kind.
+    /// Runs `read` one nesting level deeper, and enforces the depth limit.
     pub(super) fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T, Stop>) -> Result<T, Stop> {
         if self.depth == super::MAX_DEPTH {
             let message = format!("Avro IDL nested deeper than {} levels", super::MAX_DEPTH);
@@ -107,7 +107,7 @@ impl<'t> Cursor<'t> {
         value
     }
 
-    /// The finding that something else than the next token belongs here, one of the words perhaps.
+    /// The error for an unexpected token. It suggests one of `words` if the token looks like a misspelling.
     pub(super) fn expected(&self, what: &str, words: &[&str]) -> Stop {
         let found = match self.next.kind {
             Kind::End => "the end of the text".to_owned(),
@@ -129,7 +129,7 @@ impl<'t> Cursor<'t> {
             .note("An `.avdl` file is Avro IDL: a namespace, imports and definitions of types, or one protocol.")
     }
 
-    /// Tells of documentation that no definition follows.
+    /// Reports documentation comments that are not attached to a declaration.
     pub(super) fn report_unplaced(&mut self) {
         for span in std::mem::take(&mut self.unplaced) {
             let finding = super::advice(self.place(span), "documentation comment is not attached to a declaration")

@@ -1,4 +1,4 @@
-//! Files and the types that they define.
+//! Parses IDL files and their named types.
 
 use super::annotation::{OF_DEFINITIONS, OF_ENUMS, OF_FIELDS};
 use super::cursor::{Cursor, Stop};
@@ -9,7 +9,7 @@ use crate::avro::name::dotted_name_problem;
 use crate::json::{Json, JsonKind, Member};
 use crate::{Finding, Span};
 
-/// The names that Java's reader of IDL lets no type have.
+/// The names that Java's IDL parser rejects for named types.
 const TAKEN: &[&str] = &[
     "boolean",
     "int",
@@ -84,7 +84,8 @@ impl Cursor<'_> {
         Ok(())
     }
 
-    /// What a keyword defines; the span begins with the documentation's or annotations' first token.
+    /// Parses a record, error, enum or fixed. Its span begins at `start`, the offset of its first annotation or
+    /// keyword.
     pub(super) fn definition(
         &mut self,
         start: u32,
@@ -121,7 +122,7 @@ impl Cursor<'_> {
         Ok(object(self.span_from(start), joined(members, annotations)))
     }
 
-    /// Java refuses such names even with a namespace, which makes them no other in JSON.
+    /// Java rejects a reserved name even if it has a namespace, although the equivalent JSON would be valid.
     fn check_not_taken(&mut self, name: &str, span: Span) {
         let simple = name.rsplit_once('.').map_or(name, |(_, simple)| simple);
         if !TAKEN.contains(&simple) {
@@ -136,7 +137,7 @@ impl Cursor<'_> {
         );
     }
 
-    /// The namespace of a file, which is part of the name of every type that has no other.
+    /// Validates the namespace of a file, which is the default namespace of its types.
     pub(super) fn checked_namespace(&mut self, name: String, span: Span) -> String {
         if let Some(problem) = dotted_name_problem(&name).filter(|_| !name.is_empty()) {
             let message = format!("namespace `{name}` is not an Avro name: it {problem}");
@@ -149,7 +150,7 @@ impl Cursor<'_> {
         name
     }
 
-    /// A namespace of a definition is looked at with its name, if it is one at all.
+    /// Checks that `@namespace` is a string. Its syntax is validated later, together with the type's name.
     pub(super) fn check_namespace(&mut self, annotations: &[Member]) {
         let given = annotations.iter().find(|annotation| annotation.key == "namespace");
         let Some(given) = given.filter(|given| given.value.as_str().is_none()) else { return };
@@ -183,7 +184,7 @@ impl Cursor<'_> {
         Ok(())
     }
 
-    /// The fields of one line: a type and the names that have it.
+    /// Parses a field declaration: a type followed by one or more field names.
     fn fields(&mut self, fields: &mut Vec<Json>) -> Result<(), Stop> {
         let doc = self.doc(&self.next);
         let schema = self.full_type()?;

@@ -1,6 +1,6 @@
-//! Documentation comments as the texts that they stand for: without stars and common indents, as Java takes them off.
+//! Extracts the text of a documentation comment, removing leading stars and common indentation as Java does.
 
-/// The text of a comment with its delimiters.
+/// The text of a comment. `comment` includes the delimiters.
 pub(super) fn text(comment: &str) -> String {
     let inner = comment.get(3..comment.len().saturating_sub(2)).unwrap_or_default();
     let inner = inner.trim_matches(|c: char| c <= ' ');
@@ -13,7 +13,7 @@ pub(super) fn text(comment: &str) -> String {
     without_indent(&lines)
 }
 
-/// The lines, each with what separates it from the one before.
+/// Splits a string into lines, each paired with the line terminator before it.
 fn lines(text: &str) -> Vec<(&str, &str)> {
     let mut lines = Vec::new();
     let (mut separator, mut rest) = ("", text);
@@ -28,7 +28,7 @@ fn lines(text: &str) -> Vec<(&str, &str)> {
     lines
 }
 
-/// The lines without their stars, if each has them.
+/// Joins the lines without their leading stars. Returns `None` unless every line has them.
 fn without_stars(lines: &[(&str, &str)], stars: &str) -> Option<String> {
     let mut out = String::new();
     for (position, (separator, line)) in lines.iter().enumerate() {
@@ -40,7 +40,7 @@ fn without_stars(lines: &[(&str, &str)], stars: &str) -> Option<String> {
     Some(out)
 }
 
-/// The lines without the indent that all but the first have in common.
+/// Joins the lines without their common indentation, which is measured from the second line on.
 fn without_indent(lines: &[(&str, &str)]) -> String {
     let indent = |line: &str| line.len() - line.trim_start_matches(is_horizontal).len();
     let mut common = lines.get(1).map_or("", |(_, line)| &line[..indent(line)]);

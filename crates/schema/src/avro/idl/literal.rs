@@ -1,8 +1,8 @@
-//! Strings and numbers of Avro IDL, which are Java's, as those of JSON.
+//! Converts IDL string and number literals, which use Java's syntax, to JSON values.
 
 use crate::json::{JsonKind, write_double};
 
-/// The text of a string with its quotes, or what is wrong with it.
+/// Decodes a string literal, including its quotes. The error describes what is invalid.
 pub(super) fn string(quoted: &str) -> Result<String, &'static str> {
     let mut inner = quoted.get(1..quoted.len().saturating_sub(1)).unwrap_or_default();
     let mut units: Vec<u16> = Vec::with_capacity(inner.len());
@@ -22,7 +22,7 @@ pub(super) fn string(quoted: &str) -> Result<String, &'static str> {
     String::from_utf16(&units).map_err(|_| "a `\\u` escape that is half of a surrogate pair")
 }
 
-/// What follows a backslash, and its length.
+/// Decodes the escape sequence after a backslash. Returns the UTF-16 code unit and the length of the sequence.
 fn escape(rest: &str) -> Option<(u16, usize)> {
     let plain = |c: char| u16::try_from(u32::from(c)).ok().map(|unit| (unit, 1));
     match rest.as_bytes().first()? {
@@ -47,7 +47,7 @@ fn escape(rest: &str) -> Option<(u16, usize)> {
     }
 }
 
-/// A whole number of 64 bits: decimal, hexadecimal (`0x1f`) or octal (`017`), with or without `L`.
+/// Parses a 64-bit integer: decimal, hexadecimal (`0x1f`) or octal (`017`), with an optional `L`.
 pub(super) fn integer(text: &str) -> Option<i64> {
     let text = text.strip_suffix(['l', 'L']).unwrap_or(text);
     let (sign, digits) = match text.strip_prefix('-') {
@@ -65,7 +65,7 @@ pub(super) fn integer(text: &str) -> Option<i64> {
     if is_plain { i64::from_str_radix(&format!("{sign}{digits}"), radix).ok() } else { None }
 }
 
-/// A number with a fraction or an exponent, as Java's JSON writes it. What is no number in JSON is a string there.
+/// Parses a floating-point literal and formats it as Java does. NaN and infinities become JSON strings.
 pub(super) fn float(text: &str) -> Option<JsonKind> {
     let number = decimal(text)?;
     if number.is_finite() {
@@ -96,7 +96,7 @@ fn decimal(text: &str) -> Option<f64> {
     Some(if text.starts_with('-') { -magnitude } else { magnitude })
 }
 
-/// `1.8p3`: digits to the base 16 and an exponent to the base 2. Digits beyond the 13th do not fit a double.
+/// Parses a hexadecimal float such as `1.8p3`, whose exponent is a power of 2. A double holds at most 13 hex digits.
 fn hexadecimal(text: &str) -> Option<f64> {
     let text = text.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(text);
     let (digits, exponent) = text.split_once(['p', 'P'])?;

@@ -1,4 +1,4 @@
-//! Protocols, of which the types count: a registry has no place for messages.
+//! Parses protocols. Only their types are kept, because a registry does not store messages.
 
 use super::cursor::{Cursor, Stop};
 use super::token::Kind;
@@ -46,7 +46,7 @@ impl Cursor<'_> {
         Ok(())
     }
 
-    /// A message, of which the place of the name is kept.
+    /// Parses a message, and returns only the span of its name.
     fn message(&mut self) -> Result<Span, Stop> {
         if self.next.kind != Kind::Word {
             return Err(self.expected("a type, a message, an import or `}`", &[]));

@@ -1,4 +1,4 @@
-//! Types where they are used.
+//! Parses type expressions.
 
 use super::annotation::OF_TYPES;
 use super::cursor::{Cursor, Stop};
@@ -7,7 +7,7 @@ use super::{advice, member, object, string};
 use crate::json::{Json, JsonKind, Member, Text};
 use crate::{Finding, Span};
 
-/// A type, and whether `?` follows it.
+/// A type, and whether it has the nullable suffix `?`.
 #[derive(Clone)]
 pub(super) struct Used {
     json: Json,
@@ -15,7 +15,7 @@ pub(super) struct Used {
 }
 
 impl Used {
-    /// The type, with `null` where a default wants it.
+    /// Expands `T?` to a union. `null` comes first, unless the default is not null.
     pub(super) fn with_default(self, default: Option<&Json>) -> Json {
         if !self.is_nullable {
             return self.json;
@@ -29,7 +29,7 @@ impl Used {
 }
 
 impl Cursor<'_> {
-    /// A type with its annotations.
+    /// Parses a type with its annotations.
     pub(super) fn full_type(&mut self) -> Result<Used, Stop> {
         self.nested(|cursor| {
             let annotations = cursor.annotations()?;
@@ -78,7 +78,7 @@ impl Cursor<'_> {
         }
     }
 
-    /// The attributes that a primitive stands for.
+    /// The attributes of a primitive or logical type keyword. Returns `None` for any other word.
     fn primitive(&mut self, word: &str, span: Span) -> Result<Option<Vec<Member>>, Stop> {
         let (base, logical) = match word {
             "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string" | "null" => (word, None),
@@ -124,7 +124,7 @@ impl Cursor<'_> {
         string(word.replace('`', ""), span)
     }
 
-    /// What a word such as `date` stands for cannot be said otherwise.
+    /// Reports annotations that contradict the attributes implied by a keyword such as `date`.
     fn report_contradictions(&mut self, word: &str, members: &[Member], annotations: &[Member]) {
         for annotation in annotations {
             let Some(known) = members.iter().find(|known| known.key == annotation.key) else { continue };

@@ -1,4 +1,4 @@
-//! Avro IDL as schemas.
+//! Tests of the Avro IDL parser.
 
 use proptest::prelude::*;
 
@@ -17,7 +17,7 @@ fn canonical(text: &str) -> String {
     document.unwrap_or_else(|| panic!("{findings:#?}")).canonical()
 }
 
-/// Each finding as the words that it points at, and what it says of them.
+/// Renders each finding with the source text that it points at.
 fn told(text: &str) -> String {
     let (_, findings) = parse(text);
     let line = |finding: &Finding| {

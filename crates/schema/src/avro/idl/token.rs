@@ -1,22 +1,21 @@
-//! Tokens of Avro IDL, each with its span and the documentation before it.
+//! The Avro IDL lexer. Each token has its span and its preceding documentation comment.
 
 use unicode_ident::{is_xid_continue, is_xid_start};
 
 use crate::Span;
 
-/// One token.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Token<'t> {
     pub(super) kind: Kind,
     pub(super) text: &'t str,
     pub(super) span: Span,
-    /// The last documentation comment between it and the token before.
+    /// The last documentation comment between the previous token and this one.
     pub(super) documentation: Option<Span>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// A keyword or an identifier: both can be names.
+    /// A keyword or an identifier. Keywords can also be used as names.
     Word,
     /// A string with its quotes.
     String,
@@ -24,11 +23,12 @@ pub(super) enum Kind {
     Float,
     Symbol,
     End,
-    /// No token, and why.
+    /// Invalid input, with a description.
     Broken(&'static str),
 }
 
-/// Finds the token after an offset. Comments that document nothing are added to the list.
+/// Returns the first token at or after `at`. Documentation comments that are superseded by a later one are added to
+/// `ignored`.
 pub(super) fn next<'t>(text: &'t str, mut at: usize, ignored: &mut Vec<Span>) -> Token<'t> {
     let mut documentation: Option<Span> = None;
     loop {
@@ -39,7 +39,7 @@ pub(super) fn next<'t>(text: &'t str, mut at: usize, ignored: &mut Vec<Span>) ->
         };
         let Some(first) = rest.chars().next() else { return token(Kind::End, 0) };
         match first {
-            // The character that old systems end a text with.
+            // Ctrl-Z, the end-of-file marker of DOS.
             '\u{1a}' => return token(Kind::End, 0),
             ' ' | '\t' | '\n' | '\r' | '\u{c}' => at += 1,
             '\u{feff}' if at == 0 => at += first.len_utf8(),
@@ -88,7 +88,7 @@ fn other<'t>(rest: &'t str, first: char, token: impl Fn(Kind, usize) -> Token<'t
     token(Kind::Broken(why), first.len_utf8())
 }
 
-/// The length of the word at the start: parts, each in backquotes or not, joined by dots and dashes.
+/// The length of the leading identifier: parts joined by dots or dashes, each optionally in backticks.
 fn word(text: &str) -> Option<usize> {
     let mut length = part(text)?;
     while let Some(joined) = text[length..].strip_prefix(['.', '-']) {
@@ -100,7 +100,7 @@ fn word(text: &str) -> Option<usize> {
 
 fn part(text: &str) -> Option<usize> {
     let inner = text.strip_prefix('`').unwrap_or(text);
-    // Java's grammar has no underscore at the start of a name, but Avro has.
+    // Java's IDL grammar does not allow a leading underscore, but the Avro specification does.
     inner.chars().next().filter(|first| is_xid_start(*first) || *first == '_')?;
     let length = inner.find(|c: char| !is_xid_continue(c)).unwrap_or(inner.len());
     if inner.len() == text.len() {
@@ -109,7 +109,8 @@ fn part(text: &str) -> Option<usize> {
     inner[length..].starts_with('`').then_some(length + 2)
 }
 
-/// The number at the start: everything that can be part of one, if `literal` can read it.
+/// The kind and length of the leading number. This takes every character that could belong to it; `literal` validates
+/// it.
 fn number(text: &str) -> Option<(Kind, usize)> {
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     let sign = text.len() - unsigned.len();

@@ -1,4 +1,4 @@
-//! Attributes of schema objects, each with what is to be said when it is missing or of another type.
+//! Reads the attributes of schema objects, and reports those that are missing or have the wrong JSON type.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use crate::json::{Json, JsonKind, Text};
 use crate::{Finding, Severity};
 
 impl Parser<'_> {
-    /// An attribute that must be there.
+    /// Reads a required attribute.
     pub(super) fn required<'j>(
         &mut self,
         owner: &'j Json,
@@ -28,7 +28,7 @@ impl Parser<'_> {
         value
     }
 
-    /// The items of a value that must be an array.
+    /// Reads an array.
     pub(super) fn list<'j>(&mut self, value: &'j Json, what: &str, scope: Scope<'_>) -> &'j [Json] {
         let items = value.as_array();
         if items.is_none() {
@@ -37,7 +37,7 @@ impl Parser<'_> {
         items.unwrap_or_default()
     }
 
-    /// A number from 0 to 2^31 - 1.
+    /// Reads an integer from 0 to 2^31 - 1.
     pub(super) fn size(&mut self, value: &Json, what: &str, scope: Scope<'_>) -> Option<u32> {
         let size = whole_number(value).filter(|size| i32::try_from(*size).is_ok());
         if size.is_none() {
@@ -46,7 +46,7 @@ impl Parser<'_> {
         size
     }
 
-    /// The `doc` of anything. What is no text is ignored, as by Java.
+    /// Reads `doc`. As in Java, a value that is not a string is ignored.
     pub(super) fn doc(&mut self, owner: &Json, scope: Scope<'_>) -> Option<Text> {
         let doc = given(owner, "doc")?;
         if doc.as_str().is_none() {
@@ -56,12 +56,12 @@ impl Parser<'_> {
         doc.as_text().cloned()
     }
 
-    /// The `aliases` of anything, each a name.
+    /// Reads and validates the `aliases` of a named type.
     pub(super) fn aliases<'j>(&mut self, owner: &'j Json, scope: Scope<'_>) -> Vec<&'j str> {
         self.alias_list(owner, Refusal::IfChecked, scope)
     }
 
-    /// The `aliases` of a field, whose grammar Java does not look at.
+    /// Reads the `aliases` of a field, whose syntax Java does not validate.
     pub(super) fn field_aliases<'j>(&mut self, owner: &'j Json, scope: Scope<'_>) -> Vec<&'j str> {
         self.alias_list(owner, Refusal::Never, scope)
     }
@@ -75,12 +75,12 @@ impl Parser<'_> {
         names.filter(|name| seen.insert(*name)).collect()
     }
 
-    /// A simple name, checked against the grammar of names.
+    /// Reads and validates a simple name.
     pub(super) fn simple_name<'j>(&mut self, json: &'j Json, what: &str, scope: Scope<'_>) -> Option<&'j Text> {
         self.name(json, what, Grammar { problem: simple_name_problem, refusal: Refusal::IfChecked }, scope)
     }
 
-    /// A name that may have dots, checked against the grammar of names.
+    /// Reads and validates a name that may contain dots.
     pub(super) fn dotted_name<'j>(&mut self, json: &'j Json, what: &str, scope: Scope<'_>) -> Option<&'j Text> {
         self.name(json, what, Grammar { problem: dotted_name_problem, refusal: Refusal::IfChecked }, scope)
     }
@@ -98,7 +98,7 @@ impl Parser<'_> {
             )
             .label("not a name")
             .note("Avro allows names of the form `[A-Za-z_][A-Za-z0-9_]*`, so that every language can use them.");
-            // Of an alias Java looks at the part after the last dot.
+            // Java validates only the part of an alias after the last dot.
             let is_unseen = what == "alias" && name.rsplit('.').next().and_then(simple_name_problem).is_none();
             self.report_if(if is_unseen { Refusal::Never } else { grammar.refusal }, finding);
         }
@@ -110,19 +110,19 @@ impl Parser<'_> {
     }
 }
 
-/// An attribute that may be left out, for which Java takes `null` too.
+/// Reads an optional attribute. Like Java, this treats `null` as absent.
 pub(super) fn given<'j>(owner: &'j Json, key: &str) -> Option<&'j Json> {
     owner.get(key).filter(|value| value.kind != JsonKind::Null)
 }
 
-/// What names must look like, and when it matters.
+/// A validator for names, and whether Java enforces it.
 #[derive(Clone, Copy)]
 struct Grammar {
     problem: fn(&str) -> Option<String>,
     refusal: Refusal,
 }
 
-/// The finding about a value of another type than it must have.
+/// The finding for a value with the wrong JSON type.
 pub(super) fn wrong_kind(value: &Json, what: &str, expected: &str, scope: Scope<'_>) -> Finding {
     let found = match &value.kind {
         JsonKind::Number(text) => format!("`{text}`"),
@@ -132,7 +132,7 @@ pub(super) fn wrong_kind(value: &Json, what: &str, expected: &str, scope: Scope<
         .label(format!("{found} here"))
 }
 
-/// The value, if it is a whole number that fits.
+/// The value, if it is an integer that fits in a `u32`.
 pub(super) fn whole_number(value: &Json) -> Option<u32> {
     match &value.kind {
         JsonKind::Number(text) => text.parse().ok(),

@@ -1,8 +1,8 @@
-//! Files that define the same name, each for itself.
+//! Handles named types that are defined in several files.
 //!
-//! Self-contained files repeat the types that they share. Where all copies say the same, they are one type. Where a copy
-//! is of an earlier or later stage, it is a type of its own, as each file is a schema of its own in a registry; only a
-//! file that uses such a name without defining it has no one to ask which is meant.
+//! Self-contained files repeat the types that they share. Identical copies are merged into one type. A copy that
+//! differs, such as an earlier or later version, stays a separate type, because a registry treats each file as a
+//! separate schema. The name is then ambiguous only in a file that uses it without defining it.
 
 #[cfg(test)]
 mod tests;
@@ -14,18 +14,18 @@ use crate::Finding;
 use crate::avro::model::{FullName, NamedKind, NamedType, Place, Type, TypeId};
 use crate::json::Json;
 
-/// How definitions of one name in several files are taken.
+/// How the parser treats definitions of the same name in several files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Copies {
-    /// As one type; whether one differs is noticed.
+    /// As one type. The parser records whether any definition differs.
     #[default]
     One,
-    /// As types of their own, which are compared when all is known.
+    /// As separate types, which are compared after all types are defined.
     Apart,
 }
 
 impl Parser<'_> {
-    /// Makes one type again of copies that mean the same, and reports names that mean several things in one place.
+    /// Merges equivalent copies into one type, and reports ambiguous names.
     pub(super) fn unite_copies(&mut self, roots: &mut [Option<Type>]) {
         let classes = classes(&self.types, &self.definitions);
         let mut kept: BTreeMap<usize, TypeId> = BTreeMap::new();
@@ -63,7 +63,7 @@ impl Parser<'_> {
         self.findings.extend(findings);
     }
 
-    /// What is wrong with a root that leads to two types of one name.
+    /// Reports a schema from which two different types with the same name are reachable.
     fn two_in_one(&self, root: &Type) -> Option<Finding> {
         let mut names: BTreeMap<&FullName, TypeId> = BTreeMap::new();
         let mut seen = BTreeSet::new();
@@ -104,7 +104,7 @@ fn two_in_one(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) ->
         .help("make the two definitions the same, or give one of the types another name")
 }
 
-/// For each type the first one that means the same: one of the same name and text, whose own types mean the same.
+/// Maps each type to the first equivalent type: one with the same name and JSON, whose referenced types are equivalent.
 fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
     let mut by_name: BTreeMap<&FullName, Vec<usize>> = BTreeMap::new();
     for (index, named) in types.iter().enumerate() {
@@ -130,7 +130,7 @@ fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
     }
 }
 
-/// The types that a type names, in the order of its fields.
+/// The named types that a type references, in field order.
 fn parts(named: &NamedType) -> Vec<TypeId> {
     let mut found = Vec::new();
     if let NamedKind::Record(fields) = &named.kind {

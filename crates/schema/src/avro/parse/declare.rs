@@ -1,6 +1,6 @@
-//! The first pass: every definition gets its id and its full name.
+//! The first pass, which assigns an id and a full name to every named type.
 //!
-//! It is silent about everything except a name with two meanings; `define` walks the same tree and says the rest.
+//! It reports only duplicate definitions. `define` walks the same tree and reports all other errors.
 
 use super::copies::Copies;
 use super::{Parser, Scope};
@@ -70,7 +70,7 @@ impl<'a> Parser<'a> {
         });
     }
 
-    /// The type that a name means to a file: that of any file, or where copies are apart, its own.
+    /// Looks up a name for a file: in all files or, with `Copies::Separate`, only in that file.
     pub(super) fn definition_for(&self, name: &FullName, file: usize) -> Option<TypeId> {
         match self.copies {
             Copies::One => self.names.get(name).copied(),
@@ -107,7 +107,7 @@ fn name_json(json: &Json) -> Option<&Json> {
     json.get("name").filter(|name| name.as_str().is_some())
 }
 
-/// The full name that a definition gives, if it gives one.
+/// The full name of a definition, if it has a name.
 pub(super) fn full_name(json: &Json, scope: Scope<'_>) -> Option<FullName> {
     let name = json.get("name")?.as_str()?;
     let namespace = json.get("namespace").and_then(Json::as_str).or(scope.namespace);

@@ -1,8 +1,8 @@
-//! Checks the defaults of fields against their types.
+//! Validates field defaults against their types.
 //!
-//! Avro 1.12 lets a default fit any branch of a union, earlier versions the first only; both are accepted.
-//! A union of records that hold unions could be tried in exponentially many ways, so each question is answered once, and
-//! a default of many values for a union of many branches is given up at a limit.
+//! Avro 1.12 lets a default match any branch of a union, and earlier versions only the first branch; both are accepted.
+//! Nested unions of records could take exponential time, so results are memoized. A step limit bounds the work for a
+//! large default and a union with many branches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::avro::model::{Field, NamedKind, Place, Schemas, Symbol, Type, TypeId}
 use crate::json::{Json, JsonKind, Member, java_double};
 use crate::{Finding, Span};
 
-/// Where a default does not fit, and what would.
+/// The part of a default that does not match its type, and what was expected.
 #[derive(Clone)]
 struct Misfit {
     span: Span,
@@ -19,7 +19,7 @@ struct Misfit {
     expected: String,
 }
 
-/// How many values are compared with types for all defaults of a schema. Schemas in use need a few hundred.
+/// The maximum number of value-to-type comparisons for all defaults of a schema. Real schemas need a few hundred.
 const MAX_STEPS: usize = 1_000_000;
 
 pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Finding>) {
@@ -62,38 +62,38 @@ fn check_field<'a>(checker: &mut Checker<'a>, field: &'a Field, demand: Demand) 
     Some(if is_unreadable { finding } else { demand.judge(refusal, finding) })
 }
 
-/// Java turns a text into the default of a float or a double.
+/// Whether the default of a float or double is a numeric string, which Java converts.
 fn is_number_as_text(field: &Field) -> bool {
     let text = field.default.as_ref().and_then(Json::as_str);
     is_text_for_number(field) && text.is_some_and(|text| java_double(text).is_some())
 }
 
-/// If such a text is no number, Java fails whatever it is told to check.
+/// Whether the default of a float or double is a string. Java rejects a non-numeric one even without validation.
 fn is_text_for_number(field: &Field) -> bool {
     let is_text = field.default.as_ref().is_some_and(|default| default.as_str().is_some());
     is_text && matches!(field.schema, Type::Float | Type::Double)
 }
 
-/// Which texts are values of an enum, a fixed or bytes.
+/// Which strings are accepted as values of an enum, a fixed or `bytes`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Texts {
-    /// Those that can be written.
+    /// Only strings that can be encoded as the type.
     Fit,
-    /// All, as for Java's parser.
+    /// Every string, as in Java's parser.
     Any,
 }
 
-/// The fields of a record, for looking them up.
+/// An index of a record's fields.
 struct Record<'a> {
     by_name: BTreeMap<&'a str, usize>,
-    /// The positions of those that have no default.
+    /// The positions of the fields without a default.
     required: Vec<usize>,
 }
 
 struct Checker<'a> {
     schemas: &'a Schemas,
     texts: Texts,
-    /// What is known of parts of the default that is being checked.
+    /// Memoized results for parts of the current default.
     answers: BTreeMap<(Span, TypeId), Result<(), Misfit>>,
     records: BTreeMap<TypeId, Record<'a>>,
     enums: BTreeMap<TypeId, BTreeSet<&'a str>>,
@@ -168,7 +168,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// The members in the order of the fields, up to the first that is missing or does not fit.
+    /// Checks an object against a record in field order, and stops at the first missing or mismatched field.
     fn check_members(
         &mut self,
         (value, members): (&'a Json, &'a [Member]),
@@ -217,7 +217,7 @@ impl<'a> Record<'a> {
     }
 }
 
-/// The first of the required positions that is not among the present ones; both are in order.
+/// The first required position that is not present. Both slices must be sorted.
 fn first_missing(required: &[usize], present: &[(usize, &Json)]) -> Option<usize> {
     let mut present = present.iter().map(|(position, _)| *position);
     required.iter().copied().find(|required| !present.any(|position| position == *required))
@@ -241,7 +241,7 @@ fn misfit(value: &Json, expected: String) -> Misfit {
     Misfit { span: value.span, found: value.describe(), expected }
 }
 
-/// Bytes are written as text whose characters are the bytes.
+/// Whether a string encodes bytes, which Avro maps to the code points 0 to 255.
 fn is_bytes(text: &str) -> bool {
     text.chars().all(|c| c <= '\u{ff}')
 }

@@ -1,4 +1,4 @@
-//! The second pass: what each definition says.
+//! The second pass, which reads and validates the definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::json::{Json, JsonKind};
 use crate::{Finding, Span};
 
 impl Parser<'_> {
-    /// The type that a piece of schema means. What cannot be read is reported and becomes `null`.
+    /// Parses a type. An invalid type is reported and becomes `null`.
     pub(super) fn schema(&mut self, json: &Json, scope: Scope<'_>) -> Type {
         match &json.kind {
             JsonKind::String(name) => self.reference(name, json, scope),
@@ -143,7 +143,8 @@ impl Parser<'_> {
         Some(Field { name: name.clone(), place: scope.place(span), doc, aliases, schema, default })
     }
 
-    /// A field's type, with help for the two classic slips: the parts of a type written beside it.
+    /// Parses a field's type, with help for two common mistakes: putting the attributes of a complex type, or
+    /// `logicalType`, on the field.
     fn field_type(&mut self, field: &Json, schema: &Json, scope: Scope<'_>) -> Type {
         match schema.as_str() {
             Some(kind @ ("array" | "map" | "enum" | "fixed" | "record")) => {
@@ -259,7 +260,7 @@ impl Parser<'_> {
     }
 }
 
-/// Whether no two names have one hash, which almost all lists of names that have no name twice have.
+/// A fast check for duplicates. `true` proves that the names are distinct; `false` may be a hash collision.
 fn are_distinct(names: &[(&str, Span)]) -> bool {
     let mut hashes: Vec<u64> = names.iter().map(|(name, _)| hash(name.as_bytes())).collect();
     hashes.sort_unstable();

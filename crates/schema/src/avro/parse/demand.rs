@@ -1,33 +1,33 @@
-//! How much is asked of a schema: the difference between a file of a project and a schema of a registry.
+//! Decides how strictly a schema is validated, which differs between a project and a registry.
 //!
-//! A project's files are held to the whole specification. A registry must take what Java's parser takes, or clients
-//! that worked would break; what Java overlooks is a warning there.
+//! A project's files must follow the whole specification. A registry must accept everything that Java's parser accepts,
+//! or working clients would break, so it reports the violations that Java ignores as warnings.
 
 use crate::{Finding, Severity, Strictness};
 
-/// What is asked.
+/// The set of checks that are errors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::avro) enum Demand {
-    /// Everything that the specification says.
+    /// Everything that the specification requires.
     #[default]
     Project,
-    /// Of the first file what Java's parser asks of a new schema; of the others, which are stored, what it must have.
+    /// Java's checks for a new schema apply to file 0. Its references are validated as stored schemas.
     New,
-    /// What Java's parser must have to make a schema of it.
+    /// Only what Java's parser needs to construct a schema.
     Stored,
 }
 
-/// When Java's parser refuses something that the specification does not allow.
+/// When Java's parser rejects a violation of the specification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
-    /// Only when it is told to check names and defaults.
+    /// Only if validation of names and defaults is enabled.
     IfChecked,
-    /// Never.
+    /// Java always accepts the violation.
     Never,
 }
 
 impl Demand {
-    /// The finding with the severity that it has here.
+    /// Lowers an error to a warning unless this level of validation enforces it.
     pub(super) fn judge(self, refusal: Refusal, finding: Finding) -> Finding {
         let is_error = match self {
             Self::Project => true,
@@ -37,7 +37,7 @@ impl Demand {
         if is_error { finding } else { Finding { severity: finding.severity.min(Severity::Warning), ..finding } }
     }
 
-    /// Whether Java's rules count where they differ from the specification.
+    /// Whether Java's behaviour takes precedence over the specification.
     pub(super) fn is_registry(self) -> bool {
         self != Self::Project
     }

@@ -1,8 +1,8 @@
-//! Finds records that contain themselves without an end, so that no value of them exists.
+//! Finds recursive records that have no finite value.
 //!
-//! A record can be filled once each of its fields can; an array or a map can always be empty, a union needs one
-//! branch. Records are settled from the bottom up with a work list; what is left over contains itself. Nothing here
-//! recurses: schemas are input, and chains of records can be as long as a file.
+//! A record is finite if all its fields are. An array or a map is always finite, because it can be empty, and a union
+//! needs one finite branch. A work list propagates finiteness from the leaves upwards; the records that remain are
+//! infinite. The module uses no recursion over records, because a chain of records can be as long as the input.
 
 use std::collections::BTreeSet;
 
@@ -28,9 +28,9 @@ pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Findin
 struct Settling<'a> {
     schemas: &'a Schemas,
     is_finite: Vec<bool>,
-    /// The first field of each record that is not known to be fillable.
+    /// For each record, the first field that is not yet known to be finite.
     next_field: Vec<usize>,
-    /// The records that wait for each type.
+    /// For each type, the records that are blocked on it.
     waiting: Vec<Vec<TypeId>>,
 }
 
@@ -46,7 +46,7 @@ impl<'a> Settling<'a> {
         }
     }
 
-    /// Whether every field can be filled; otherwise the record waits for what it lacks.
+    /// Returns whether all fields of the record are finite. If not, registers the record with the types that block it.
     fn advance(&mut self, id: TypeId) -> bool {
         while let Some(field) = self.blocked_field(id) {
             let lacking = lacking(&field.schema, &self.is_finite);
@@ -68,7 +68,7 @@ impl<'a> Settling<'a> {
         }
     }
 
-    /// Follows each endless record to what it lacks; every such walk ends in a circle, which is reported once.
+    /// Follows each infinite record along its blocking types. Every such walk ends in a cycle, which is reported once.
     fn report_cycles(&self, findings: &mut Vec<Finding>) {
         let mut visited = BTreeSet::new();
         for (start, _) in self.schemas.iter() {
@@ -105,7 +105,7 @@ impl<'a> Settling<'a> {
     }
 }
 
-/// The named types that keep a type from being filled; none if it can be.
+/// The named types that keep a type from being finite. Empty if the type is finite.
 fn lacking(schema: &Type, is_finite: &[bool]) -> Vec<TypeId> {
     match schema {
         Type::Named(id) if !is_finite[id.0 as usize] => vec![*id],

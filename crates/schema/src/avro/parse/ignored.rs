@@ -1,4 +1,4 @@
-//! Attributes of a person's own that no Avro parser keeps, and so no registry.
+//! Reports custom attributes that Avro parsers drop, and that therefore never reach a registry.
 
 use super::{Parser, Scope};
 use crate::avro::name::PRIMITIVES;
@@ -6,8 +6,8 @@ use crate::avro::text::is_reserved;
 use crate::json::{Json, JsonKind, Member};
 use crate::{Finding, Severity};
 
-/// The attributes that a type uses beside its `type`; those of its own that have another name of Avro's are left out.
-/// `None` for the name of a type that is defined elsewhere, which has no attributes at all.
+/// The reserved attributes that a type uses besides `type`. Parsers drop any other reserved attribute. Returns `None`
+/// for a reference to a named type, which keeps no attributes.
 fn used_by(kind: &Json) -> Option<&'static [&'static str]> {
     Some(match kind.as_str()? {
         "record" | "error" => &["name", "namespace", "doc", "aliases", "fields"],
@@ -21,7 +21,7 @@ fn used_by(kind: &Json) -> Option<&'static [&'static str]> {
 }
 
 impl Parser<'_> {
-    /// Tells of the attributes of a type that nobody will see, once for each name in a file.
+    /// Reports the attributes of a type that parsers drop, once per attribute name and file.
     pub(super) fn report_ignored(&mut self, json: &Json, kind: &Json, scope: Scope<'_>) {
         let JsonKind::Object(members) = &json.kind else { return };
         if self.demand.is_registry() {

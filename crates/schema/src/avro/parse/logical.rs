@@ -1,6 +1,6 @@
-//! Logical types: a meaning for a primitive or a fixed.
+//! Parses logical types, which annotate a primitive or a fixed.
 //!
-//! One that does not fit is ignored, as the specification says, and reported, as it leaves out.
+//! An invalid logical type is ignored, as the specification requires, but is also reported.
 
 use super::attribute::{given, whole_number, wrong_kind};
 use super::{Parser, Refusal, Scope};
@@ -25,7 +25,7 @@ const KNOWN: [&str; 13] = [
 ];
 
 impl Parser<'_> {
-    /// A primitive written as an object, with its logical type if that fits.
+    /// Applies the logical type of a primitive's JSON object, if the logical type is valid.
     pub(super) fn logical(&mut self, json: &Json, primitive: Type, scope: Scope<'_>) -> Type {
         let Some((written, name)) = self.logical_name(json, scope) else { return primitive };
         let logical = match name {
@@ -57,7 +57,7 @@ impl Parser<'_> {
         primitive
     }
 
-    /// The logical type of a fixed, if it fits the size.
+    /// The logical type of a fixed, if it is valid for the size.
     pub(super) fn fixed_logical(&mut self, json: &Json, size: u32, scope: Scope<'_>) -> Option<FixedLogical> {
         let (written, name) = self.logical_name(json, scope)?;
         match name {
@@ -132,7 +132,7 @@ impl Parser<'_> {
     }
 }
 
-/// How many decimal digits a two's complement number of this many bytes can always hold.
+/// The maximum precision of a decimal in a two's complement integer of `size` bytes.
 fn most_digits(size: u32) -> u32 {
     const LOG10_OF_2: u64 = 301_029_995_663;
     let bits = (u64::from(size) * 8).saturating_sub(1);

@@ -1,4 +1,4 @@
-//! Names of types where they are used.
+//! Resolves references to types by name.
 
 use super::{Demand, Parser, Scope};
 use crate::Finding;
@@ -7,11 +7,11 @@ use crate::avro::name::PRIMITIVES;
 use crate::json::Json;
 use crate::near::nearest;
 
-/// How many unknown names are compared with every known one.
+/// The maximum number of unknown names that get a suggestion. Each search compares against every known name.
 const MAX_SUGGESTIONS: usize = 20;
 
 impl Parser<'_> {
-    /// A primitive, or a named type of any file.
+    /// Resolves a name to a primitive, or to a named type in any file.
     pub(super) fn reference(&mut self, written: &str, json: &Json, scope: Scope<'_>) -> Type {
         if let Some(primitive) = primitive(written) {
             return primitive;
@@ -46,8 +46,9 @@ impl Parser<'_> {
         Type::Null
     }
 
-    /// Java looks for a simple name without a namespace too, where the one around it has no such type. Since 1.12 the
-    /// definition must have ended before; versions before that may have registered a schema in which it has not.
+    /// Falls back to the null namespace, as Java does when the enclosing namespace lacks a simple name. Since Avro 1.12
+    /// the definition must end before the reference, but earlier versions may have registered schemas in which it does
+    /// not.
     fn without_namespace(&self, name: &FullName, written: &str, at: Place) -> Option<TypeId> {
         if !self.demand.is_registry() || written.contains('.') || self.is_idl[at.file] {
             return None;
@@ -95,7 +96,7 @@ fn primitive(name: &str) -> Option<Type> {
     })
 }
 
-/// Help for words that mean a type elsewhere.
+/// A hint for type names from other languages, and for logical types that are used as types.
 fn foreign_name(written: &str) -> Option<String> {
     let avro = match written {
         "bool" => "boolean",

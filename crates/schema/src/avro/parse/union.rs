@@ -1,4 +1,4 @@
-//! Unions: branches that a decoder can tell apart.
+//! Parses unions, and checks that a decoder can distinguish their branches.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use crate::avro::model::{Type, TypeId};
 use crate::json::{Json, JsonKind};
 use crate::{Finding, Span};
 
-/// What a decoder tells branches apart by: a logical type does not count.
+/// The identity of a branch for a decoder, which ignores logical types.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Branch {
     Unnamed(&'static str),

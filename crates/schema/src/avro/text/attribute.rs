@@ -1,4 +1,4 @@
-//! The attributes that follow the structure of a type or a field: docs, defaults, aliases and properties.
+//! Writes the attributes that follow the structure of a type or field: docs, defaults, aliases and properties.
 
 use super::{Style, Writer, qualified};
 use crate::avro::model::{Field, FixedLogical, FullName, Logical, NamedKind, NamedType, Type};
@@ -6,7 +6,7 @@ use crate::json::{
     Json, JsonKind, Keys, Member, java_double, write_double, write_float, write_jackson, write_quoted, write_with,
 };
 
-/// Attributes with a meaning of their own; the others are properties.
+/// Whether Avro defines this attribute. All other attributes are properties.
 pub(in crate::avro) fn is_reserved(key: &str) -> bool {
     matches!(
         key,
@@ -22,7 +22,7 @@ fn is_reserved_in_fields(key: &str) -> bool {
     matches!(key, "name" | "type" | "doc" | "default" | "order" | "aliases")
 }
 
-/// What a valid logical type puts before the other properties where Java's order does not count.
+/// The attributes of a valid logical type, which precede the other properties in every style except `Style::Plain`.
 const LOGICAL: [&str; 3] = ["logicalType", "precision", "scale"];
 
 /// Whether a primitive has to be written as an object.
@@ -101,7 +101,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// A value as it was written, but for what the style changes.
+    /// Writes a JSON value, with the key order and number format of the style.
     fn value(&mut self, json: &Json) {
         match self.style {
             Style::Standalone => write_with(&mut self.out, json, Keys::Kept, String::push_str),
@@ -110,7 +110,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// The default as a value of its type: a whole number for a float is written as a float.
+    /// Writes a default in normalized form. For example, an integer default of a float is written as a float.
     fn sorted_default(&mut self, default: &Json, schema: &'a Type) {
         let schema = match schema {
             Type::Union(branches) => branches.first().unwrap_or(schema),
@@ -165,12 +165,12 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// The properties of something that has no logical type.
+    /// Writes the properties of a field, array or map, which have no logical type.
     pub(super) fn properties(&mut self, json: &Json, reserved: fn(&str) -> bool) {
         self.properties_after(json, reserved, None);
     }
 
-    /// The properties of a primitive.
+    /// Writes the properties of a primitive.
     pub(super) fn primitive_properties(&mut self, schema: &Type, json: &Json) {
         let logical = match schema {
             Type::Logical(logical) => Some(matches!(logical, Logical::Decimal { .. })),
@@ -180,7 +180,7 @@ impl<'a> Writer<'a> {
         self.properties_after(json, is_reserved, logical);
     }
 
-    /// `logical` is whether the logical type, if there is a valid one, is a decimal.
+    /// `logical` is `Some(true)` for a decimal, `Some(false)` for any other valid logical type, and otherwise `None`.
     fn properties_after(&mut self, json: &Json, reserved: fn(&str) -> bool, logical: Option<bool>) {
         let mut properties: Vec<&Member> = members(json).iter().filter(|member| !reserved(&member.key)).collect();
         let first = match logical.filter(|_| self.style != Style::Plain) {
@@ -209,7 +209,7 @@ fn members(json: &Json) -> &[Member] {
     }
 }
 
-/// The text that Java keeps for an alias: a dot marks one without a namespace in a type that has one.
+/// Formats an alias as Java stores it: a leading dot marks an alias in the null namespace on a type with a namespace.
 pub(in crate::avro) fn java_alias(alias: &FullName, namespace: Option<&str>) -> String {
     if alias.namespace.is_none() && namespace.is_some() { format!(".{}", alias.name) } else { alias.to_string() }
 }

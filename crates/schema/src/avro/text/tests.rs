@@ -1,4 +1,4 @@
-//! Claims about what is written of a schema: everything that its files say, and one text for schemas that are the same.
+//! Tests that serialization preserves every attribute, and that equivalent schemas have the same text.
 
 use crate::avro::{File, Schemas, parse};
 use crate::{Document, Format, Referenced, Severity, Source, Strictness};
@@ -10,7 +10,7 @@ fn schemas(files: &[(&str, &str)]) -> Schemas {
     parsed.schemas
 }
 
-/// What is registered of the first file.
+/// The text that would be registered for the first file.
 fn registered(files: &[(&str, &str)]) -> String {
     let schemas = schemas(files);
     schemas.self_contained(schemas.root(0).expect("the file has a root"))
@@ -71,7 +71,7 @@ fn an_attribute_that_no_parser_keeps_is_told() {
     let twice = r#"["null",{"type":"int","name":"x"},{"type":"long","name":"y"}]"#;
     assert_eq!(told(&field(twice)).len(), 1, "once for each name");
     assert_eq!(told(&field(r#"{"type":"string","length":36}"#)), [""; 0]);
-    // What Avro reads it as must be right.
+    // An attribute that Avro does interpret must have a valid value.
     let order = r#"{"type":"record","name":"R","fields":[{"name":"a","type":"int","order":"customer"}]}"#;
     assert!(told(order)[0].starts_with("schema::attribute-type: the `order` of a field must be"), "{:?}", told(order));
 }

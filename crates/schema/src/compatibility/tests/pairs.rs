@@ -1,4 +1,4 @@
-//! Pairs of schemas that come to every rule in one of the two orders.
+//! Pairs of schemas that together trigger every rule, in one order or the other.
 
 use crate::json_schema::compatibility::ROWS;
 
@@ -112,7 +112,7 @@ pub(super) const PROTOBUF: &[[&str; 2]] = &[
     ],
 ];
 
-/// The table of JSON Schema, and every bound: lower in one schema, and absent from it.
+/// The JSON Schema test cases, plus two pairs for each bound: one changes the bound, and the other removes it.
 pub(super) fn json() -> Vec<Pair> {
     const CONTAINS: &str = r#""$schema":"https://json-schema.org/draft/2020-12/schema","contains":{"type":"null"}"#;
     let bounds = [

@@ -1,4 +1,4 @@
-//! Strings: parts of the text where they have no escapes, which almost all are.
+//! Parses strings. Almost all have no escapes, and become slices of the input.
 
 use super::{JsonError, JsonFault, Read, Reader};
 use crate::json::Text;
@@ -17,7 +17,7 @@ impl Reader<'_> {
             let word = common_word(&rest[..length]);
             return Ok(word.map_or_else(|| Text::part(self.whole, start..start + length), Text::word));
         }
-        // A key with an escape can be the same as one without.
+        // An escaped key can equal an unescaped key that has a different `key_bit`.
         self.may_repeat_keys = true;
         self.string_with_escapes(open).map(Text::from)
     }

@@ -1,8 +1,8 @@
-//! Pairs of schemas, each compared once, however they refer to each other.
+//! Drives a comparison, and compares each pair of subschemas once, even if the schemas are recursive.
 //!
-//! A schema that contains itself is compared under the assumption that it is compatible with its counterpart; if that
-//! turns out to be wrong, everything is compared again without it, until every assumption that was made holds (the
-//! greatest fixpoint). Work is counted: what has not come to an end at the limit is reported as too complex.
+//! A recursive pair is first assumed to be compatible. If that assumption proves wrong, the comparison restarts with
+//! the corrected result, until every assumption holds (the greatest fixpoint). The work is bounded: a comparison that
+//! exceeds a limit is reported as too complex.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -17,40 +17,40 @@ use crate::compatibility::{Effect, Policy};
 use crate::json::Json;
 use crate::json_schema::Node;
 
-/// How many steps are made: comparisons, and what else is counted as such.
+/// The step budget. Each pair of subschemas costs one step, and other work is charged at the rates below.
 const MAX_STEPS: usize = 50_000;
 
-/// How many differences count as a step when they are found. Each takes memory until the end.
+/// The number of differences that cost one step. Each difference occupies memory until the comparison ends.
 const DIFFERENCES_PER_STEP: usize = 4;
 
-/// How many bytes of text are read again in the time of a step.
+/// The number of bytes of compared text that cost one step.
 const BYTES_PER_STEP: usize = 512;
 
-/// How deep schemas are compared inside of each other, counting each that is written out or referred to.
+/// The maximum depth of nested comparisons, counting both inline and referenced subschemas.
 const MAX_DEPTH: usize = 96;
 
 type Pair = (Key, Key);
 
-/// Values by a text that is equal for equal ones.
+/// JSON values, indexed by a key that is equal for equal values.
 pub(super) type Values<'a> = BTreeMap<String, &'a Json>;
 
-/// How many safe differences are said again where the same pair of schemas comes up again.
+/// If a pair has more differences than this, its safe ones are not repeated when the pair occurs again.
 const MAX_REPEATED: usize = 64;
 
-/// A comparison that has not come to an end.
+/// A comparison that is in progress.
 #[derive(Clone, Copy, Debug)]
 struct Active {
-    /// How many steps into values had been made when it began.
+    /// The value of `Comparison::instance_depth` when this comparison began.
     descents: usize,
-    /// Whether something relied on what is known of it.
+    /// Whether a nested comparison relied on the assumed result of this one.
     is_used: bool,
 }
 
-/// A comparison that has come to an end.
+/// The cached result of a finished comparison.
 #[derive(Debug)]
 struct Done {
     outcome: Rc<Outcome>,
-    /// Whether nothing but its effect and the cause has been kept.
+    /// Whether the outcome has been reduced to its effect and its cause.
     is_brief: bool,
 }
 
@@ -61,22 +61,22 @@ pub(super) struct Comparison<'a> {
     wanted: Wanted,
     steps: usize,
     depth: usize,
-    /// Which limit was reached, and where.
+    /// The message of the limit that was exceeded, and where that happened.
     exceeded: Option<(String, Places)>,
-    /// What is known of pairs that contain themselves.
+    /// The assumed effect of each recursive pair. A pair without an entry is assumed to be safe.
     known: BTreeMap<Pair, Effect>,
     /// The pairs that are being compared.
     active: BTreeMap<Pair, Active>,
-    /// How many steps into values, such as from an object to a property, are being made.
+    /// The current depth in the instance. It grows, for example, from an object to one of its properties.
     descents: usize,
     done: BTreeMap<Pair, Done>,
     is_unstable: bool,
     schemas: BTreeMap<Key, Rc<Schema<'a>>>,
-    /// The values of `enum` and `const`, by what each is to a validator.
+    /// A cache of the values of each `enum` and `const`.
     values: BTreeMap<Key, Rc<Values<'a>>>,
     pub(super) identical: BTreeSet<(usize, usize)>,
     pub(super) patterns: Patterns,
-    /// How often it has been asked what values a schema accepts.
+    /// The work spent on deciding whether schemas are disjoint.
     pub(super) looks: usize,
 }
 
@@ -136,7 +136,7 @@ impl<'a> Comparison<'a> {
         self.schemas.entry(part.key()).or_insert_with(|| Rc::new(part.load())).clone()
     }
 
-    /// The values that a schema lists.
+    /// The values of an `enum` or `const` schema.
     pub(super) fn values(&mut self, schema: &Schema<'a>) -> Rc<Values<'a>> {
         let values = match &schema.kind {
             Kind::Enum(values) => values,
@@ -147,7 +147,7 @@ impl<'a> Comparison<'a> {
         self.values.entry(schema.part().key()).or_insert_with(make).clone()
     }
 
-    /// Counts work that is done outside of [`compare`](Self::compare); whether it may go on.
+    /// Charges steps to the budget. Returns whether the comparison may continue.
     pub(super) fn spend(&mut self, steps: usize, places: Places) -> bool {
         self.steps = self.steps.saturating_add(steps);
         if self.steps > MAX_STEPS {
@@ -156,13 +156,13 @@ impl<'a> Comparison<'a> {
         !self.is_exceeded()
     }
 
-    /// Counts values that are compared as texts.
+    /// Charges for comparing two JSON values as text.
     pub(super) fn spend_text(&mut self, writer: &Json, reader: &Json, places: Places) -> bool {
         let bytes = writer.span.range().len() + reader.span.range().len();
         self.spend(bytes / BYTES_PER_STEP, places)
     }
 
-    /// Ends the comparison at a limit, unless it has ended at another before.
+    /// Stops the comparison at a limit. Only the first limit is reported.
     pub(super) fn exceed(&mut self, places: Places, limit: impl FnOnce() -> String) {
         self.exceeded.get_or_insert_with(|| (limit(), places));
     }
@@ -171,7 +171,7 @@ impl<'a> Comparison<'a> {
         self.exceeded.is_some()
     }
 
-    /// What becomes of values that `writer` accepts when `reader` checks them.
+    /// Determines whether `reader` accepts the instances that `writer` accepts.
     pub(super) fn compare(&mut self, writer: Part<'a>, reader: Part<'a>) -> Rc<Outcome> {
         if self.is_exceeded() {
             return exhausted();
@@ -204,7 +204,7 @@ impl<'a> Comparison<'a> {
         self.settle(pair, outcome)
     }
 
-    /// The same where the differences of an incompatible pair are of no use but for their cause: they are forgotten.
+    /// Like [`Self::compare`], but keeps only the cause of an incompatible pair and discards its other differences.
     pub(super) fn probe(&mut self, writer: Part<'a>, reader: Part<'a>) -> Rc<Outcome> {
         if self.is_exceeded() {
             return exhausted();
@@ -222,7 +222,7 @@ impl<'a> Comparison<'a> {
         done.outcome.clone()
     }
 
-    /// The same for schemas of a part of the values, such as a property.
+    /// Like [`Self::compare`], for subschemas that apply to a child of the instance, such as a property.
     pub(super) fn compare_inside(&mut self, writer: Part<'a>, reader: Part<'a>) -> Rc<Outcome> {
         self.descents += 1;
         let outcome = self.compare(writer, reader);
@@ -230,10 +230,10 @@ impl<'a> Comparison<'a> {
         outcome
     }
 
-    /// What to take for granted of a pair that contains itself.
+    /// The assumed outcome of a pair that recurs during its own comparison.
     fn assume(&mut self, pair: Pair, active: Active, [writer, reader]: [Part<'a>; 2]) -> Outcome {
         if active.descents == self.descents && !self.are_identical(writer.node, reader.node) {
-            // The circle does not lead into the value, so such a schema asks of a value what it asks of it.
+            // The cycle never descends into the instance, so the schema is defined only in terms of itself.
             let mut out = self.findings();
             let what = "a schema refers to itself in a circle that does not lead into the value";
             let help = "point one of the references to a concrete schema, or move it under a keyword such as \
@@ -268,12 +268,12 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// The outcome of a comparison that was not made.
+/// The outcome of a comparison that was skipped because a limit was exceeded.
 fn exhausted() -> Rc<Outcome> {
     Rc::new(Outcome::nothing(Effect::Breaking))
 }
 
-/// The places of a keyword in both schemas.
+/// The locations of a keyword in both schemas.
 pub(super) fn places_of(keyword: &str, writer: Node<'_>, reader: Node<'_>) -> Places {
     Places::new(super::model::keyword_place(writer, keyword), super::model::keyword_place(reader, keyword))
 }

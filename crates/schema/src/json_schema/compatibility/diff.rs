@@ -1,4 +1,4 @@
-//! What is compared, kind by kind, in Confluent's order.
+//! Compares each kind of schema, and reports differences in Confluent's order.
 
 mod annotation;
 mod any;

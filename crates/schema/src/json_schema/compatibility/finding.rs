@@ -1,4 +1,4 @@
-//! What a comparison has found so far.
+//! Collects the differences of a comparison.
 
 use std::rc::Rc;
 
@@ -14,40 +14,40 @@ pub(super) struct Found {
     pub(super) body: Rc<Body>,
 }
 
-/// What does not depend on the path.
+/// The parts of a difference that do not depend on its path.
 #[derive(Clone, Debug)]
 pub(super) struct Body {
     pub(super) rule: &'static Rule,
     pub(super) what: String,
-    /// What to change where the reader's schema is the new one, and where the writer's is.
+    /// The help for the backward and for the forward direction.
     pub(super) help: Option<[String; 2]>,
     pub(super) places: Places,
 }
 
-/// Where a difference is to be seen.
+/// The locations of a difference in the two schemas.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Places {
     pub(super) writer: Option<Place>,
     pub(super) reader: Option<Place>,
 }
 
-/// What the comparison of two schemas came to.
+/// The result of comparing two schemas.
 #[derive(Clone, Debug)]
 pub(super) struct Outcome {
     pub(super) found: Vec<Found>,
-    /// The worst effect, also of what is reported elsewhere.
+    /// The worst effect, including that of differences which are reported elsewhere.
     pub(super) effect: Effect,
 }
 
-/// Which differences are of use to who asks.
+/// Which differences the caller needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wanted {
     All,
-    /// Those that are not safe.
+    /// Only risky and breaking differences.
     Hazards,
 }
 
-/// Differences while they are collected.
+/// Builds an [`Outcome`].
 #[derive(Debug)]
 pub(super) struct Findings {
     policy: Policy,
@@ -60,7 +60,7 @@ impl Places {
         Self { writer: writer.into(), reader: reader.into() }
     }
 
-    /// These places, or others where there are none.
+    /// Fills in missing locations from `others`.
     pub(super) fn or(self, others: Self) -> Self {
         Self { writer: self.writer.or(others.writer), reader: self.reader.or(others.reader) }
     }
@@ -79,12 +79,12 @@ impl Outcome {
         self.effect == Effect::Safe
     }
 
-    /// The first difference that breaks, for a difference that it is the cause of.
+    /// The first difference with the worst effect, which explains the enclosing difference.
     pub(super) fn cause(&self) -> Option<&Body> {
         self.first_of_the_worst().map(|found| &*found.body)
     }
 
-    /// The same without what is not the cause.
+    /// A copy of the outcome that contains only its cause.
     pub(super) fn in_brief(&self) -> Self {
         Self { found: self.first_of_the_worst().cloned().into_iter().collect(), effect: self.effect }
     }
@@ -114,13 +114,13 @@ impl Findings {
         self.push(path.into(), body);
     }
 
-    /// The same with help that knows the names of the case: for a reader and for a writer that is the new one.
+    /// Adds a difference with specific help. `texts` holds the description, the backward help and the forward help.
     pub(super) fn add_with_help(&mut self, rule: &'static Rule, path: String, places: Places, texts: [String; 3]) {
         let [what, backward, forward] = texts;
         self.push(path, Body { rule, what, help: Some([backward, forward]), places });
     }
 
-    /// A difference that is told as what is wrong inside: with its words, its help and its places.
+    /// Adds a difference that takes its description, help and locations from a nested difference.
     pub(super) fn add_because(&mut self, rule: &'static Rule, cause: &Body, places: Places, others: &str) {
         let fix = || [Direction::Backward, Direction::Forward].map(|direction| cause.rule.fix(direction).to_owned());
         let help = cause.help.clone().unwrap_or_else(fix);
@@ -137,13 +137,13 @@ impl Findings {
         self.outcome.found.push(Found { effect, path, body: Rc::new(body) });
     }
 
-    /// Takes over what was found at `path`.
+    /// Adds the differences of a nested comparison at `path`.
     pub(super) fn absorb(&mut self, path: &str, outcome: &Outcome) {
         self.outcome.effect = self.outcome.effect.max(outcome.effect);
         self.outcome.found.extend(outcome.found.iter().map(|found| found.below(path)));
     }
 
-    /// Takes over what was found at `path` as something that the policy has forgiven already.
+    /// Adds the differences of a nested comparison at `path` as safe, because the policy allows them.
     pub(super) fn absorb_forgiven(&mut self, path: &str, outcome: &Outcome) {
         let forgiven = outcome.found.iter().map(|found| Found { effect: Effect::Safe, ..found.below(path) });
         self.outcome.found.extend(forgiven);

@@ -1,4 +1,4 @@
-//! Schemas that ask for the same.
+//! Detects schemas that impose the same constraints.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::value;
 use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Document, Node};
 
-/// Keywords that ask for nothing, or that only references lead into.
+/// The keywords that do not constrain instances: identifiers, annotations and containers for definitions.
 const SILENT: &[&str] = &[
     "$id",
     "id",
@@ -49,15 +49,15 @@ const SCHEMAS: &[&str] = &[
     "contentSchema",
 ];
 
-/// How many values of a text are looked at in the time of a comparison.
+/// The number of visited JSON values that cost one step.
 const SEEN_PER_STEP: usize = 64;
 
-/// How many bytes of data are looked at in the time of a value.
+/// The number of bytes of literal data that count as one visited value.
 const BYTES_PER_VALUE: usize = 64;
 
 const REFERENCES: &[&str] = &["$ref", "$dynamicRef", "$recursiveRef"];
 
-/// Whether two documents consist of the same texts.
+/// Whether two documents and their references have identical source text.
 pub(super) fn is_same_text(left: &Document, right: &Document) -> bool {
     let texts = |document: &Document| -> Vec<_> {
         let references = document.source().references.iter().map(|one| (one.name.clone(), one.text.clone()));
@@ -67,7 +67,7 @@ pub(super) fn is_same_text(left: &Document, right: &Document) -> bool {
 }
 
 impl<'a> Comparison<'a> {
-    /// Whether two schemas are the same but for what describes them, also in what they refer to.
+    /// Whether two schemas are equal apart from annotations, following their references.
     pub(super) fn are_identical(&mut self, left: Node<'a>, right: Node<'a>) -> bool {
         let mut assumed = Vec::new();
         let mut waiting = vec![(left, right)];
@@ -89,14 +89,14 @@ impl<'a> Comparison<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    /// Whether two schemas have the same text but for white space and for what is not asked for, and refer to nothing:
-    /// then there is no difference that is. Answers no where it would take more than looking.
+    /// A fast check: whether two schemas have no references and the same JSON, apart from keywords whose changes are
+    /// not reported. Such schemas have no differences. `false` is inconclusive.
     pub(super) fn are_copies(&mut self, writer: Part<'a>, reader: Part<'a>) -> bool {
         writer.aspect == reader.aspect
             && self.are_copied((writer.node, writer.node.json()), (reader.node, reader.node.json()))
     }
 
-    /// The same for schemas that are parts of two nodes.
+    /// Like [`Self::are_copies`], for JSON values inside two nodes.
     pub(super) fn are_copied(&mut self, (from, left): Site<'a>, (to, right): Site<'a>) -> bool {
         let mut look = Look { wanted: self.wanted(), seen: 0 };
         let are_copies = from.draft() == to.draft() && look.schema(left, right);
@@ -105,10 +105,10 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// A look at two texts side by side.
+/// Compares the JSON of two schemas without resolving references.
 struct Look {
     wanted: Wanted,
-    /// How many values have been seen.
+    /// The number of values visited.
     seen: usize,
 }
 
@@ -160,7 +160,8 @@ impl Look {
         left.same(right)
     }
 
-    /// Whether a keyword asks for nothing, and nobody asks how it is described. A `$schema` may say what others mean.
+    /// Whether a change to the keyword can be ignored: it is no constraint, and safe differences are not wanted.
+    /// `$schema` is never ignored, because it can change the meaning of other keywords.
     fn is_forgiven(&self, name: &str) -> bool {
         self.wanted == Wanted::Hazards && name != "$schema" && SILENT.contains(&name)
     }
@@ -170,7 +171,7 @@ fn address(node: Node<'_>) -> usize {
     std::ptr::from_ref(node.json()).addr()
 }
 
-/// Compares the keywords of two schemas and queues their subschemas; whether they may still be the same.
+/// Compares the keywords of two schemas and queues their subschemas. Returns whether they may still be equal.
 fn queue<'a>(left: Node<'a>, right: Node<'a>, waiting: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
     let (JsonKind::Object(_), JsonKind::Object(_)) = (&left.json().kind, &right.json().kind) else {
         return left.json().kind == right.json().kind;
@@ -227,7 +228,7 @@ fn queue_keyword<'a>(keyword: &str, left: Site<'a>, right: Site<'a>, waiting: &m
     }
 }
 
-/// Queues two schemas; two lists of names, as in `dependencies`, are compared at once.
+/// Queues two subschemas. Lists of names, as in `dependencies`, are compared immediately.
 fn queue_value<'a>(left: Site<'a>, right: Site<'a>, waiting: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
     let ((from, left), (to, right)) = (left, right);
     if left.as_array().is_some() || right.as_array().is_some() {

@@ -1,8 +1,8 @@
-//! Differences as Confluent's registry lists them in `messages`.
+//! Formats differences for the `messages` field of Confluent's API.
 
 use crate::json::Quoted;
 
-/// `{errorType:"…", description:"…"}`, where the schemas of reader and writer are called by their roles.
+/// Formats `{errorType:"…", description:"…"}`. `roles` names the reader's and the writer's schema as `new` or `old`.
 pub(super) fn message(rule: &str, path: &str, roles: [&str; 2]) -> String {
     let description = description(rule, path, roles);
     format!("{{errorType:\"{rule}\", description:{}}}", Quoted(&description))

@@ -1,9 +1,9 @@
-//! A JSON Schema as Confluent's rules see it: every schema is of one kind.
+//! Models a JSON Schema as Confluent's rules see it: every schema has exactly one kind.
 //!
-//! JSON Schema has keywords; the everit library, on whose classes the rules are stated, has kinds of schemas. A text with
-//! keywords of several families, such as `type` beside `enum`, becomes an `allOf` that nobody wrote, and a list of types
-//! an `anyOf`. A [`Part`] names such a schema without making it: schemas refer to themselves, so they are loaded when
-//! the comparison comes to them.
+//! Confluent's rules are defined on the classes of the everit library, which has kinds of schemas rather than keywords.
+//! A schema with keywords of several kinds, such as `type` and `enum`, becomes an implicit `allOf`, and a list of types
+//! becomes an implicit `anyOf`. Because schemas can be recursive, they are loaded lazily: a [`Part`] identifies a
+//! schema without building it.
 
 mod array;
 mod families;
@@ -17,37 +17,37 @@ pub(super) use array::Array;
 pub(super) use families::Primitive;
 pub(super) use object::{Declared, Object, Rest};
 
-/// How many references are followed before a schema is taken to be none.
+/// The maximum length of a reference chain. A longer chain is treated as unresolved.
 const MAX_REFERENCES: usize = 256;
 
 const REFERENCES: [&str; 3] = ["$ref", "$dynamicRef", "$recursiveRef"];
 
-/// Which of the schemas that are written at one place is meant.
+/// Selects one of the schemas that the keywords of a single JSON object define.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Aspect {
-    /// All of it.
+    /// All keywords together.
     Whole,
-    /// What this keyword refers to.
+    /// The target of this reference keyword.
     Reference(&'static str),
-    /// Its `enum`.
+    /// The `enum` keyword.
     Enumeration,
-    /// Its `const`.
+    /// The `const` keyword.
     Constant,
-    /// Its `allOf`, `anyOf` or `oneOf`.
+    /// The `allOf`, `anyOf` or `oneOf` keyword.
     Combination(Criterion),
-    /// Its `not`.
+    /// The `not` keyword.
     Negation,
-    /// Its `if`, `then` and `else`.
+    /// The `if`, `then` and `else` keywords.
     Condition,
-    /// Its list of types.
+    /// A `type` keyword with a list of types.
     Types,
-    /// The keywords of this type, which `type` names.
+    /// The keywords for a type that `type` names.
     Typed(Primitive),
-    /// The keywords of this type, which nothing names: values of other types pass.
+    /// The keywords for a type that `type` does not name, so that instances of other types are also valid.
     Sniffed(Primitive),
 }
 
-/// How many of several schemas must accept a value.
+/// How many subschemas must accept an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Criterion {
     All,
@@ -67,36 +67,35 @@ impl Criterion {
     }
 }
 
-/// A schema that has not been loaded: where it is written, and which of those that are written there.
+/// A schema that is not loaded yet: a node, and which of its aspects is meant.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Part<'a> {
     pub(super) node: Node<'a>,
     pub(super) aspect: Aspect,
 }
 
-/// What tells parts apart.
+/// The identity of a [`Part`]: the address of its JSON, and its aspect.
 pub(super) type Key = (usize, Aspect);
 
 /// A schema of one kind.
 #[derive(Debug)]
 pub(super) struct Schema<'a> {
-    /// Where references have led to.
+    /// The node, after following all references.
     pub(super) node: Node<'a>,
-    /// Which of the schemas there.
     aspect: Aspect,
-    /// Whether `type` says so, so that no value of another type passes.
+    /// Whether `type` names this kind, so that instances of other types are invalid.
     pub(super) is_typed: bool,
     pub(super) kind: Kind<'a>,
 }
 
-/// The kinds.
+/// The kinds of schemas that the rules distinguish.
 #[derive(Debug)]
 pub(super) enum Kind<'a> {
     /// Accepts everything: `{}` and `true`.
     Empty,
     /// Accepts nothing: `false`.
     False,
-    /// A reference that leads nowhere or in a circle, or a type that is none.
+    /// An unresolved or circular reference, or an unknown type name.
     Unknown,
     String,
     Number,
@@ -112,12 +111,12 @@ pub(super) enum Kind<'a> {
     Conditional,
 }
 
-/// Several schemas in one.
+/// A combination of subschemas.
 #[derive(Debug)]
 pub(super) struct Combined<'a> {
     pub(super) criterion: Criterion,
     pub(super) parts: Vec<Part<'a>>,
-    /// The keyword that combines them; `None` for combinations that nobody wrote.
+    /// The keyword that combines the subschemas, or `None` for an implicit `allOf`.
     pub(super) keyword: Option<&'static str>,
 }
 
@@ -130,12 +129,12 @@ impl<'a> Part<'a> {
         (std::ptr::from_ref(self.node.json()).addr(), self.aspect)
     }
 
-    /// The schema that is written under this keyword.
+    /// The subschema under a keyword.
     pub(super) fn under(node: Node<'a>, keyword: &str) -> Option<Self> {
         node.get(keyword).map(|json| Self::whole(node.child(json)))
     }
 
-    /// The part that this one stands for if it is nothing but a reference.
+    /// Follows references for as long as the part consists only of a reference.
     pub(super) fn settled(self) -> Self {
         let mut part = self;
         for _ in 0..MAX_REFERENCES {
@@ -189,7 +188,7 @@ impl<'a> Part<'a> {
         }
     }
 
-    /// The place of this part's keyword.
+    /// The location of this part's keyword.
     pub(super) fn place(self) -> Place {
         let keyword = match self.aspect {
             Aspect::Reference(keyword) => keyword,
@@ -210,7 +209,7 @@ enum Step<'a> {
     Another(Part<'a>),
 }
 
-/// The place of a keyword and its value.
+/// The location of a keyword and its value.
 pub(super) fn keyword_place(node: Node<'_>, keyword: &str) -> Option<Place> {
     let member = node.member(keyword)?;
     let place = node.place_of(&member.value);
@@ -238,7 +237,7 @@ fn whole(node: Node<'_>) -> Step<'_> {
     }
 }
 
-/// Every schema that is written at this place.
+/// The aspects that the keywords of a node define.
 fn aspects(node: Node<'_>) -> Vec<Aspect> {
     let draft = node.draft();
     let mut found = Vec::new();
@@ -289,19 +288,19 @@ fn keyword_kind(node: Node<'_>, aspect: Aspect) -> Kind<'_> {
     }
 }
 
-/// Saying something twice asks for no more than saying it once, except in `oneOf`.
+/// Removes duplicate subschemas, which have no effect in `allOf` and `anyOf`.
 fn without_repetitions(parts: &mut Vec<Part<'_>>) {
     let mut seen = std::collections::BTreeSet::new();
     parts.retain(|part| seen.insert(part.node.json().to_string()));
 }
 
 impl<'a> Schema<'a> {
-    /// The part that it was loaded from, after all references.
+    /// The part that the schema was loaded from, after following all references.
     pub(super) fn part(&self) -> Part<'a> {
         Part { node: self.node, aspect: self.aspect }
     }
 
-    /// What it is, with its article.
+    /// A description with an article, such as "a string", for messages.
     pub(super) fn describe(&self) -> String {
         match &self.kind {
             Kind::Empty => "a schema that accepts everything".into(),

@@ -1,6 +1,7 @@
-//! Schemas that no value satisfies together, which is what `oneOf` relies on.
+//! Decides whether schemas are disjoint, which `oneOf` relies on.
 //!
-//! Two are told apart by the types of values that they accept, or by a property that each gives a constant of its own.
+//! Two schemas are known to be disjoint if they accept different types or different enumerated values, or if they have
+//! a discriminator: a required property with different constants.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -10,16 +11,16 @@ use super::model::{Combined, Criterion, Kind, Object, Part, Schema};
 use super::value;
 use crate::json::{Json, JsonKind};
 
-/// How deep combinations inside of combinations are looked into.
+/// The maximum depth of nested combinations to inspect.
 const MAX_DEPTH: usize = 8;
 
-/// From how many schemas on only their types are compared.
+/// With more schemas than this, only their types are compared.
 const MAX_PAIRWISE: usize = 128;
 
-/// How often a schema is looked into in one comparison. After that, schemas count as not disjoint.
+/// The budget for inspecting schemas in one comparison. Once it is spent, schemas are assumed to overlap.
 const MAX_LOOKS: usize = 200_000;
 
-/// A set of types of values; integers are numbers.
+/// A bit set of instance types. Integers count as numbers.
 type Types = u8;
 
 const OBJECT: Types = 1;
@@ -31,7 +32,7 @@ const NULL: Types = 32;
 const EVERY: Types = 63;
 
 impl<'a> Comparison<'a> {
-    /// Whether every value satisfies at most one of these.
+    /// Whether every instance satisfies at most one of the schemas.
     pub(super) fn are_disjoint(&mut self, parts: &[Part<'a>]) -> bool {
         let types: Vec<Types> = parts.iter().map(|part| self.types(*part, MAX_DEPTH)).collect();
         let mut seen = 0;
@@ -51,7 +52,7 @@ impl<'a> Comparison<'a> {
         })
     }
 
-    /// The types of the values that a schema may accept.
+    /// The instance types that a schema may accept.
     fn types(&mut self, part: Part<'a>, depth: usize) -> Types {
         self.looks += 1;
         if self.looks > MAX_LOOKS {
@@ -84,7 +85,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// What every accepted value has.
+    /// Collects the constraints that every valid instance satisfies.
     fn traits(&mut self, part: Part<'a>, depth: usize) -> Traits {
         let schema = self.load(part);
         let mut traits = Traits { types: self.types(part, depth), ..Traits::default() };
@@ -116,7 +117,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The only values that a schema accepts, if it lists them.
+    /// The complete set of values that a schema accepts, if `enum` or `const` defines one.
     fn only_values(&mut self, part: Part<'a>, depth: usize) -> Option<BTreeSet<String>> {
         self.looks += 1;
         let schema = self.load(part);
@@ -128,7 +129,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Each value counts as a look.
+    /// The values of an `enum` or `const`. Each value costs one step.
     fn listed(&mut self, schema: &Schema<'a>) -> Option<BTreeSet<String>> {
         let values = match schema.kind {
             Kind::Enum(values) => values,
@@ -140,13 +141,13 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// What every value that a schema accepts has.
+/// Constraints that every valid instance of a schema satisfies.
 #[derive(Debug, Default)]
 struct Traits {
     types: Types,
-    /// The only values, if they are known.
+    /// The allowed values, if they are enumerated.
     values: Option<BTreeSet<String>>,
-    /// The only values of properties.
+    /// The allowed values of each property whose values are enumerated.
     constants: BTreeMap<String, BTreeSet<String>>,
     required: BTreeSet<String>,
 }

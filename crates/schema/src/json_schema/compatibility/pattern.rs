@@ -1,4 +1,4 @@
-//! Which names the regular expressions of `patternProperties` match.
+//! Matches property names against the regular expressions of `patternProperties`.
 
 use std::collections::BTreeMap;
 
@@ -7,16 +7,16 @@ use serde_json::json;
 use super::comparison::Comparison;
 use super::finding::Places;
 
-/// How many regular expressions are compiled in one comparison.
+/// The maximum number of regular expressions to compile in one comparison.
 const MAX_COMPILED: usize = 1_000;
 
-/// How many names are held against regular expressions in one comparison.
+/// The maximum number of match attempts in one comparison.
 const MAX_MATCHES: usize = 1_000_000;
 
-/// How large one may become when it is compiled, in bytes, and what it may keep to be faster.
+/// The size limit, in bytes, of a compiled expression and of its DFA cache.
 const MAX_SIZE: usize = 1 << 17;
 
-/// Regular expressions that have been compiled.
+/// A cache of compiled regular expressions.
 #[derive(Debug, Default)]
 pub(super) struct Patterns {
     compiled: BTreeMap<String, Option<jsonschema::Validator>>,
@@ -24,7 +24,8 @@ pub(super) struct Patterns {
 }
 
 impl Comparison<'_> {
-    /// Whether the expression matches somewhere in the name; `None` for one that cannot be compiled, and at the limit.
+    /// Whether the pattern matches anywhere in the name. `None` if the pattern does not compile, or a limit is
+    /// exceeded.
     pub(super) fn matches(&mut self, pattern: &str, name: &str) -> Option<bool> {
         if self.is_exceeded() {
             return None;
@@ -47,7 +48,7 @@ impl Comparison<'_> {
 }
 
 impl Patterns {
-    /// The validator library translates the dialect of JSON Schema, which is that of JavaScript, and bounds the time.
+    /// Matches through the validator library, which translates the ECMA-262 dialect and bounds the matching time.
     fn matches(&mut self, pattern: &str, name: &str) -> Option<bool> {
         if !self.compiled.contains_key(pattern) {
             let schema = json!({ "type": "string", "pattern": pattern });

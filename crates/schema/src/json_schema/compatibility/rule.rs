@@ -1,9 +1,9 @@
-//! Every rule: Confluent's by its names, and ours for what Confluent does not compare.
+//! The JSON Schema compatibility rules: Confluent's, with its names, and additional ones for what it does not compare.
 //!
-//! A rule that Confluent accepts and that may break a reader all the same is [`Risky`](Effect::Risky), whoever named it.
-//! The texts are in modules by what they are about; this one has what they have in common.
+//! Any rule that Confluent accepts but that may break a reader is [`Risky`](Effect::Risky). The submodules define the
+//! rules by subject, and this module has the shared macro and the lenient policy.
 
-/// Declares rules and the table of them.
+/// Declares a constant for each rule, and `LIST`, which contains them all.
 macro_rules! rules {
     ($($name:ident $effect:ident [$($text:expr),* $(,)?])*) => {
         $(pub(in super::super) const $name: &crate::compatibility::Rule = &super::rule(
@@ -33,7 +33,7 @@ use crate::compatibility::{Effect, Policy, Rule};
 
 pub(super) use bounds::Family;
 
-/// Every rule, in the order of the explanation, by what they are about.
+/// Every rule, grouped by subject, in the order in which they are documented.
 pub const RULES: &[&[Rule]] = &[
     describing::LIST,
     bounds::LIST,
@@ -50,7 +50,7 @@ const fn rule(name: &'static str, effect: Effect, texts: &[&'static str]) -> Rul
     Rule::new(name, Format::Json, effect, texts)
 }
 
-/// The four ways in which a bound differs.
+/// The rules for the four ways in which a bound can change.
 #[derive(Debug)]
 pub(super) struct Bound {
     pub(super) keyword: &'static str,
@@ -61,7 +61,7 @@ pub(super) struct Bound {
     pub(super) decreased: &'static Rule,
 }
 
-/// What the lenient policy forgives: changes of which properties there are, but not of what they hold.
+/// The rules that the lenient policy treats as safe: changes to which properties exist, but not to their schemas.
 const FORGIVEN: &[&str] = &[
     "ADDITIONAL_PROPERTIES_NARROWED",
     "ADDITIONAL_PROPERTIES_REMOVED",
@@ -74,7 +74,7 @@ const FORGIVEN: &[&str] = &[
     "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
 ];
 
-/// What a difference of this rule does under a policy.
+/// The effect of a rule under a policy.
 pub(super) fn effect(rule: &Rule, policy: Policy) -> Effect {
     match policy {
         Policy::Lenient if FORGIVEN.contains(&rule.name) => Effect::Safe,

@@ -1,4 +1,4 @@
-//! Tables of pairs of schemas, and properties that hold for all pairs.
+//! Table-driven tests and property tests of JSON Schema compatibility.
 
 mod generate;
 mod hostile;
@@ -11,7 +11,7 @@ use crate::compatibility::{Difference, Direction, Effect, Policy};
 use crate::json_schema::Document;
 use crate::{Format, Source, Strictness};
 
-/// Reads a schema that is known to be one.
+/// Parses a schema that must be valid.
 fn schema(text: &str) -> Document {
     read(text).unwrap_or_else(|findings| panic!("{text}: {findings:?}"))
 }

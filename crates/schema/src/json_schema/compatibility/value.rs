@@ -1,24 +1,24 @@
-//! JSON values as a validator sees them: `1` is `1.0`, and the keys of an object have no order.
+//! Compares JSON values as a validator does: `1` equals `1.0`, and the order of object keys is irrelevant.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use crate::json::{Json, JsonKind, Quoted};
 
-/// The most digits with which divisibility is decided exactly: those of a 128-bit integer.
+/// The maximum number of digits for an exact divisibility test, which uses 128-bit integers.
 const MAX_DIGITS: i64 = 38;
 
-/// A decimal number without rounding: `0.digits × 10^exponent`.
+/// An exact decimal number: `0.digits × 10^exponent`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Decimal {
     negative: bool,
-    /// Without zeros at either end; empty for zero.
+    /// The digits without leading or trailing zeros. Empty for zero.
     digits: String,
     exponent: i64,
 }
 
 impl Decimal {
-    /// The number, if this is one.
+    /// Parses a JSON number. Returns `None` for any other value.
     pub(super) fn of(json: &Json) -> Option<Self> {
         match &json.kind {
             JsonKind::Number(text) => Some(Self::parse(text)),
@@ -45,12 +45,12 @@ impl Decimal {
         self.digits.is_empty()
     }
 
-    /// A text that is equal for equal numbers.
+    /// A key that is equal for equal numbers.
     fn key(&self) -> String {
         format!("{}{}e{}", if self.negative { "-" } else { "" }, self.digits, self.exponent)
     }
 
-    /// Whether this is a whole multiple of `divisor`; `None` for numbers with more digits than can be told.
+    /// Whether this is an integer multiple of `divisor`. `None` if the numbers have too many digits to decide.
     pub(super) fn is_multiple_of(&self, divisor: &Self) -> Option<bool> {
         let unit = (self.unit()).min(divisor.unit());
         let (value, divisor) = (self.scaled(unit)?, divisor.scaled(unit)?);
@@ -102,7 +102,7 @@ fn offset(length: usize) -> i64 {
     i64::try_from(length).unwrap_or(i64::MAX / 4)
 }
 
-/// The value of an exponent, kept within bounds that can be added to.
+/// Parses an exponent, clamped so that additions cannot overflow.
 fn power(text: &str) -> i64 {
     let bound = i64::MAX / 4;
     match text.parse::<i64>() {
@@ -112,7 +112,7 @@ fn power(text: &str) -> i64 {
     }
 }
 
-/// A text that is equal for values that are equal to a validator.
+/// A key that is equal for values that a validator considers equal.
 pub(super) fn key(json: &Json) -> String {
     match &json.kind {
         JsonKind::Number(text) => Decimal::parse(text).key(),
@@ -129,7 +129,7 @@ pub(super) fn key(json: &Json) -> String {
     }
 }
 
-/// A value as it is shown in a message: compact, and cut where it is long.
+/// Formats a value for a message: compact, and truncated if it is long.
 pub(super) fn shown(json: &Json) -> String {
     const LONGEST: usize = 60;
     let text = json.to_string();

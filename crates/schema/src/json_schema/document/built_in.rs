@@ -1,4 +1,4 @@
-//! The metaschemas, which every schema may refer to without bringing them along.
+//! The built-in metaschemas, which any schema may reference without registering them.
 
 use std::sync::LazyLock;
 
@@ -10,7 +10,7 @@ use crate::json;
 
 static METASCHEMAS: LazyLock<Index> = LazyLock::new(|| Index::new(texts()));
 
-/// The metaschemas of all versions with their vocabularies.
+/// The metaschemas of all drafts, with their vocabularies.
 pub(super) fn metaschemas() -> &'static Index {
     &METASCHEMAS
 }
@@ -24,7 +24,7 @@ fn text(value: &Value) -> Text {
     Text { names: other_scheme(&json).into_iter().collect(), json }
 }
 
-/// The URI by `https` for those that say `http`, and the other way round: people write both.
+/// The metaschema's URI with `http` and `https` swapped, because both spellings are common.
 fn other_scheme(json: &json::Json) -> Option<String> {
     let id = json.get("$id").or_else(|| json.get("id"))?.as_str()?;
     let (scheme, rest) = id.trim_end_matches('#').split_once("://")?;

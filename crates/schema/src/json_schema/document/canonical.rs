@@ -1,19 +1,19 @@
-//! The text of a schema as Confluent's registry stores it: what Jackson writes after reading it.
+//! Serializes a schema as Confluent's registry stores it, which is Jackson's output after parsing.
 //!
-//! Keys keep their order, white space goes, strings are escaped as little as JSON allows. Whole numbers stay as they
-//! are written; the registry reads all others as Java's `BigDecimal`, which keeps every digit but has its own way of
-//! writing them (`1e3` becomes `1E+3`, `0.10` stays).
+//! Keys keep their order, whitespace is removed, and strings are escaped as little as JSON allows. Integers are
+//! unchanged. The registry parses all other numbers as Java's `BigDecimal`, which keeps every digit but has its own
+//! notation: `1e3` becomes `1E+3`, and `0.10` stays as it is.
 
 use crate::json::{Json, Keys, write_with};
 
-/// The text of a value.
+/// Serializes a value.
 pub(super) fn print(json: &Json, keys: Keys) -> String {
     let mut out = String::new();
     write_with(&mut out, json, keys, number);
     out
 }
 
-/// A number as the registry writes it.
+/// Appends a number in the registry's notation.
 fn number(out: &mut String, written: &str) {
     let is_whole = written.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
     let decimal = if is_whole { None } else { big_decimal(written) };

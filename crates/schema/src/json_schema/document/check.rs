@@ -1,9 +1,9 @@
-//! What is wrong with a new schema, beyond being readable.
+//! Validates a new schema after it has been parsed.
 //!
-//! * [`metaschema`]: values that a keyword does not take.
-//! * `reference` and [`endless`]: references that lead nowhere, or round in a circle.
-//! * [`ignored`]: keywords that mean nothing where they stand.
-//! * [`bounds`], [`pattern`], [`names`]: schemas that say something else than was meant.
+//! * [`metaschema`]: invalid keyword values.
+//! * `reference` and [`reference_cycles`]: unresolved and circular references.
+//! * [`ignored`]: keywords that have no effect.
+//! * [`bounds`], [`pattern`] and [`required`]: schemas that probably do not mean what their author intended.
 
 mod metaschema;
 mod reference;
@@ -16,7 +16,7 @@ mod names;
 use super::{Document, walk};
 use crate::{Finding, Severity};
 
-/// Adds what is wrong to the findings, in the order of the text, and answers whether the schema can be used.
+/// Adds the findings in source order, and returns whether none of them is an error.
 pub(super) fn check(document: &Document, findings: &mut Vec<Finding>) -> bool {
     let schemas = walk::schemas(document);
     metaschema::check(document, findings);

@@ -1,15 +1,15 @@
-//! The versions of JSON Schema and how a text says which one it is written in.
+//! The drafts of JSON Schema, and the `$schema` URIs that select them.
 
 use std::fmt;
 
-/// A version of JSON Schema.
+/// A draft of JSON Schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Draft {
     /// Draft 4.
     Draft4,
     /// Draft 6.
     Draft6,
-    /// Draft 7; what a text without `$schema` is.
+    /// Draft 7, the default for a schema without `$schema`.
     Draft7,
     /// 2019-09.
     Draft2019,
@@ -18,17 +18,17 @@ pub enum Draft {
 }
 
 impl Draft {
-    /// Every version, the oldest first.
+    /// Every draft, oldest first.
     pub const ALL: [Self; 5] = [Self::Draft4, Self::Draft6, Self::Draft7, Self::Draft2019, Self::Draft2020];
 
-    /// The version of this metaschema, by `http` or `https`, with or without `#` at the end.
+    /// The draft with this metaschema URI. Both `http` and `https` are accepted, with or without a trailing `#`.
     pub fn of_metaschema(uri: &str) -> Option<Self> {
         let uri = uri.strip_suffix('#').unwrap_or(uri);
         let path = uri.strip_prefix("http://").or_else(|| uri.strip_prefix("https://"))?;
         Self::ALL.into_iter().find(|draft| draft.metaschema().split_once("://").is_some_and(|(_, known)| known == path))
     }
 
-    /// The URI of its metaschema, as `$schema` names it but without a `#` at the end.
+    /// The URI of the draft's metaschema, without a trailing `#`.
     pub fn metaschema(self) -> &'static str {
         match self {
             Self::Draft4 => "http://json-schema.org/draft-04/schema",
@@ -44,7 +44,7 @@ impl Draft {
         if self == Self::Draft4 { "id" } else { "$id" }
     }
 
-    /// Whether the keywords beside a `$ref` mean nothing: until draft 7.
+    /// Whether the siblings of `$ref` are ignored, as they are up to draft 7.
     pub(crate) fn ref_overrides_siblings(self) -> bool {
         self <= Self::Draft7
     }

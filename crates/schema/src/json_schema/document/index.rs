@@ -1,8 +1,8 @@
-//! Which URIs and anchors name which parts of a set of texts.
+//! Maps URIs and anchors to the subschemas of a set of files.
 //!
-//! A resource is a text, or a part of one that has a URI of its own (`$id`). References are relative to the resource
-//! that they stand in. The index is made once; every lookup afterwards takes logarithmic time, because a schema can
-//! have as many references as it has definitions.
+//! A schema resource is a file, or a subschema with its own URI (`$id`). References are resolved against the enclosing
+//! resource. The index is built once, and every lookup takes logarithmic time, because a schema can have as many
+//! references as definitions.
 
 use std::collections::BTreeMap;
 
@@ -11,44 +11,44 @@ use super::{Draft, uri};
 use crate::json::{Json, JsonKind, Member};
 use crate::span::{Place, Span};
 
-/// Objects with more members than this are searched by an index of their keys.
+/// Objects with more members than this get a sorted index of their keys.
 const WIDE: usize = 32;
 
-/// Texts and the names of their parts.
+/// The parsed files, with their resources and anchors.
 #[derive(Debug, Default)]
 pub(super) struct Index {
     pub(super) texts: Vec<Json>,
     pub(super) resources: Vec<Resource>,
-    /// The resource whose root starts at this offset of a text.
+    /// Resources by the file and start offset of their root.
     at: BTreeMap<(usize, u32), usize>,
-    /// Resources by URI, and texts by the name that they are referred to.
+    /// Resources by URI, and files by their reference name.
     names: BTreeMap<String, usize>,
-    /// The members of wide objects in the order of their keys.
+    /// For each wide object, the positions of its members, sorted by key.
     wide: BTreeMap<(usize, u32), Box<[u32]>>,
-    /// Names that two parts claim: the second place and the first.
+    /// URIs and anchors that are defined twice.
     pub(super) clashes: Vec<Clash>,
 }
 
-/// A part of a text with a base URI of its own.
+/// A schema resource: a file or subschema with its own base URI.
 #[derive(Debug)]
 pub(super) struct Resource {
     pub(super) place: Place,
     pub(super) draft: Draft,
     pub(super) base: Option<String>,
     anchors: BTreeMap<String, Anchor>,
-    /// `$recursiveAnchor: true` at its root.
+    /// Whether the root has `$recursiveAnchor: true`.
     pub(super) is_recursive: bool,
 }
 
-/// A named part of a resource.
+/// A subschema with a plain-name fragment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Anchor {
     pub(super) place: Place,
-    /// `$dynamicAnchor`: a `$dynamicRef` may lead to the same name elsewhere.
+    /// Whether this is a `$dynamicAnchor`, so that a `$dynamicRef` may resolve to the same name in another resource.
     pub(super) is_dynamic: bool,
 }
 
-/// Two parts with one name.
+/// Two subschemas with the same URI or anchor.
 #[derive(Debug)]
 pub(super) struct Clash {
     pub(super) name: String,
@@ -56,14 +56,14 @@ pub(super) struct Clash {
     pub(super) again: Place,
 }
 
-/// A text of the set and the names that lead to it from outside.
+/// A parsed file, with the names by which other files can reference it.
 pub(super) struct Text {
     pub(super) json: Json,
     pub(super) names: Vec<String>,
 }
 
 impl Index {
-    /// Reads the names of every text. `base` of a text is the first of its names.
+    /// Indexes the files. The first name of each file is its initial base URI.
     pub(super) fn new(texts: Vec<Text>) -> Self {
         let mut index = Self::default();
         let mut aliases = Vec::new();
@@ -102,7 +102,7 @@ impl Index {
         }
     }
 
-    /// Notes the names that a schema has, and answers the resource that its subschemas belong to.
+    /// Registers the URI and anchors of a schema. Returns the resource that its subschemas belong to.
     fn enter(&mut self, schema: &Json, file: usize, outer: usize) -> usize {
         let place = Place { file, span: schema.span };
         let is_root = self.resources[outer].place == place;
@@ -194,7 +194,7 @@ impl Index {
         }
     }
 
-    /// The member of this key; the first of duplicates.
+    /// Looks up a key in an object. Of duplicate keys, the first wins.
     pub(super) fn member<'a>(&'a self, file: usize, json: &'a Json, key: &str) -> Option<&'a Member> {
         let JsonKind::Object(members) = &json.kind else { return None };
         let Some(order) = self.wide.get(&(file, json.span.start)).filter(|_| members.len() > WIDE) else {
@@ -204,12 +204,12 @@ impl Index {
         order.get(position).map(|&position| &members[position as usize]).filter(|member| member.key == key)
     }
 
-    /// The resource that starts at this value.
+    /// The resource whose root is at this location.
     pub(super) fn resource_at(&self, place: Place) -> Option<usize> {
         self.at.get(&(place.file, place.span.start)).copied().filter(|&found| self.resources[found].place == place)
     }
 
-    /// The resource of this URI or name, from within a resource.
+    /// Looks up a resource by URI or name, relative to the resource `from`.
     pub(super) fn named(&self, from: Option<usize>, name: &str) -> Option<usize> {
         let base = from.and_then(|from| self.resources[from].base.as_deref());
         let find = |uri: Option<String>| self.names.get(&uri?).copied();
@@ -220,7 +220,7 @@ impl Index {
         self.resources[resource].anchors.get(name).copied()
     }
 
-    /// Every name that leads to a text or resource, for suggestions.
+    /// The names of all files and resources, for suggestions.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         self.names.keys().map(String::as_str)
     }
@@ -229,14 +229,14 @@ impl Index {
         self.resources[resource].anchors.keys().map(String::as_str)
     }
 
-    /// The value at a place that was read from one of the texts, and the resource around it.
+    /// The JSON value at a location, with its enclosing resource.
     pub(super) fn at_place(&self, place: Place) -> Option<(&Json, usize)> {
         let text = self.texts.get(place.file)?;
         let resource = self.resource_at(Place { file: place.file, span: text.span })?;
         self.descend(text, place, resource)
     }
 
-    /// The part of `json` at a place, and the resource around it.
+    /// The value at a location inside `json`, with its enclosing resource.
     pub(super) fn descend<'a>(&self, json: &'a Json, place: Place, outer: usize) -> Option<(&'a Json, usize)> {
         let mut json = json;
         let mut resource = outer;
@@ -250,7 +250,7 @@ impl Index {
     }
 }
 
-/// The item or member value that holds these bytes.
+/// The array item or member value that contains a span.
 fn part_at(json: &Json, span: Span) -> Option<&Json> {
     let found = match &json.kind {
         JsonKind::Array(items) => items.get(items.partition_point(|item| item.span.end < span.end))?,
@@ -262,7 +262,7 @@ fn part_at(json: &Json, span: Span) -> Option<&Json> {
     (found.span.start <= span.start).then_some(found)
 }
 
-/// The URI that a schema gives itself. Beside a `$ref` that overrides its siblings it gives none.
+/// The `$id` of a schema, unless a sibling `$ref` overrides it.
 pub(super) fn identifier(schema: &Json, draft: Draft) -> Option<&str> {
     if draft.ref_overrides_siblings() && schema.get("$ref").is_some_and(|json| json.as_str().is_some()) {
         return None;
@@ -270,7 +270,7 @@ pub(super) fn identifier(schema: &Json, draft: Draft) -> Option<&str> {
     schema.get(draft.id_keyword())?.as_str()
 }
 
-/// The version that a schema's `$schema` names.
+/// The draft that a schema's `$schema` names.
 pub(super) fn declared_draft(schema: &Json) -> Option<Draft> {
     Draft::of_metaschema(schema.get("$schema")?.as_str()?).filter(|_| is_schema(schema))
 }

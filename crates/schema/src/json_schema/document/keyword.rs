@@ -1,10 +1,10 @@
-//! The keywords of all versions: which version knows a keyword, and where the value holds subschemas.
+//! The keywords of all drafts, with the drafts that define each and the position of its subschemas.
 
 use super::Draft;
 use super::Draft::{Draft4, Draft6, Draft7, Draft2019, Draft2020};
 use crate::json::{Json, JsonKind};
 
-/// What the value of a keyword is made of.
+/// The shape of a keyword's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Holds {
     /// No schemas.
@@ -13,21 +13,20 @@ pub(super) enum Holds {
     Schema,
     /// A list of schemas.
     Schemas,
-    /// One schema or a list: `items` until 2019-09.
+    /// One schema or a list of schemas: `items` up to 2019-09.
     SchemaOrSchemas,
-    /// Schemas by name.
+    /// An object whose values are schemas.
     Map,
-    /// Schemas or lists of names, by name: `dependencies`.
+    /// An object whose values are schemas or lists of names: `dependencies`.
     Dependencies,
 }
 
-/// A keyword.
 #[derive(Debug)]
 pub(super) struct Keyword {
     pub(super) name: &'static str,
-    /// The first version that knows it.
+    /// The first draft that defines the keyword.
     pub(super) since: Draft,
-    /// The last version that knows it.
+    /// The last draft that defines the keyword.
     pub(super) until: Draft,
     pub(super) holds: Holds,
 }
@@ -38,20 +37,20 @@ impl Keyword {
     }
 }
 
-/// The keyword of this name in any version.
+/// Looks up a keyword of any draft.
 pub(super) fn keyword(name: &str) -> Option<&'static Keyword> {
     let position = KEYWORDS.binary_search_by(|keyword| keyword.name.cmp(name)).ok()?;
     Some(&KEYWORDS[position])
 }
 
-/// The keywords of any version, for suggestions.
+/// The keywords of all drafts, for suggestions.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     KEYWORDS.iter().map(|keyword| keyword.name)
 }
 
-/// The schemas directly inside a schema, in the order of the text.
+/// The direct subschemas of a schema, in source order.
 ///
-/// Keywords of all versions count: `$defs` in draft 7 means nothing by itself, but references lead into it.
+/// The keywords of all drafts count. For example, draft 7 does not define `$defs`, but references can point into it.
 pub(super) fn subschemas(schema: &Json) -> Vec<&Json> {
     let mut found = Vec::new();
     let JsonKind::Object(members) = &schema.kind else { return found };

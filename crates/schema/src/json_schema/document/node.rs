@@ -1,4 +1,4 @@
-//! A schema inside a document: its keywords, its parts, and what its references name.
+//! Navigates a document: reads the keywords and subschemas of a schema, and resolves its references.
 
 use super::index::Index;
 use super::keyword::{is_schema, subschemas};
@@ -6,24 +6,24 @@ use super::{Draft, built_in, uri};
 use crate::json::{Json, JsonKind, Member};
 use crate::span::Place;
 
-/// A schema or subschema inside a [`Document`](super::Document), with the base URI that references in it are relative to.
+/// A schema or subschema in a [`Document`](super::Document), with the base URI for its references.
 #[derive(Clone, Copy, Debug)]
 pub struct Node<'a> {
     pub(super) index: &'a Index,
     pub(super) json: &'a Json,
     pub(super) file: usize,
     pub(super) resource: usize,
-    /// Inside a metaschema: the place of the document that refers to it.
+    /// For a node in a built-in metaschema, the location of the schema that references the metaschema.
     pub(super) entered: Option<Place>,
 }
 
 impl<'a> Node<'a> {
-    /// What is written here: an object or a boolean.
+    /// The JSON of the schema: an object or a boolean.
     pub fn json(self) -> &'a Json {
         self.json
     }
 
-    /// Where. A part of a metaschema is at the place that refers to the metaschema.
+    /// The source location. For a node in a metaschema, this is the location of the schema that references it.
     pub fn place(self) -> Place {
         self.entered.unwrap_or(self.own_place())
     }
@@ -38,20 +38,20 @@ impl<'a> Node<'a> {
         self.index.member(self.file, self.json, keyword)
     }
 
-    /// A member of a part of this node's value.
+    /// Looks up a key in an object that is nested in this node.
     pub(crate) fn part_member(self, part: &'a Json, key: &str) -> Option<&'a Member> {
         self.index.member(self.file, part, key)
     }
 
-    /// The place of a part of this node's value.
+    /// The location of a value that is nested in this node.
     pub fn place_of(self, json: &Json) -> Place {
         self.entered.unwrap_or(Place { file: self.file, span: json.span })
     }
 
-    /// A subschema: `json` is a part of this node's value. Its own `$id` becomes the base of its references.
+    /// The node of a subschema, whose `json` must be nested in this node. Its own `$id` becomes its base URI.
     pub fn child(self, json: &'a Json) -> Self {
         if self.index.resources.len() == self.index.texts.len() {
-            // No text has a part with a URI of its own.
+            // No file has an embedded resource.
             return Self { json, ..self };
         }
         let place = Place { file: self.file, span: json.span };
@@ -59,28 +59,28 @@ impl<'a> Node<'a> {
         Self { json, resource, ..self }
     }
 
-    /// The subschemas, in the order of the text, of the keywords of any version.
+    /// The direct subschemas in source order, under the keywords of any draft.
     pub fn children(self) -> impl Iterator<Item = Self> {
         subschemas(self.json).into_iter().map(move |json| self.child(json))
     }
 
-    /// The version of JSON Schema that is in force here: that of the text, or of an embedded resource with a `$schema`.
+    /// The draft in effect: that of the file, or of an embedded resource with its own `$schema`.
     pub fn draft(self) -> Draft {
         self.index.resources[self.resource].draft
     }
 
-    /// The absolute URI that references are relative to; `None` if the texts have only names.
+    /// The absolute base URI for references, or `None` if the file has only a name.
     #[cfg(test)]
     pub(crate) fn base(self) -> Option<&'a str> {
         self.index.resources[self.resource].base.as_deref().and_then(uri::shown)
     }
 
-    /// Whether this is a part of a built-in metaschema.
+    /// Whether this node is in a built-in metaschema.
     pub fn is_built_in(self) -> bool {
         self.entered.is_some()
     }
 
-    /// Whether this is a `$ref` whose siblings mean nothing, as until draft 7.
+    /// Whether this schema has a `$ref` whose siblings are ignored, as they are up to draft 7.
     pub fn ref_overrides_siblings(self) -> bool {
         self.draft().ref_overrides_siblings() && self.get("$ref").is_some_and(|json| json.as_str().is_some())
     }
@@ -90,7 +90,7 @@ impl<'a> Node<'a> {
         self.get("$ref")?.as_str()
     }
 
-    /// The keywords of this version that refer to another schema, with texts as values.
+    /// The reference keywords of this draft that the schema has with a string value.
     pub fn references(self) -> impl Iterator<Item = &'a Member> {
         let other = match self.draft() {
             Draft::Draft2019 => self.member("$recursiveRef"),
@@ -100,15 +100,14 @@ impl<'a> Node<'a> {
         self.member("$ref").into_iter().chain(other).filter(|member| member.value.as_str().is_some())
     }
 
-    /// What `reference` (the value of a `$ref`, `$dynamicRef` or `$recursiveRef` in this node) names: a JSON pointer,
-    /// an anchor, a `$id`, or another text. `None` if there is no such thing.
+    /// Resolves the value of a `$ref`, `$dynamicRef` or `$recursiveRef` in this node: a JSON Pointer, an anchor, an
+    /// `$id` or another file. Returns `None` if the target does not exist or is not a schema.
     pub fn resolve(self, reference: &str) -> Option<Self> {
         let (location, fragment) = uri::split_fragment(reference);
         self.resource_root(location)?.fragment(fragment).filter(|target| is_schema(target.json))
     }
 
-    /// Follows a `$ref` that overrides its siblings to the schema that it stands for, through any number of others.
-    /// `None` if a reference leads nowhere or round in a circle.
+    /// Follows a chain of `$ref`s that override their siblings. Returns `None` if the chain is unresolved or circular.
     #[cfg(test)]
     pub(crate) fn dereferenced(self) -> Option<Self> {
         let (mut slow, mut fast) = (self, self);
@@ -126,7 +125,7 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// Whether both are the same part of the same text.
+    /// Whether both nodes are the same value in the same file.
     pub fn is_same(self, other: Self) -> bool {
         std::ptr::eq(self.json, other.json)
     }
@@ -135,7 +134,7 @@ impl<'a> Node<'a> {
         Place { file: self.file, span: self.json.span }
     }
 
-    /// The root of the resource that a URI without fragment names here.
+    /// The root of the resource that a URI without a fragment identifies, relative to this node.
     pub(super) fn resource_root(self, location: &str) -> Option<Self> {
         if location.is_empty() {
             return self.root_of(self.index, self.resource);
@@ -154,7 +153,7 @@ impl<'a> Node<'a> {
         Some(Self { index, json, file: place.file, resource, ..self })
     }
 
-    /// The part of this resource that a fragment names; it need not be a schema.
+    /// The value that a fragment identifies in this resource. It need not be a schema.
     pub(super) fn fragment(self, fragment: &str) -> Option<Self> {
         let fragment = uri::decode(fragment)?;
         if fragment.is_empty() {
@@ -168,7 +167,7 @@ impl<'a> Node<'a> {
         Some(Self { json, resource, file: anchor.place.file, ..self })
     }
 
-    /// The part that a JSON pointer names, seen from here.
+    /// Evaluates a JSON Pointer from this node.
     pub(super) fn pointer(self, pointer: &str) -> Option<Self> {
         let mut node = self;
         for token in pointer.strip_prefix('/')?.split('/') {
@@ -177,13 +176,13 @@ impl<'a> Node<'a> {
         Some(node)
     }
 
-    /// The names that parts of this resource have.
+    /// The anchor names of this resource.
     pub(super) fn anchors(self) -> impl Iterator<Item = &'a str> {
         self.index.anchors(self.resource)
     }
 
-    /// The place that a pointer of this resource, such as `#/definitions` with the token `order`, has in the whole
-    /// text; `None` if the resource is the whole text.
+    /// Evaluates `path` (such as `#/definitions`) and `token` from the root of the file instead of this embedded
+    /// resource. Returns `None` if the resource is the whole file.
     pub(super) fn place_in_whole_text(self, path: &str, token: &str) -> Option<Place> {
         let text = &self.index.texts[self.file];
         let inner = self.index.resources[self.resource].place;
@@ -207,7 +206,7 @@ impl<'a> Node<'a> {
     }
 }
 
-/// An index as JSON pointers write it: digits without a leading zero.
+/// Parses an array index in a JSON Pointer: digits without a leading zero.
 fn array_index(token: &str) -> Option<usize> {
     let is_plain = token == "0" || (!token.starts_with('0') && token.bytes().all(|byte| byte.is_ascii_digit()));
     if is_plain { token.parse().ok() } else { None }

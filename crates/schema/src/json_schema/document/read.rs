@@ -1,4 +1,4 @@
-//! Texts into an index: JSON first, then which names lead to which text.
+//! Parses a schema and its references as JSON, and builds their index.
 
 use super::index::{Index, Text, identifier};
 use super::keyword::is_schema;
@@ -10,10 +10,10 @@ use crate::json::{self, DuplicateKey, Json, JsonError, JsonKind};
 use crate::span::Place;
 use crate::{Finding, Severity, Source, Span, Strictness};
 
-/// The index of a schema and its references.
+/// Builds the index of a schema and its references.
 ///
-/// `None` if the schema cannot be read. A reference that cannot be read keeps a new schema from being used, but not a
-/// stored one: there it is as if it were not there.
+/// Returns `None` if the schema cannot be parsed. An unparsable reference is an error for a new schema; for a stored
+/// schema, it is treated as absent.
 pub(super) fn index(source: &Source, strictness: Strictness, findings: &mut Vec<Finding>) -> Option<Index> {
     let root = text(&source.text, 0, Severity::Error, findings);
     let severity = if strictness == Strictness::Strict { Severity::Error } else { Severity::Warning };
@@ -38,7 +38,8 @@ fn named(source: &Source, texts: Vec<Json>) -> Vec<Text> {
     std::iter::once(Vec::new()).chain(names).zip(texts).map(|(names, json)| Text { json, names }).collect()
 }
 
-/// How references can call a text: relative to the schema, to nothing, and word by word.
+/// The names under which a reference can be found: resolved against the schema's base URI, without a base, and
+/// verbatim.
 fn names(name: &str, base: Option<&str>) -> Vec<String> {
     let mut names: Vec<String> = [base, None].into_iter().filter_map(|base| uri::join(base, name)).collect();
     names.push(name.to_owned());
@@ -87,7 +88,7 @@ fn not_json(error: &JsonError, file: usize, severity: Severity) -> Finding {
     error.finding(file, severity, error.to_string(), rules)
 }
 
-/// A key that is given twice is an error in new schemas; in stored ones the last counts, as for Jackson.
+/// A duplicate key is an error in a new schema. In a stored schema the last value wins, as in Jackson.
 fn report_duplicates(json: &Json, file: usize, strictness: Strictness, findings: &mut Vec<Finding>) {
     let severity = match (strictness, file) {
         (Strictness::Strict, 0) => Severity::Error,

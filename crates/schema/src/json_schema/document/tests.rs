@@ -1,4 +1,4 @@
-//! Claims about JSON Schema documents: where references lead, what is found, what is stored, and hostile texts.
+//! Tests of JSON Schema documents: references, findings, the canonical form and hostile input.
 
 mod references;
 mod findings;
@@ -30,7 +30,7 @@ fn lenient(text: &str) -> Document {
     parse(&source(text, &[]), Strictness::Lenient).0.expect("a JSON object is a document")
 }
 
-/// Every finding about a new schema as one would read it, with line, column and the text there.
+/// Renders every finding of a new schema, with the line, column and source text of its spans.
 fn narrate(source: &Source) -> String {
     let mut out = String::new();
     for finding in parse(source, Strictness::Strict).1 {

@@ -1,11 +1,11 @@
-//! URIs of schemas: relative to a base, compared after normalisation, without their fragment.
+//! Resolves and normalizes schema URIs, and splits off their fragments.
 
 use fluent_uri::{Iri, IriRef};
 
-/// What the texts without a URI of their own are relative to, so that file names can be compared like URIs.
+/// The base URI of files that have none, so that file names can be resolved like URIs.
 const NOWHERE: &str = "nowhere:///";
 
-/// The URI without fragment that `reference` means where `base` is in force; `None` if it is not a URI reference.
+/// Resolves `reference` against `base` and drops its fragment. Returns `None` if it is not a URI reference.
 pub(super) fn join(base: Option<&str>, reference: &str) -> Option<String> {
     let base = Iri::parse(base.unwrap_or(NOWHERE)).ok()?;
     let (reference, _) = split_fragment(reference);
@@ -13,23 +13,23 @@ pub(super) fn join(base: Option<&str>, reference: &str) -> Option<String> {
     Some(joined.normalize().into_string())
 }
 
-/// A reference as its URI and its fragment, each empty if there is none.
+/// Splits a reference into its URI and its fragment. Either may be empty.
 pub(super) fn split_fragment(reference: &str) -> (&str, &str) {
     reference.split_once('#').unwrap_or((reference, ""))
 }
 
-/// The URI as people wrote it: `None` if it is only a name within these texts.
+/// The URI, or `None` if it was derived from the placeholder base.
 #[cfg(test)]
 pub(super) fn shown(uri: &str) -> Option<&str> {
     if uri.starts_with(NOWHERE) { None } else { Some(uri) }
 }
 
-/// The URI, or the name within these texts.
+/// The URI for messages, without the placeholder base.
 pub(super) fn shown_name(uri: &str) -> &str {
     uri.strip_prefix(NOWHERE).unwrap_or(uri)
 }
 
-/// A fragment without its `%` escapes; `None` if they are not UTF-8. A `%` without two digits stays.
+/// Percent-decodes a fragment. Returns `None` if the result is not UTF-8. A `%` without two hex digits is kept.
 pub(super) fn decode(fragment: &str) -> Option<String> {
     let bytes = fragment.as_bytes();
     let mut decoded = Vec::with_capacity(bytes.len());

@@ -1,11 +1,11 @@
-//! Every schema of a document, once: those that keywords hold and those that only a reference leads to.
+//! Lists every subschema of a document once, including those that are reachable only through a reference.
 
 use std::collections::BTreeSet;
 
 use super::{Document, Node};
 use crate::span::Place;
 
-/// The schemas of all texts, those of the document itself first.
+/// The subschemas of all files, starting with those of the document itself.
 pub(super) fn schemas(document: &Document) -> Vec<Node<'_>> {
     let mut seen: BTreeSet<Place> = BTreeSet::new();
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! The two files of a comparison, and what has been found.
+//! The state of a comparison: the two files, the pending messages and the differences found so far.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -9,7 +9,7 @@ use crate::compatibility::{Difference, Direction, Effect};
 use crate::protobuf::Document;
 use crate::span::Place;
 
-/// One element on both sides.
+/// The reader's and the writer's version of an element.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sides<T> {
     pub(super) reader: T,
@@ -17,7 +17,7 @@ pub(super) struct Sides<T> {
 }
 
 impl<T> Sides<T> {
-    /// Both sides, looked at in the same way.
+    /// Applies a function to both sides.
     pub(super) fn map<'a, U>(&'a self, look: impl Fn(&'a T) -> U) -> Sides<U> {
         Sides { reader: look(&self.reader), writer: look(&self.writer) }
     }
@@ -29,7 +29,7 @@ impl<T: PartialEq> Sides<T> {
     }
 }
 
-/// The path of an element in the comparison: a list that shares its beginning with others.
+/// The path of an element, as an index into `Comparison::paths`, where paths share their prefixes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Path(usize);
 
@@ -42,9 +42,9 @@ pub(super) struct Comparison<'a> {
     pub(super) direction: Direction,
     paths: Vec<(Path, String)>,
     found: Vec<Difference>,
-    /// Messages that fields of both sides hold and that are not of both files, waiting to be compared.
+    /// Pairs of field types that the walk over the two files does not visit, and that remain to be compared.
     pending: VecDeque<(Path, Sides<MessageDescriptor>)>,
-    /// What was compared already, by full names: types refer to each other in circles.
+    /// The pairs of messages that were already compared, by full name. Message types can be recursive.
     seen: BTreeSet<(String, String)>,
 }
 
@@ -88,7 +88,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Compares a message that fields of both sides hold, unless the walk over the files does or did.
+    /// Queues the message types of a pair of fields, unless the walk over the two files compares them anyway.
     pub(super) fn compare_held(&mut self, path: Path, messages: Sides<MessageDescriptor>) {
         let own = Sides {
             reader: messages.reader.parent_file() == *self.documents.reader.file(),
@@ -101,7 +101,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Whether this pair is seen for the first time.
+    /// Marks the pair as seen, and returns whether it is new.
     pub(super) fn is_new(&mut self, messages: &Sides<MessageDescriptor>) -> bool {
         self.seen.insert((messages.reader.full_name().to_owned(), messages.writer.full_name().to_owned()))
     }
@@ -124,12 +124,12 @@ impl<'a> Comparison<'a> {
         segments.join("/")
     }
 
-    /// Of something that both sides have, the new and then the old one.
+    /// Orders the two sides as `[new, old]`.
     pub(super) fn by_age<T>(&self, sides: Sides<T>) -> [T; 2] {
         self.direction.by_age(sides.reader, sides.writer)
     }
 
-    /// What became of something that only the reader has.
+    /// The phrase for an element that only the reader has.
     pub(super) fn only_read(&self) -> &'static str {
         match self.direction {
             Direction::Backward => "is added",
@@ -137,7 +137,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// What became of something that only the writer has.
+    /// The phrase for an element that only the writer has.
     pub(super) fn only_written(&self) -> &'static str {
         match self.direction {
             Direction::Backward => "is removed",
@@ -145,7 +145,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Notes a difference; the answer takes its help and its places.
+    /// Records a difference. The returned builder adds its help and locations.
     pub(super) fn differ(&mut self, kind: Kind, path: Path, what: String) -> Noted<'_> {
         let rule = kind.rule();
         let path = self.render(path);
@@ -167,7 +167,7 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// A difference that was noted, to say more about it.
+/// Adds details to a recorded difference.
 pub(super) struct Noted<'n> {
     difference: &'n mut Difference,
     documents: Sides<&'n Document>,
@@ -179,7 +179,8 @@ impl Noted<'_> {
         self
     }
 
-    /// Says that this reader understands all that this writer writes, which is not true of all pairs that the rule finds.
+    /// Marks the difference as safe if this reader can read all of this writer's data, although the rule is not always
+    /// safe.
     pub(super) fn safe_if(self, is_safe: bool) -> Self {
         if is_safe {
             self.difference.effect = Effect::Safe;
@@ -202,7 +203,7 @@ impl Noted<'_> {
     }
 }
 
-/// Something in a file, with the parts of it that are worth pointing at, best first.
+/// An element of a file, with the parts of it that a diagnostic should point at, in order of preference.
 #[derive(Debug)]
 pub(super) struct Written {
     file: String,
@@ -215,7 +216,7 @@ impl Written {
         Self { file: file.name().to_owned(), path: path.to_vec(), parts: Vec::new() }
     }
 
-    /// An element by its path in a file.
+    /// An element by its descriptor path.
     pub(super) fn element(file: &FileDescriptor, path: &[i32], parts: &[i32]) -> Self {
         Self { parts: parts.to_vec(), ..Self::new(file, path) }
     }
@@ -245,7 +246,7 @@ impl Written {
         Self::element(&field.parent_file(), field.path(), &[6, 5, 1])
     }
 
-    /// A field's label, or its type where it has none.
+    /// A field's label, or its type if it has no label.
     pub(super) fn label(field: &FieldDescriptor) -> Self {
         Self::element(&field.parent_file(), field.path(), &[4, 6, 5])
     }
@@ -260,7 +261,7 @@ impl Written {
     }
 }
 
-/// A full name without its package: what stays when a file moves to another package.
+/// A full name without its package, which does not change when the file moves to another package.
 pub(super) fn local_name<'n>(full_name: &'n str, package: &str) -> &'n str {
     full_name.strip_prefix(package).map_or(full_name, |rest| rest.trim_start_matches('.'))
 }

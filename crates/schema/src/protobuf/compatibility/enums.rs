@@ -1,4 +1,4 @@
-//! Enums, and their values of the same number. Confluent's registry lets every change of them pass.
+//! Compares enums, matching their values by number. Confluent's registry accepts every change to an enum.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +56,7 @@ impl Comparison<'_> {
         let [new, old] = self.by_age(*values);
         let what = format!("value {} was written as {}", shown(new), shown(old));
         self.differ(Kind::EnumConstChanged, path, what.clone()).at(&places);
-        // With an alias both names are known.
+        // If the old name remains as an alias, both names are still accepted.
         if values.reader.parent_enum().get_value_by_name(values.writer.name()).is_none() {
             let help = format!("keep the name `{}`, or give the new meaning a new number", old.name());
             self.differ(Kind::EnumValueRenamed, path, what).help(help).at(&places);
@@ -64,7 +64,7 @@ impl Comparison<'_> {
     }
 
     fn compare_first_values(&mut self, path: Path, enums: &Sides<&EnumDescriptor>) {
-        // The descriptor lists values in their order in the text, the reflection by number.
+        // The descriptor lists values in source order, whereas the reflection API sorts them by number.
         let first = enums.map(|one| one.get_value_by_name(one.enum_descriptor_proto().value.first()?.name()));
         let (Some(reader), Some(writer)) = (&first.reader, &first.writer) else { return };
         if reader.number() != writer.number() {
@@ -77,7 +77,7 @@ impl Comparison<'_> {
     }
 }
 
-/// Of aliases the first counts, which is the one that is written as text.
+/// Indexes the values by number. Of several aliases the first wins, because text formats write that name.
 fn by_number(one: &EnumDescriptor) -> BTreeMap<i32, EnumValueDescriptor> {
     let mut values = BTreeMap::new();
     for value in one.enum_descriptor_proto().value.iter().filter_map(|value| one.get_value_by_name(value.name())) {

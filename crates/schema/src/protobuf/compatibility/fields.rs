@@ -1,4 +1,4 @@
-//! Fields of the same number.
+//! Compares fields that have the same number.
 
 use prost_reflect::{Cardinality, FieldDescriptor, Kind as Type, MessageDescriptor};
 
@@ -6,7 +6,7 @@ use super::comparison::{Comparison, Path, Sides, Written, local_name};
 use super::messages::{real_oneof, shown};
 use super::rules::Kind;
 
-/// How the values of a field are written, as far as Confluent's registry tells them apart.
+/// The encoding of a field, at the granularity that Confluent's registry distinguishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
     Scalar(Scalar),
@@ -26,13 +26,13 @@ enum Scalar {
     Double,
 }
 
-/// Values that are compared: those of a field, or the keys or values of a map.
+/// The value types to compare: those of a field, or the keys or values of a map.
 struct Values<'f> {
-    /// The fields as they are written, which messages name and show.
+    /// The declared fields, which messages name and point at.
     fields: &'f Sides<FieldDescriptor>,
-    /// Which part of a map it is.
+    /// `keys` or `values`, if the field is a map.
     part: Option<&'static str>,
-    /// The fields that have the types: in a map, those of the message that stands for an entry and is written nowhere.
+    /// The fields that carry the types. For a map, these are fields of the generated entry message.
     types: &'f Sides<FieldDescriptor>,
 }
 
@@ -60,7 +60,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// Compares types; the answer is whether values of one can be taken for values of the other at all.
+    /// Compares the types. Returns whether they are similar enough for labels and defaults to be compared too.
     fn compare_values(&mut self, path: Path, values: &Values<'_>) -> bool {
         let shapes = values.types.map(shape);
         match (shapes.reader, shapes.writer) {
@@ -113,7 +113,7 @@ impl Comparison<'_> {
         let entries = Sides { reader, writer };
         let keys = entries.map(|entry| entry.map_entry_key_field());
         let values = entries.map(|entry| entry.map_entry_value_field());
-        // Both are looked at, whatever the first says.
+        // Compare the values even if the keys differ.
         let keys = self.compare_values(path, &Values { fields, part: Some("keys"), types: &keys });
         self.compare_values(path, &Values { fields, part: Some("values"), types: &values }) && keys
     }
@@ -168,7 +168,7 @@ impl Comparison<'_> {
     }
 }
 
-/// Confluent compares labels only where both are written.
+/// The rule for a field that is repeated on one side only. Confluent compares labels only if both are explicit.
 fn repeated_kind(fields: &Sides<FieldDescriptor>) -> Kind {
     let written = fields.map(has_label);
     if !(written.reader && written.writer) {
@@ -181,7 +181,7 @@ fn repeated_kind(fields: &Sides<FieldDescriptor>) -> Kind {
     }
 }
 
-/// Whether a label is written: not in a proto3 field without `optional`, and never in a oneof.
+/// Whether the field has an explicit label. A singular proto3 field without `optional` and a oneof member have none.
 fn has_label(field: &FieldDescriptor) -> bool {
     let proto = field.field_descriptor_proto();
     field.cardinality() != Cardinality::Optional
@@ -189,7 +189,7 @@ fn has_label(field: &FieldDescriptor) -> bool {
         || (field.parent_file().syntax() == prost_reflect::Syntax::Proto2 && real_oneof(field).is_none())
 }
 
-/// Whether a field is alone: moves into and out of oneofs are another matter.
+/// Whether the field is outside any oneof. Moves into and out of oneofs have their own rules.
 fn is_single(field: &FieldDescriptor) -> bool {
     real_oneof(field).is_none()
 }
@@ -207,7 +207,7 @@ fn label_name(field: &FieldDescriptor) -> &'static str {
     }
 }
 
-/// Whether one scalar type has every value of another that is written in the same way.
+/// Whether `reader` can represent every value of `writer`, a scalar type with the same encoding.
 fn holds(reader: &Type, writer: &Type) -> bool {
     match writer {
         Type::Bool => matches!(reader, Type::Int32 | Type::Int64 | Type::Uint32 | Type::Uint64),
@@ -246,7 +246,7 @@ fn entry(field: &FieldDescriptor) -> Option<MessageDescriptor> {
     }
 }
 
-/// A type as it is written.
+/// The field's type in `.proto` syntax.
 pub(super) fn type_name(field: &FieldDescriptor) -> String {
     match field.kind() {
         Type::Message(entry) if field.is_map() => {

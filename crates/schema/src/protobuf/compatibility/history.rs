@@ -1,6 +1,7 @@
-//! Numbers and names that were in use or reserved, and that a newer schema leaves free to be used again.
+//! Reports field numbers and names that were used or reserved, and that the newer schema leaves free for reuse.
 //!
-//! That is said of a reader that is the newer schema alone: what an older one lacks is no removal.
+//! These rules apply only if the reader is the newer schema, because an element that an older schema lacks was not
+//! removed.
 
 use std::ops::Range;
 
@@ -87,7 +88,7 @@ impl Comparison<'_> {
     }
 }
 
-/// What of something removed is not reserved.
+/// Whether the number and the name of a removed element are free for reuse.
 struct Free {
     number: bool,
     name: bool,
@@ -117,7 +118,7 @@ impl Free {
 }
 
 struct Reserved {
-    /// Sorted, and half open.
+    /// Sorted, half-open ranges.
     ranges: Vec<Range<i64>>,
     names: Vec<String>,
 }
@@ -151,7 +152,7 @@ fn widen(range: &Range<u32>) -> Range<i64> {
     i64::from(range.start)..i64::from(range.end)
 }
 
-/// Sorted, with ranges that overlap or touch made one.
+/// Sorts the ranges, and merges those that overlap or touch.
 fn sorted(ranges: impl Iterator<Item = Range<i64>>) -> Vec<Range<i64>> {
     let mut ranges: Vec<_> = ranges.collect();
     ranges.sort_by_key(|range| (range.start, range.end));
@@ -201,7 +202,7 @@ fn reused(range: &Range<i64>) -> String {
     }
 }
 
-/// A range as it is written, both ends included.
+/// A range in `.proto` syntax, in which both ends are inclusive.
 fn written(range: &Range<i64>) -> String {
     match range.end - range.start {
         1 => range.start.to_string(),

@@ -1,4 +1,4 @@
-//! Messages, by their names within the scope around them.
+//! Compares messages, matching them by name within their enclosing scope.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,8 @@ use super::rules::Kind;
 use crate::compatibility::Direction;
 
 impl Comparison<'_> {
-    /// Compares the messages and enums of one scope: the writer's in their order, then what the reader adds.
+    /// Compares the messages and enums of one scope: the writer's in declaration order, then those that the reader
+    /// adds.
     pub(super) fn compare_types(
         &mut self,
         path: Path,
@@ -56,7 +57,7 @@ impl Comparison<'_> {
         self.differ(Kind::MessageRemoved, path, what).help(help).writer(&Written::message(message));
     }
 
-    /// Compares two messages. Nested ones follow: they can nest no deeper than the compiler allows.
+    /// Compares two messages and their nested types. Recursion is safe, because the compiler limits the nesting depth.
     pub(super) fn compare_messages(&mut self, path: Path, messages: &Sides<MessageDescriptor>) {
         let fields = messages.map(by_number);
         let oneofs = messages.map(Oneofs::of);
@@ -85,7 +86,7 @@ impl Comparison<'_> {
         self.compare_types(path, &nested, &enums);
     }
 
-    /// A field's path is its number, below its oneof if it has one.
+    /// The path of a field: its number, under its oneof if it has one.
     pub(super) fn enter_field(&mut self, path: Path, field: &FieldDescriptor) -> Path {
         let path = match real_oneof(field) {
             Some(oneof) => self.enter(path, &oneof),
@@ -142,16 +143,16 @@ impl Comparison<'_> {
     }
 }
 
-/// Positions count messages that people write: the entries of maps are not among them.
+/// Indexes messages by name, with their positions. Generated map entry messages are not counted.
 fn by_name(messages: &[MessageDescriptor]) -> BTreeMap<String, (usize, &MessageDescriptor)> {
     let written = messages.iter().filter(|message| !message.is_map_entry());
     written.enumerate().map(|(position, message)| (message.name().to_owned(), (position, message))).collect()
 }
 
-/// Whether two fields, of files of one syntax, are written alike and neither names a type nor is in a oneof: such
-/// fields cannot differ.
+/// Whether two fields have identical descriptors, a scalar type and no oneof. Such fields cannot differ, provided that
+/// their files have the same syntax.
 ///
-/// Most fields of two versions are so, and need no more than this.
+/// This fast path covers most fields of two versions of a schema.
 fn say_the_same(reader: &FieldDescriptor, writer: &FieldDescriptor) -> bool {
     let (reader, writer) = (reader.field_descriptor_proto(), writer.field_descriptor_proto());
     reader.type_name.is_none() && reader.oneof_index.is_none() && reader == writer
@@ -161,12 +162,12 @@ fn by_number(message: &MessageDescriptor) -> BTreeMap<u32, FieldDescriptor> {
     message.fields().map(|field| (field.number(), field)).collect()
 }
 
-/// The oneof that was written around a field. `optional` in proto3 makes one of its own, which does not count.
+/// The name of the field's oneof, ignoring the synthetic oneof of a proto3 `optional` field.
 pub(super) fn real_oneof(field: &FieldDescriptor) -> Option<String> {
     field.containing_oneof().filter(|oneof| !oneof.is_synthetic()).map(|oneof| oneof.name().to_owned())
 }
 
-/// A field as messages name it.
+/// The display name of a field in messages.
 pub(super) fn shown(field: &FieldDescriptor) -> String {
     format!("`{}` ({})", field.name(), field.number())
 }

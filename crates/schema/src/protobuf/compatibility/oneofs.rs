@@ -1,4 +1,4 @@
-//! Oneofs, and fields that move into and out of them.
+//! Compares oneofs, and fields that move into and out of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +11,10 @@ use crate::compatibility::Direction;
 
 pub(super) type Fields = BTreeMap<u32, FieldDescriptor>;
 
-/// The oneofs of a message that people wrote: `optional` in proto3 makes one of its own, which does not count.
+/// The declared oneofs of a message, without the synthetic oneofs of proto3 `optional` fields.
 pub(super) struct Oneofs {
     written: Vec<OneofDescriptor>,
-    /// A message may have as many as fields, so none is looked for among all.
+    /// An index by name, because a message can have as many oneofs as fields.
     names: BTreeSet<String>,
 }
 
@@ -29,8 +29,8 @@ impl Oneofs {
         self.names.contains(name)
     }
 
-    /// Those of the writer of which the reader still has something: the oneof itself, or a member elsewhere. Of another
-    /// that is gone as a whole, no member is missed.
+    /// The oneofs that survive in the reader's schema, by name or through one of their members. If a whole oneof is
+    /// removed, its members count as ordinary removed fields.
     pub(super) fn alive(oneofs: &Sides<Self>, fields: &Sides<Fields>) -> BTreeSet<String> {
         let kept = fields.writer.iter().filter(|(number, _)| fields.reader.contains_key(*number));
         let kept = kept.filter_map(|(_, field)| real_oneof(field));
@@ -75,9 +75,10 @@ impl Comparison<'_> {
         }
     }
 
-    /// Tells of fields that could be set together and are members of one oneof; whether there are any.
+    /// Reports fields that the writer could set together, but that share a oneof in the reader's schema. Returns
+    /// whether there are any.
     ///
-    /// Fields of one oneof excluded each other before, and new ones are in no data.
+    /// Members of one of the writer's oneofs were already mutually exclusive, and new fields do not occur in the data.
     fn made_exclusive(&mut self, path: Path, oneof: &OneofDescriptor, known: &[FieldDescriptor]) -> bool {
         let source = |field: &FieldDescriptor| real_oneof(field).ok_or(field.number());
         let sources: BTreeSet<_> = known.iter().map(source).collect();

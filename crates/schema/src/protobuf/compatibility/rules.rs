@@ -1,17 +1,17 @@
-//! The rules: Confluent's, and ours about what its registry does not look at.
+//! The Protobuf compatibility rules: Confluent's, and additional ones for changes that its registry does not check.
 
 use crate::Format;
 use crate::compatibility::{Effect, Rule};
 
 macro_rules! rules {
     ($($kind:ident $name:literal $effect:ident: $($text:literal),*;)*) => {
-        /// A rule by its position in [`RULES`].
+        /// Identifies a rule by its index in [`RULES`].
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub(super) enum Kind {
             $($kind),*
         }
 
-        /// Every rule, in the order of the explanation.
+        /// Every rule, in the order in which they are documented.
         pub const RULES: &[Rule] = &[
             $(Rule::new($name, Format::Protobuf, Effect::$effect, &[$($text),*])),*
         ];
@@ -214,7 +214,7 @@ rules! {
         "Add a method with another name.";
 }
 
-/// Whether a rule is about what was before and is no more. It says something only if the reader is the newer schema.
+/// Whether a rule concerns a removed element or reservation, and so applies only if the reader is the newer schema.
 pub(crate) fn is_history(rule: &Rule) -> bool {
     use Kind::{
         EnumValueRemovedWithoutReserved, ExtensionRangeRemoved, FieldRemovedWithoutReserved, ReservedNameUsed,

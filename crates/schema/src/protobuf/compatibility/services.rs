@@ -1,4 +1,4 @@
-//! Services: hazards for callers. Confluent's registry does not look at them.
+//! Compares services, whose changes can break RPC clients. Confluent's registry ignores them.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What of two files is different, for whom, and where: the table by subject, and the reason for every cell.
+//! Tests of Protobuf compatibility checks, grouped by subject, and the helpers that they share.
 
 mod fields;
 mod hazards;
@@ -10,17 +10,17 @@ use crate::compatibility::{Difference, Direction, Effect, Policy};
 use crate::protobuf::Document;
 use crate::protobuf::tests::{parse, parse_with};
 
-/// `RULE path` of every difference that breaks, in order.
+/// Every breaking difference as `RULE path`, in order.
 pub(super) fn breaking(reader: &str, writer: &str) -> Vec<String> {
     of_effect(&compare(reader, writer), Effect::Breaking)
 }
 
-/// `RULE path` of every difference that is a hazard, in order.
+/// Every risky difference as `RULE path`, in order.
 pub(super) fn risky(reader: &str, writer: &str) -> Vec<String> {
     of_effect(&compare(reader, writer), Effect::Risky)
 }
 
-/// `RULE path` of every difference that Confluent lists and lets pass, in order.
+/// Every safe difference as `RULE path`, in order.
 pub(super) fn safe(reader: &str, writer: &str) -> Vec<String> {
     of_effect(&compare(reader, writer), Effect::Safe)
 }
@@ -30,7 +30,7 @@ fn of_effect(differences: &[Difference], effect: Effect) -> Vec<String> {
     chosen.map(|difference| format!("{} {}", difference.rule.name, difference.path)).collect()
 }
 
-/// Compares two files; what is not a statement of its own is taken to be the body of `message M`.
+/// Compares two files. Input that does not begin with a top-level statement becomes the body of `message M`.
 pub(super) fn compare(reader: &str, writer: &str) -> Vec<Difference> {
     super::compare(&parse(&file(reader)), &parse(&file(writer)), Direction::Backward)
 }
@@ -59,7 +59,7 @@ pub(super) fn proto2(body: &str) -> String {
     format!("syntax = \"proto2\"; message M {{ {body} }}")
 }
 
-/// A difference as people see it: the two texts with what is meant in brackets.
+/// Renders each difference with both source texts, in which brackets mark its spans.
 pub(super) fn shown(reader: &str, writer: &str) -> String {
     let (reader, writer) = (parse(&file(reader)), parse(&file(writer)));
     let mark = |document: &Document, place: Option<crate::Place>| {

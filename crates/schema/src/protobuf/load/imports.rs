@@ -1,6 +1,6 @@
-//! What is wrong with imports: nothing is known of one, it is written twice, or it closes a circle.
+//! Reports missing, duplicate and circular imports.
 //!
-//! A stored schema keeps working without an import that nobody finds or that is repeated: it is dropped, with a warning.
+//! A stored schema must keep working, so its missing and duplicate imports are dropped with a warning.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::{Finding, Severity, Strictness};
 /// The field number of `dependency` in `FileDescriptorProto`.
 const DEPENDENCY: i32 = 3;
 
-/// For how many missing imports a name is looked for that may be meant; each takes a look at all names.
+/// The maximum number of missing imports that get a suggestion. Each search compares against every known name.
 const MAX_SUGGESTIONS: usize = 20;
 
 impl Loader<'_> {
@@ -22,7 +22,7 @@ impl Loader<'_> {
         Place { file: unit.file.unwrap_or_default(), span: unit.places.around(&path).unwrap_or_default() }
     }
 
-    /// Of a new schema all is asked, of a stored one nothing.
+    /// The severity of an invalid import: an error in a new schema, and a warning in a stored one.
     fn severity(&self) -> Severity {
         match self.strictness {
             Strictness::Strict => Severity::Error,
@@ -78,7 +78,7 @@ impl Loader<'_> {
         self.findings.push(finding);
     }
 
-    /// An import of which nothing is known. A stored schema is read without it.
+    /// Reports a missing import. A stored schema is loaded without it.
     pub(super) fn missing(&mut self, unit: usize, next: usize, import: &str) {
         let help = match self.close_name(import) {
             Some(name) => format!("did you mean `{name}`?"),
@@ -100,7 +100,7 @@ impl Loader<'_> {
         }
     }
 
-    /// The name of a file that may be meant.
+    /// Suggests a file name for a missing import.
     fn close_name(&mut self, import: &str) -> Option<String> {
         self.suggestions += 1;
         if self.suggestions > MAX_SUGGESTIONS {
@@ -113,14 +113,14 @@ impl Loader<'_> {
 }
 
 impl Unit {
-    /// All imports have been looked at: those that are missing are dropped.
+    /// Marks the file as loaded, and drops its missing imports.
     pub(super) fn close(&mut self) {
         self.state = State::Done;
         let missing = std::mem::take(&mut self.missing);
         self.drop_imports(&missing);
     }
 
-    /// Drops imports, given in ascending order, and keeps the positions of public and weak ones right.
+    /// Drops imports by index, in ascending order, and renumbers the public and weak imports.
     fn drop_imports(&mut self, dropped: &[usize]) {
         if dropped.is_empty() {
             return;

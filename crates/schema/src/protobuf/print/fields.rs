@@ -1,4 +1,4 @@
-//! Fields: plain, in oneofs, groups, maps and extensions.
+//! Prints fields, oneofs, groups, maps and extensions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use super::layout::{block, sections};
 use super::options::{OptionLine, OptionValue};
 use super::{Printer, is_map_entry, literal, options, path, under};
 
-/// The fields of a message, by the section that they are printed in.
+/// The printed fields of a message, by section.
 #[derive(Default)]
 pub(super) struct Fields {
     pub(super) plain: String,
@@ -17,17 +17,17 @@ pub(super) struct Fields {
     pub(super) groups: String,
 }
 
-/// Where the messages are that groups and maps stand for.
+/// The nested messages that hold the definitions of groups and map entries.
 struct Scope<'a> {
     at: &'a [i32],
     messages: &'a [DescriptorProto],
-    /// The position of each by its name: there may be as many as fields.
+    /// An index by name, because there can be as many nested messages as fields.
     positions: BTreeMap<&'a str, usize>,
 }
 
 impl<'a> Scope<'a> {
     fn new(at: &'a [i32], messages: &'a [DescriptorProto]) -> Self {
-        // Of two with one name, which only an unlinked file has, the first counts.
+        // Only an unlinked file can have duplicate names. The first one wins.
         let positions =
             messages.iter().enumerate().rev().map(|(position, message)| (message.name(), position)).collect();
         Self { at, messages, positions }
@@ -71,7 +71,7 @@ impl Printer<'_> {
         printed
     }
 
-    /// `extend` blocks: fields of one message that follow each other are one.
+    /// Prints `extend` blocks. Consecutive extensions of the same message share a block.
     pub(super) fn extensions(
         &self,
         at: &[i32],
@@ -147,7 +147,7 @@ impl Printer<'_> {
     }
 }
 
-/// The names of messages that are written as groups.
+/// The names of the messages that are declared as groups.
 pub(super) fn groups<'a>(
     fields: &'a [FieldDescriptorProto],
     extensions: &'a [FieldDescriptorProto],
@@ -161,7 +161,7 @@ fn last_segment(name: &str) -> &str {
 }
 
 fn type_name(field: &FieldDescriptorProto) -> String {
-    // Some who build descriptors by hand set the name of a scalar's type to nothing.
+    // Some hand-built descriptors set `type_name` to an empty string for scalar fields.
     if let Some(name) = field.type_name.as_ref().filter(|name| !name.is_empty()) {
         return name.clone();
     }
@@ -169,7 +169,7 @@ fn type_name(field: &FieldDescriptorProto) -> String {
     name.strip_prefix("TYPE_").unwrap_or(name).to_lowercase()
 }
 
-/// Descriptors hold defaults of bytes escaped, and those of strings as they are.
+/// Formats a default. A descriptor stores `bytes` defaults escaped, and `string` defaults unescaped.
 fn default_literal(kind: Type, value: &str) -> String {
     match kind {
         Type::String => literal::text(value.as_bytes()),
@@ -178,7 +178,7 @@ fn default_literal(kind: Type, value: &str) -> String {
     }
 }
 
-/// The name in JSON that a field has if none is written.
+/// The default JSON name of a field.
 fn json_name(name: &str) -> String {
     let mut json = String::with_capacity(name.len());
     let mut upper = false;

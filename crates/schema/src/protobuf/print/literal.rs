@@ -1,6 +1,6 @@
-//! Strings and numbers as they are written.
+//! Prints string and number literals.
 
-/// A string in quotes. UTF-8 stays as it is; other bytes, and those that cannot be seen, are escaped in octal.
+/// A quoted string. Valid UTF-8 is kept; other bytes and non-printable characters are escaped in octal.
 pub(super) fn text(bytes: &[u8]) -> String {
     let is_text = std::str::from_utf8(bytes).is_ok();
     let mut literal = vec![b'"'];
@@ -19,7 +19,7 @@ pub(super) fn text(bytes: &[u8]) -> String {
     String::from_utf8(literal).expect("what is not UTF-8 was escaped")
 }
 
-/// A number that is read back as the same.
+/// A float literal that parses back to the same value.
 pub(super) fn float(value: f64) -> String {
     if value.is_nan() {
         "nan".to_owned()
@@ -30,7 +30,7 @@ pub(super) fn float(value: f64) -> String {
     }
 }
 
-/// As [`float`], without digits that 32 bits do not hold.
+/// Like [`float`], but with only the digits that an `f32` needs.
 pub(super) fn single(value: f32) -> String {
     if value.is_finite() { format!("{value:?}") } else { float(f64::from(value)) }
 }

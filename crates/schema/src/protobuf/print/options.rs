@@ -1,4 +1,4 @@
-//! Options, as they are written or as they are linked.
+//! Prints options, from either their uninterpreted or their linked form.
 
 use std::borrow::Cow;
 
@@ -8,14 +8,14 @@ use prost_types::UninterpretedOption;
 use super::layout::indented;
 use super::{literal, text_format};
 
-/// An option: its name as it is written, and its value.
+/// An option, with its name in `.proto` syntax.
 #[derive(Clone, Debug)]
 pub(super) struct OptionLine {
     pub(super) name: String,
     pub(super) value: OptionValue,
 }
 
-/// A value, with its literals written already.
+/// The value of an option, with its literals already formatted.
 #[derive(Clone, Debug)]
 pub(super) enum OptionValue {
     Literal(String),
@@ -37,18 +37,18 @@ impl OptionValue {
     }
 }
 
-/// One entry to a line, with commas between.
+/// Prints one entry per line, separated by commas.
 fn lines(entries: impl Iterator<Item = String>) -> String {
     let entries: Vec<_> = entries.collect();
     if entries.is_empty() { String::new() } else { indented(&entries.join(",\n")) }
 }
 
-/// Options as statements.
+/// Prints options as `option` statements.
 pub(super) fn declarations(options: &[OptionLine]) -> String {
     options.iter().map(|option| format!("option {} = {};\n", option.name, option.value.print())).collect()
 }
 
-/// Options in brackets, after a space: one in a line, several below each other.
+/// Prints options in brackets after a space: a single option inline, and several on separate lines.
 pub(super) fn list(options: &[OptionLine]) -> String {
     let print = |option: &OptionLine| format!("{} = {}", option.name, option.value.print());
     match options {
@@ -58,7 +58,7 @@ pub(super) fn list(options: &[OptionLine]) -> String {
     }
 }
 
-/// An option as it is written.
+/// Converts an uninterpreted option.
 pub(super) fn written(option: &UninterpretedOption) -> OptionLine {
     let part = |part: &prost_types::uninterpreted_option::NamePart| {
         if part.is_extension { format!("({})", part.name_part) } else { part.name_part.clone() }
@@ -94,7 +94,7 @@ pub(super) fn linked(file: &DynamicMessage, path: &[i32]) -> Vec<OptionLine> {
     own.chain(extensions).collect()
 }
 
-/// What compilers write themselves: that a message is the entry of a map, and options that are not linked.
+/// Whether the compiler sets this option itself: the map entry marker, or the list of uninterpreted options.
 fn is_made(field: &FieldDescriptor) -> bool {
     matches!(field.full_name(), "google.protobuf.MessageOptions.map_entry") || field.name() == "uninterpreted_option"
 }
@@ -112,7 +112,7 @@ fn find<'m>(mut message: &'m DynamicMessage, path: &[i32]) -> Option<&'m Dynamic
     Some(message)
 }
 
-/// The values of an option: one, or those of a list.
+/// The values of an option: a single value, or each element of a list or map.
 fn each(kind: &Kind, value: &Value) -> Vec<OptionValue> {
     match value {
         Value::List(values) => values.iter().map(|value| single(kind, value)).collect(),
@@ -146,13 +146,13 @@ fn single(kind: &Kind, value: &Value) -> OptionValue {
     })
 }
 
-/// The members of a message, by their numbers; of a list or map all elements under one name.
+/// The fields of a message in number order. All elements of a list or map appear under one name.
 fn members(message: &DynamicMessage) -> Vec<(String, OptionValue)> {
     let member = |name: String, is_many: bool, mut values: Vec<OptionValue>| {
         if is_many { (name, OptionValue::List(values)) } else { (name, values.remove(0)) }
     };
     let fields = message.fields().map(|(field, value)| {
-        // Groups are known by the name of their message.
+        // In the text format, a group has the name of its message type.
         let group = field.kind().as_message().filter(|_| field.is_group()).map(|group| group.name().to_owned());
         let name = group.unwrap_or_else(|| field.name().to_owned());
         member(name, field.is_list() || field.is_map(), each(&field.kind(), value))
@@ -173,7 +173,7 @@ fn map_entry(kind: &Kind, key: &MapKey, value: &Value) -> OptionValue {
     ])
 }
 
-/// The type that file descriptors have in the pool of a file: with the extensions that it knows.
+/// The `FileDescriptorProto` type from a pool, which knows the pool's extensions.
 pub(in crate::protobuf) fn descriptor_type(pool: &prost_reflect::DescriptorPool) -> prost_reflect::MessageDescriptor {
     pool.get_message_by_name("google.protobuf.FileDescriptorProto")
         .unwrap_or_else(|| prost_types::FileDescriptorProto::default().descriptor())

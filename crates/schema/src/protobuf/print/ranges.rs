@@ -1,4 +1,4 @@
-//! Reserved numbers and names, and extension ranges.
+//! Prints reserved numbers and names, and extension ranges.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use prost_types::{DescriptorProto, EnumDescriptorProto};
 
 use super::{Printer, literal, options, path, under};
 
-/// The number after the last that a field may have.
+/// One more than the maximum field number.
 const END: i32 = 536_870_912;
 
-/// A position in a text: line and column.
+/// A line and a column.
 type Position = (i32, i32);
 
 impl Printer<'_> {
@@ -23,7 +23,7 @@ impl Printer<'_> {
         self.reserved([&under(at, 4), &under(at, 5)], ranges.collect(), &one.reserved_name, i32::MAX)
     }
 
-    /// One statement for each that is written; sorted and one value to a statement if normalised.
+    /// Prints `reserved` statements as they were grouped in the source or, if normalized, sorted and one value each.
     fn reserved(&self, at: [&[i32]; 2], mut ranges: Vec<(i32, i32)>, names: &[String], max: i32) -> String {
         let mut names: Vec<_> = names.iter().map(|name| literal::text(name.as_bytes())).collect();
         if self.normalized {
@@ -37,7 +37,7 @@ impl Printer<'_> {
         statements.into_iter().map(|(_, values)| format!("reserved {values};\n")).collect()
     }
 
-    /// Values as statements, with where they are written; of those without a place every value is one.
+    /// Groups values into their source statements, each with its position. A value without a position gets its own.
     fn statements(&self, at: &[i32], values: &[String]) -> Vec<(Position, String)> {
         let places = self.info.filter(|_| !self.normalized).map(|info| Places::new(info, at)).unwrap_or_default();
         let mut statements: Vec<(Position, String)> = Vec::new();
@@ -79,7 +79,7 @@ fn range_text((first, last): (i32, i32), max: i32) -> String {
     }
 }
 
-/// Where the statements of one list begin, and its elements.
+/// The start positions of the statements and of the elements of one list.
 #[derive(Default)]
 struct Places {
     statements: Vec<Position>,
@@ -89,7 +89,7 @@ struct Places {
 impl Places {
     fn new(info: &prost_types::SourceCodeInfo, at: &[i32]) -> Self {
         let mut places = Self::default();
-        // Locations are sorted by path: those of one list are next to each other.
+        // Locations are sorted by path, so those of one list are contiguous.
         let first = info.location.partition_point(|location| location.path.as_slice() < at);
         for location in info.location[first..].iter().take_while(|location| location.path.starts_with(at)) {
             let [line, column, ..] = location.span[..] else { continue };
@@ -105,7 +105,7 @@ impl Places {
         places
     }
 
-    /// Where the statement begins that an element is written in.
+    /// The start of the statement that contains an element.
     fn statement_of(&self, index: usize) -> Option<Position> {
         let element = self.elements.get(&index)?;
         let after = self.statements.partition_point(|statement| statement <= element);

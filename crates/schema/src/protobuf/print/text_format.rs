@@ -1,9 +1,9 @@
-//! The values of options in braces, which the compiler hands on as tokens with spaces between.
+//! Parses aggregate option values, which the compiler passes on as space-separated tokens in the text format.
 
 use super::literal;
 use super::options::OptionValue;
 
-/// Reads `key : value` pairs. The compiler has checked them, or will: what is not understood ends the value.
+/// Parses `key : value` pairs. The compiler validates them, so unexpected input simply ends the value.
 pub(super) fn parse(text: &str) -> OptionValue {
     let mut reader = Reader { tokens: tokens(text), at: 0 };
     OptionValue::Map(reader.members())
@@ -45,7 +45,7 @@ fn is_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'.'
 }
 
-/// The escapes are those of Rust's `escape_default`, which is what the compiler writes.
+/// Decodes a string. The compiler escapes strings with Rust's `escape_default`.
 fn string(bytes: &[u8], mut at: usize) -> (Vec<u8>, usize) {
     let mut value = Vec::new();
     while let Some(&byte) = bytes.get(at) {
@@ -100,7 +100,7 @@ impl Reader {
         members
     }
 
-    /// A field's name, or an extension's or a type's in brackets.
+    /// Parses a field name, or an extension or type name in brackets.
     fn key(&mut self) -> Option<String> {
         if self.skip(b'[') {
             let mut key = "[".to_owned();

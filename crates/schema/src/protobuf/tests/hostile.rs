@@ -1,4 +1,4 @@
-//! Texts that are made to hurt: each is refused, or read, in time and memory that its size explains.
+//! Tests of hostile input, which must be rejected or parsed in time and memory proportional to its size.
 
 use std::fmt::Write as _;
 
@@ -9,7 +9,7 @@ use crate::compatibility::{Direction, Effect};
 use crate::protobuf::compatibility::compare;
 use crate::{Format, Source, Strictness};
 
-/// The codes of what is wrong with a text.
+/// The codes of a file's findings.
 fn codes(text: &str) -> Vec<&'static str> {
     let (_, findings) = try_parse(&source(text, &[]), Strictness::Lenient);
     findings.iter().map(|finding| finding.code).collect()
@@ -100,7 +100,7 @@ fn a_long_chain_of_imports_and_of_types_is_followed_without_recursion() {
     assert_eq!(breaking[0].path.matches('/').count(), LENGTH + 2);
 }
 
-/// Nothing is looked for among all names, or moved, for each of them.
+/// The loader must not search or shift the whole list of imports for each import.
 #[test]
 fn as_many_missing_and_repeated_imports_as_fit_are_told_in_time() {
     let missing: String = (0..30_000).map(|at| format!("import \"google/protobuf/{at:05}.proto\";\n")).collect();
@@ -122,7 +122,7 @@ fn as_many_messages_as_fields_are_printed_in_time() {
     assert_eq!(document.canonical().lines().count(), 2 * LENGTH + 5);
 }
 
-/// With a look at all oneofs for each of them this would take minutes.
+/// A linear search for each oneof would take minutes.
 #[test]
 fn as_many_oneofs_as_fields_are_compared_in_time() {
     const LENGTH: usize = 40_000;
@@ -134,7 +134,7 @@ fn as_many_oneofs_as_fields_are_compared_in_time() {
     assert_eq!(compare(&reader, &writer, Direction::Backward).len(), LENGTH);
 }
 
-/// The numbers from 19,000 on to 19,999 are the compiler's.
+/// A valid field number: Protobuf reserves 19,000 to 19,999.
 fn number(at: usize) -> usize {
     if at < 19_000 { at } else { at + 1_000 }
 }
@@ -147,7 +147,7 @@ fn base64_that_is_no_descriptor_is_an_error_and_nothing_else() {
     assert!(!codes("AAAA").is_empty());
 }
 
-/// Pieces of Protobuf, put together at random.
+/// A random sequence of Protobuf tokens.
 fn pieces() -> impl Strategy<Value = String> {
     let piece = prop::sample::select(vec![
         "message",

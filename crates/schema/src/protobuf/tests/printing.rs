@@ -1,9 +1,9 @@
-//! Canonical and normalised texts.
+//! Tests of the canonical and normalized forms.
 
 use super::{parse, parse_with, source, try_parse};
 use crate::Strictness;
 
-/// Everything that a file can say.
+/// A file that uses every proto3 construct.
 const EVERYTHING: &str = r#"// A comment.
 syntax = "proto3";
 package a.b;
@@ -113,10 +113,10 @@ fn a_descriptor_in_base64_is_a_file() {
     let document = parse_with(&serialized, &[X]);
     assert_eq!(document.normalized(), written.normalized());
     assert_eq!(parse_with(&document.canonical(), &[X]).normalized(), written.normalized());
-    // References come in either form too.
+    // A reference can be a serialized descriptor too.
     let x = parse(X.1).formatted("serialized").unwrap();
     assert_eq!(parse_with(EVERYTHING, &[("x.proto", &x)]).normalized(), written.normalized());
-    // There is no text to point into.
+    // A descriptor has no source text to point at.
     assert_eq!(document.place(document.file().name(), &[4, 0]), None);
     let (document, findings) = try_parse(&source(&serialized, &[]), Strictness::Strict);
     assert!(document.is_none());

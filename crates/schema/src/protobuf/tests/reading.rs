@@ -1,9 +1,9 @@
-//! Texts that are read, and the findings of those that are not: each with its place in the right file.
+//! Tests of parsing, and of the messages, files and spans of findings.
 
 use super::{parse, parse_with, source, try_parse};
 use crate::{Severity, Strictness};
 
-/// Code, message and the text at the place of every finding.
+/// The code, message and source text of every finding.
 fn findings(text: &str, references: &[(&str, &str)], strictness: Strictness) -> Vec<String> {
     let source = source(text, references);
     let (document, findings) = try_parse(&source, strictness);
@@ -37,7 +37,7 @@ fn a_file_says_its_first_message_and_its_imports() {
     assert_eq!(document.message_indexes("a.b.M"), Some(vec![0]));
     assert_eq!(document.message_indexes("a.b.M.N.O"), Some(vec![0, 0, 0]));
     assert_eq!(document.message_indexes("a.b.P"), Some(vec![1]));
-    // It is known, but of another file: an index would point at something else.
+    // The message is defined in another file, so an index into this file would be wrong.
     assert_eq!(document.message_indexes("a.X"), None);
     assert_eq!(document.message_indexes("a.b.Q"), None);
 }
@@ -49,7 +49,7 @@ fn a_place_is_found_by_path_in_the_schema_and_in_references() {
     let place = document.place(document.file().name(), &[4, 0, 2, 0, 3]).unwrap();
     assert_eq!((place.file, &document.source().text[place.span.range()]), (0, "1"));
     let place = document.place("x.proto", &[4, 0, 2, 0, 3]).unwrap();
-    // Columns of the compiler are bytes: text before it that is not ASCII moves nothing.
+    // The compiler counts columns in bytes, so preceding non-ASCII text does not shift the span.
     assert_eq!((place.file, &reference[place.span.range()]), (1, "1"));
     assert_eq!(document.place("google/protobuf/any.proto", &[4, 0]), None);
 }
@@ -137,7 +137,7 @@ fn an_edition_is_refused_with_its_own_words() {
 
 #[test]
 fn what_protoc_refuses_in_a_new_file_is_refused() {
-    // Every cell was compared with `protoc` 6: it refuses the first of each pair and takes the second.
+    // Every case was checked against `protoc` 6, which rejects the first file of each pair and accepts the second.
     for (refused, taken, expected) in [
         (
             "message M { reserved \"a\"; int32 a = 1; }",
@@ -209,7 +209,7 @@ fn what_protoc_refuses_in_a_new_file_is_refused() {
         let text = |text: &str| format!("syntax = \"proto3\"; {text}");
         assert_eq!(errors(&text(refused)), [format!("schema::protobuf | {expected}")]);
         assert_eq!(errors(&text(taken)), [""; 0], "{taken}");
-        // In use already: every place where it could be refused is past.
+        // A stored schema is already in use, so it is too late to reject it.
         assert_eq!(findings(&text(refused), &[], Strictness::Lenient), [""; 0], "{refused}");
     }
     let proto2 = "syntax = \"proto2\"; message M { reserved 1 to 5; extensions 4 to 9; }";

@@ -1,4 +1,4 @@
-//! Options that contradict what they stand on.
+//! Reports options that are invalid for the element that they are set on.
 
 use std::collections::BTreeSet;
 
@@ -79,7 +79,7 @@ impl Check<'_> {
     }
 }
 
-/// The word that an option has as its value.
+/// The value of an option, if it is set. The value is empty unless it is an identifier.
 fn value<'o>(options: &'o [UninterpretedOption], name: &str) -> Option<&'o str> {
     let is_named = |option: &&UninterpretedOption| matches!(option.name.as_slice(), [part] if part.name_part == name && !part.is_extension);
     options.iter().find(is_named).map(UninterpretedOption::identifier_value)

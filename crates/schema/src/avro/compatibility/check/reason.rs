@@ -1,8 +1,8 @@
-//! Why a branch of a union cannot be read, although the reader's union has one for it.
+//! Explains why a union branch cannot be read although the reader's union has a corresponding branch.
 //!
-//! Java says that the union lacks the branch, also when the branch is there and something in it has changed. The log
-//! has what was found while the branches were tried: the reason is in the trial of the branch of the same name or kind,
-//! as deep as it goes.
+//! Java reports a missing branch even if the branch exists and something inside it has changed. The event log still has
+//! the results of trying each branch. The actual reason is the innermost incompatibility in the trial of the branch
+//! with the same name or kind.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,24 +11,24 @@ use super::{Checker, Event, Found, Problem, is_name_accepted};
 use crate::avro::compatibility::{Kind, Node};
 use crate::avro::model::Type;
 
-/// How many differences of one branch are counted.
+/// The maximum number of differences to count in one branch.
 const MOST_COUNTED: usize = 10;
 
-/// How many entries of the log are looked at for one branch.
+/// The maximum number of events to scan for one branch.
 const MOST_EVENTS: usize = 10_000;
 
-/// How many unions may stand in each other on the way to a reason.
+/// The maximum number of nested unions to descend into.
 const MOST_UNIONS: usize = 1_000;
 
-/// The innermost difference that keeps a branch from being read.
+/// The innermost incompatibility that makes a branch unreadable.
 pub(in crate::avro::compatibility) struct Reason<'a> {
     pub(in crate::avro::compatibility) found: Found<'a>,
-    /// How many others the same type has.
+    /// The number of further incompatibilities in the same type.
     pub(in crate::avro::compatibility) others: usize,
 }
 
 impl<'a> Checker<'a> {
-    /// Why the branch that was not read was not, unless there is no branch for it.
+    /// Explains a missing-branch incompatibility. Returns `None` if the reader has no corresponding branch.
     pub(super) fn reason(&self, found: &Found<'a>) -> Option<Reason<'a>> {
         let mut reason: Option<Reason<'a>> = None;
         for _ in 0..MOST_UNIONS {
@@ -41,11 +41,12 @@ impl<'a> Checker<'a> {
         reason
     }
 
-    /// What the log has of trying the branch that was meant to read a type.
+    /// The events from the trial of the reader's branch that corresponds to the writer's type.
     fn trial_of_counterpart(&self, found: &Found<'a>) -> Option<Range<usize>> {
         let Problem::Branch(branch, trials) = found.problem else { return None };
         if matches!(found.writer.schema, Type::Union(_)) {
-            // Each branch of the writer was tried with the whole union, which then tried its own.
+            // Each of the writer's branches was tried against the reader's whole union, which in turn tried each
+            // branch.
             let inner = *self.inside(self.trial(trials)?).first()?;
             return self.trial_of_counterpart(&self.found[inner]);
         }
@@ -57,7 +58,7 @@ impl<'a> Checker<'a> {
         Some(trial)
     }
 
-    /// The entries of the trial that begins here.
+    /// The events of the trial that begins at `start`.
     fn trial(&self, start: usize) -> Option<Range<usize>> {
         match self.events.get(start)? {
             Event::Skip(end) => Some(start + 1..*end),
@@ -65,7 +66,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// The differences among these entries, each once.
+    /// The distinct incompatibilities in a range of events.
     fn inside(&self, range: Range<usize>) -> Vec<usize> {
         let mut found = Vec::new();
         let mut expanded = BTreeSet::new();
@@ -91,8 +92,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Whether a branch of the reader is the one that a branch of the writer became: of one name, or without names of one
-/// kind.
+/// Whether two branches correspond: named types with matching names, two arrays, or two maps.
 fn is_counterpart(reader: Node<'_>, writer: Node<'_>) -> bool {
     match (reader.named(), writer.named()) {
         (Some(left), Some(right)) => is_name_accepted(left, &right.name),

@@ -1,20 +1,20 @@
-//! What tells quickly that a field cannot be another one under a new name.
+//! A cheap filter for rename detection, which rules out most pairs of fields.
 //!
-//! Each field that is gone is compared with each new one, for each version of a history.
+//! It must be fast, because every removed field is compared with every new field, for each version of a subject.
 
 use crate::avro::Field;
 use crate::avro::model::Type;
 use crate::near::distance;
 
-/// A name longer than this is taken for like no other.
+/// A longer name is never considered similar to another name.
 const LONGEST: usize = 64;
 
 pub(super) struct Likeness {
-    /// The name without what is only style: underscores and upper case.
+    /// The name in lower case, without underscores.
     letters: [u8; LONGEST],
-    /// How many letters there are; none of a name that is too long.
+    /// The length of the normalized name, or 0 if the name is too long.
     len: usize,
-    /// The same for types that say the same.
+    /// A hash of the field's type, which is equal for equal types.
     shape: u64,
 }
 
@@ -34,7 +34,7 @@ impl Likeness {
         self.shape == other.shape
     }
 
-    /// Whether one name may be a new spelling of the other: at most a third of its letters differ.
+    /// Whether the edit distance between the names is at most a third of the shorter name's length.
     pub(super) fn has_a_name_like(&self, other: &Self) -> bool {
         let limit = self.len.min(other.len) / 3;
         self.len > 0 && other.len > 0 && distance(self.letters(), other.letters(), limit).is_some()
@@ -45,7 +45,7 @@ impl Likeness {
     }
 }
 
-/// A number that differs for most types that differ. Names are not looked at: they are ids of their schemas.
+/// Hashes the structure of a type. All named types hash alike, because their ids are specific to one document.
 fn shape(schema: &Type) -> u64 {
     let within = |kind: u64, inner: u64| kind.wrapping_add(inner.rotate_left(5)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     match schema {

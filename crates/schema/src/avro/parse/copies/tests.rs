@@ -1,4 +1,4 @@
-//! Claims about names that several files define.
+//! Tests of names that are defined in several files.
 
 use crate::avro::{File, Schemas, Type, parse};
 
@@ -38,7 +38,7 @@ fn each_file_keeps_the_stage_that_it_defines() {
 
 #[test]
 fn a_copy_that_refers_to_another_stage_is_another_type() {
-    // `Person` is written the same in all files, and means an address of each.
+    // `Person` has the same text in every file, but refers to that file's `Address`.
     let person = record("Person", &[r#""Address""#]);
     let texts = [("A", CITY), ("B", ZIP), ("C", CITY)].map(|(name, address)| record(name, &[address, &person]));
     let schemas = schemas(&texts);

@@ -1,4 +1,4 @@
-//! What describes a schema and asks for nothing: `$id`, `title`, `description`, `default`.
+//! Compares annotations, which do not constrain instances: `$id`, `title`, `description` and `default`.
 
 use crate::compatibility::Rule;
 use crate::json::Json;
@@ -36,7 +36,7 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
     }
 }
 
-/// The keyword in this version: before draft 6, `$id` was `id`.
+/// The spelling of a keyword in the node's draft: before draft 6, `$id` was `id`.
 fn own<'k>(keyword: &'k str, node: Node<'_>) -> &'k str {
     if keyword == "$id" { node.draft().id_keyword() } else { keyword }
 }

@@ -1,4 +1,4 @@
-//! Two schemas of any kind.
+//! Compares two schemas of any kind, by dispatching on their kinds.
 
 use super::{annotation, array, combined, conditional, enumeration, negation, number, object, string};
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
@@ -7,7 +7,7 @@ use crate::json_schema::compatibility::model::{Aspect, Combined, Criterion, Kind
 use crate::json_schema::compatibility::rule::{combination, describing, own};
 use crate::span::Place;
 
-/// Compares two schemas; the paths of the differences start here.
+/// Compares two schemas. The paths of the differences are relative to them.
 pub(in super::super) fn compare<'a>(context: &mut Comparison<'a>, from: Part<'a>, to: Part<'a>) -> Outcome {
     let (writer, reader) = (context.load(from), context.load(to));
     let mut out = context.findings();
@@ -67,7 +67,8 @@ impl<'a> Pair<'_, 'a> {
         }
     }
 
-    /// From one schema to several: one of the alternatives must take what it accepts.
+    /// Compares a single schema with a combination. One of the reader's alternatives must accept the writer's
+    /// instances.
     fn one_to_several(&self, context: &mut Comparison<'a>, out: &mut Findings, reader: &Combined<'a>) {
         if let [single] = reader.parts.as_slice() {
             let outcome = context.compare(self.whole_writer(), *single);
@@ -83,7 +84,7 @@ impl<'a> Pair<'_, 'a> {
         combined::check_overlap(context, out, self.places(), reader);
     }
 
-    /// From several schemas to one: if all of them had to match, it is enough that one of them is taken.
+    /// Compares a combination with a single schema. For `allOf`, it is enough that the reader accepts one subschema.
     fn several_to_one(&self, context: &mut Comparison<'a>, out: &mut Findings, writer: &Combined<'a>) {
         if let [single] = writer.parts.as_slice() {
             let outcome = context.compare(*single, self.whole_reader());
@@ -134,7 +135,7 @@ impl<'a> Pair<'_, 'a> {
     }
 }
 
-/// The part without its description, which has been compared already.
+/// The part without its annotations, which have already been compared.
 fn settled<'a>(part: Part<'a>, schema: &Schema<'a>) -> Part<'a> {
     match part.aspect {
         Aspect::Whole => schema.part(),
@@ -142,12 +143,12 @@ fn settled<'a>(part: Part<'a>, schema: &Schema<'a>) -> Part<'a> {
     }
 }
 
-/// What shows the kind of a schema: the keyword that makes it what it is.
+/// The location of the keyword that determines a schema's kind.
 pub(super) fn place(part: Part<'_>, schema: &Schema<'_>) -> Place {
     if part.aspect == Aspect::Whole { schema.part().place() } else { part.place() }
 }
 
-/// The first of several comparisons without any hazard, or else the first that does not break.
+/// The outcome of the first safe pair, or else of the first compatible pair.
 fn best<'a>(context: &mut Comparison<'a>, pairs: Vec<(Part<'a>, Part<'a>)>) -> Option<std::rc::Rc<Outcome>> {
     let mut risky = None;
     for (from, to) in pairs {

@@ -1,4 +1,4 @@
-//! Arrays.
+//! Compares array schemas.
 
 use super::{bound, items, object, rest};
 use crate::json::JsonKind;
@@ -9,7 +9,7 @@ use crate::json_schema::compatibility::model::{Array, Rest};
 use crate::json_schema::compatibility::rule::{Family, array, own};
 use crate::json_schema::compatibility::value::Decimal;
 
-/// An array schema and where it is written.
+/// An array schema with its node.
 pub(super) type Side<'s, 'a> = (Node<'a>, &'s Array<'a>);
 
 pub(super) fn compare<'a>(
@@ -45,7 +45,7 @@ fn unique(out: &mut Findings, from: Node<'_>, to: Node<'_>) {
     }
 }
 
-/// `contains` with its bounds. Only the bounds are Confluent's.
+/// Compares `contains`, `minContains` and `maxContains`. Confluent compares only the last two.
 fn contains<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Side<'_, 'a>, reader: Side<'_, 'a>) {
     let ((from, old), (to, new)) = (writer, reader);
     bound::compare(out, from, to, Family::CONTAINS);
@@ -66,7 +66,7 @@ fn contains<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Side<'
     out.add(own::CONTAINS_CHANGED, "/contains", places_of("contains", from, to), what);
 }
 
-/// Whether `minContains` is 0, so that `contains` asks for nothing.
+/// Whether `minContains` is 0, so that `contains` requires no matching item.
 fn asks_for_none(node: Node<'_>) -> bool {
     let least = node.get("minContains").and_then(Decimal::of);
     least.is_some_and(|least| least.is_zero())

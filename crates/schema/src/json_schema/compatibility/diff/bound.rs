@@ -1,4 +1,4 @@
-//! Upper and lower bounds.
+//! Compares upper and lower bounds.
 
 use std::cmp::Ordering;
 
@@ -50,16 +50,16 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
     }
 }
 
-/// A bound and how it is written.
+/// The value of a bound, and its text for messages.
 pub(super) fn limit(node: Node<'_>, keyword: &str) -> Option<(Decimal, String)> {
     let json = node.get(keyword)?;
     Some((Decimal::of(json)?, shown(json)))
 }
 
-/// The flags of draft 4 and the bounds that they make exclusive.
+/// The boolean flags of draft 4, each with the bound that it makes exclusive.
 const FLAGS: [(&str, &str); 2] = [("exclusiveMaximum", "maximum"), ("exclusiveMinimum", "minimum")];
 
-/// A bound that stays and becomes exclusive by a flag. Confluent compares the bounds alone.
+/// Reports an unchanged bound that a draft 4 flag makes exclusive. Confluent ignores the flags.
 pub(super) fn flags(out: &mut Findings, writer: Node<'_>, reader: Node<'_>) {
     for (flag, keyword) in FLAGS {
         let is_set = |node: Node<'_>| {

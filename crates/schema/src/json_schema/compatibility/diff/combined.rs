@@ -1,7 +1,7 @@
-//! `allOf`, `anyOf` and `oneOf`, and the combinations that several keywords at one place are.
+//! Compares `allOf`, `anyOf` and `oneOf`, including the implicit combinations that sibling keywords form.
 //!
-//! Each schema on the side with fewer of them must have one of its own on the other side, which is a question of
-//! matching in a bipartite graph and not of order.
+//! Each subschema on the smaller side needs its own counterpart on the other side. Order is irrelevant, so this is a
+//! bipartite matching problem.
 
 mod matching;
 
@@ -44,7 +44,7 @@ pub(super) fn compare<'a>(
     }
 }
 
-/// Whether values still match if they match what the writer's combination asks for.
+/// Compares the combining keywords. Returns whether the reader's keyword is at least as permissive as the writer's.
 fn criterion(out: &mut Findings, places: Places, from: &Combined<'_>, to: &Combined<'_>) -> bool {
     if from.criterion == to.criterion {
         return true;
@@ -74,7 +74,7 @@ fn size(out: &mut Findings, places: Places, from: &Combined<'_>, to: &Combined<'
     out.add(rule, "", places, format!("the writer has {} and the reader {}", from.describe(), to.describe()));
 }
 
-/// Which schema of the writer is taken by which of the reader, as many as possible.
+/// A maximum matching from the writer's subschemas to the reader's subschemas that accept their instances.
 fn match_parts<'a>(context: &mut Comparison<'a>, writer: Side<'_, 'a>, reader: Side<'_, 'a>) -> BTreeMap<usize, usize> {
     let ((from_node, from), (to_node, to)) = (writer, reader);
     let mut matching = Matching::new(from.parts.len(), to.parts.len());
@@ -100,7 +100,7 @@ fn match_parts<'a>(context: &mut Comparison<'a>, writer: Side<'_, 'a>, reader: S
     matching.into_pairs()
 }
 
-/// Schemas with the same text belong together if what they refer to is compatible: this saves comparing each with each.
+/// Matches subschemas with identical text first, if their references are compatible, to avoid comparing all pairs.
 fn match_equal_texts<'a>(
     context: &mut Comparison<'a>,
     from: &Combined<'a>,
@@ -147,13 +147,13 @@ fn subschemas_changed<'a>(
     }
 }
 
-/// The schema that is most likely meant to be the counterpart: one of the same kind.
+/// The most likely intended counterpart of a subschema: the first candidate of the same kind.
 fn closest<'a>(context: &mut Comparison<'a>, part: Part<'a>, to: &Combined<'a>, candidates: &[usize]) -> Option<usize> {
     let kind = std::mem::discriminant(&context.load(part).kind);
     candidates.iter().copied().find(|right| std::mem::discriminant(&context.load(to.parts[*right]).kind) == kind)
 }
 
-/// Reports a `oneOf` of the reader that a value may match more than once.
+/// Reports a `oneOf` of the reader in which an instance may match more than one subschema.
 pub(super) fn check_overlap<'a>(context: &mut Comparison<'a>, out: &mut Findings, places: Places, to: &Combined<'a>) {
     if to.criterion != Criterion::One || to.parts.len() < 2 || context.are_disjoint(&to.parts) {
         return;

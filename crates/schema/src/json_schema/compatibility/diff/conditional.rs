@@ -1,4 +1,4 @@
-//! `if`, `then` and `else`, which Confluent does not compare.
+//! Compares `if`, `then` and `else`, which Confluent ignores.
 
 use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};

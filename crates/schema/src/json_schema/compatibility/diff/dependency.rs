@@ -1,4 +1,4 @@
-//! Dependencies between properties: `dependencies`, `dependentRequired`, `dependentSchemas`.
+//! Compares dependencies between properties: `dependencies`, `dependentRequired` and `dependentSchemas`.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Lists of values, and constants.
+//! Compares `enum` and `const`.
 
 use crate::json::Json;
 use crate::json_schema::Node;
@@ -8,7 +8,7 @@ use crate::json_schema::compatibility::model::{Kind, Schema};
 use crate::json_schema::compatibility::rule::combination;
 use crate::json_schema::compatibility::value;
 
-/// How many values a message names.
+/// The maximum number of values that a message lists.
 const NAMED: usize = 5;
 
 type Side<'s, 'a> = (Node<'a>, &'s Schema<'a>);

@@ -1,4 +1,4 @@
-//! Items: the same schema for each, or one for each position.
+//! Compares the item schemas of arrays: either one schema for all items, or one for each position of a tuple.
 
 use super::array::Side;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};

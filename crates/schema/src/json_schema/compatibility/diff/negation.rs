@@ -1,4 +1,4 @@
-//! `not`: what excludes less accepts more.
+//! Compares `not`, which reverses the direction: a schema that excludes less accepts more.
 
 use crate::compatibility::Effect;
 use crate::json_schema::compatibility::comparison::Comparison;
@@ -8,7 +8,7 @@ use crate::json_schema::compatibility::rule::{combination, own};
 
 pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Part<'a>, reader: Part<'a>) {
     let places = Places::new(writer.node.place(), reader.node.place());
-    // What the reader excludes must be within what the writer excluded.
+    // The instances that the reader excludes must be a subset of those that the writer excludes.
     let excluded = context.compare(reader, writer);
     match excluded.effect {
         Effect::Breaking => {

@@ -1,4 +1,4 @@
-//! Numbers.
+//! Compares number and integer schemas.
 
 use std::cmp::Ordering;
 

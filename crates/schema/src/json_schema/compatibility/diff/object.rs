@@ -1,4 +1,4 @@
-//! Objects.
+//! Compares object schemas.
 
 use super::{bound, dependency, pattern_properties, property, required, rest};
 use crate::json_schema::Node;
@@ -7,7 +7,7 @@ use crate::json_schema::compatibility::finding::Findings;
 use crate::json_schema::compatibility::model::{Object, Rest};
 use crate::json_schema::compatibility::rule::{Family, own};
 
-/// An object schema and where it is written.
+/// An object schema with its node.
 pub(super) type Side<'s, 'a> = (Node<'a>, &'s Object<'a>);
 
 pub(super) fn compare<'a>(
@@ -47,11 +47,11 @@ fn property_names<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: 
     }
 }
 
-/// What looks into the schemas beside it when it asks what is left over.
+/// The keywords whose subschemas can affect which properties or items count as evaluated.
 const COMBINING: &[&str] =
     &["$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf", "not", "if", "dependentSchemas", "contains"];
 
-/// `unevaluatedProperties` and `unevaluatedItems` are `additional…` unless schemas are combined beside them.
+/// Reports an `unevaluated…` keyword that has combining keywords as siblings. Without them, it acts as `additional…`.
 pub(super) fn unevaluated<'a>(context: &mut Comparison<'a>, out: &mut Findings, keyword: &str, nodes: [Node<'a>; 2]) {
     let [from, to] = nodes;
     let is_combining = nodes.iter().any(|node| COMBINING.iter().any(|keyword| node.get(keyword).is_some()));

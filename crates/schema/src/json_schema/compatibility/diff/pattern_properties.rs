@@ -1,7 +1,7 @@
-//! `patternProperties`, which Confluent looks at only to find out whether a property is covered.
+//! Compares `patternProperties`, which Confluent uses only to decide whether a property is covered.
 //!
-//! What a reader asks of a name is asked by its declaration and by every pattern that matches it. A writer's data obeys
-//! the same of the writer's. So each pattern of the reader has to accept whatever the writer lets such a name hold.
+//! A property must satisfy its entry in `properties` and every pattern that matches its name. Each of the reader's
+//! patterns must therefore accept every value that the writer allows under a matching name.
 
 use crate::json_schema::compatibility::comparison::Comparison;
 use crate::json_schema::compatibility::finding::{Findings, Places};
@@ -24,14 +24,14 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
     removed(context, out, writer, reader);
 }
 
-/// Whether a pattern of the reader accepts every value that the writer accepts under a name that it matches.
+/// Whether a pattern of the reader accepts every value that the writer allows under a matching name.
 fn is_kept<'a>(
     context: &mut Comparison<'a>,
     writer: &Object<'a>,
     reader: &Object<'a>,
     (pattern, new): (&str, Part<'a>),
 ) -> bool {
-    // The same pattern of the writer speaks of every such name, declared or not.
+    // If the writer has the same pattern, that pattern constrains every matching name, declared or not.
     let same = writer.patterns.get(pattern);
     if same.is_some_and(|old| context.compare_inside(old.part, new).is_safe()) {
         return true;
@@ -43,7 +43,7 @@ fn is_kept<'a>(
             .all(|name| context.matches(pattern, name) == Some(false) || is_name_kept(context, writer, name, new))
 }
 
-/// The same for one declared name: one of the schemas that the writer asks for is enough.
+/// Whether `new` accepts the writer's values for one declared name. One matching schema of the writer is enough.
 fn is_name_kept<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, name: &str, new: Part<'a>) -> bool {
     let declared = writer.properties.get(name);
     if declared.is_some_and(|old| context.compare_inside(old.part, new).is_safe()) {
@@ -61,7 +61,7 @@ fn is_name_kept<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, name: &st
     !is_asked && is_rest_kept(context, writer.rest(), new)
 }
 
-/// The same for all names that nobody declares: all that the writer allows will do.
+/// Whether `new` accepts the writer's values for all undeclared names, regardless of which names the pattern matches.
 fn are_others_kept<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, new: Part<'a>) -> bool {
     is_rest_kept(context, writer.rest(), new)
         && writer.patterns.iter().all(|(_, old)| context.compare_inside(old.part, new).is_safe())
@@ -75,7 +75,7 @@ fn is_rest_kept<'a>(context: &mut Comparison<'a>, rest: Rest<'a>, new: Part<'a>)
     }
 }
 
-/// Patterns that the reader does not have: what they allowed falls to what it asks of the rest.
+/// Checks the patterns that the reader lacks. Their properties now fall under the reader's `additionalProperties`.
 fn removed<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: &Object<'a>, reader: &Object<'a>) {
     for (pattern, old) in writer.patterns.iter() {
         if reader.patterns.contains(pattern) {

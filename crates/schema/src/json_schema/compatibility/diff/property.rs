@@ -1,7 +1,7 @@
-//! Properties: those that both declare, and those that one of the two does not.
+//! Compares `properties`.
 //!
-//! What a property that only one declares means depends on what the other does with properties that it does not declare:
-//! an open content model takes them, a closed one rejects them, a partially open one checks them.
+//! If only one schema declares a property, the result depends on the other schema's content model: an open model
+//! accepts undeclared properties, a closed one rejects them, and a partially open one validates them.
 
 use super::object::Side;
 use crate::compatibility::{Effect, Policy};
@@ -21,7 +21,7 @@ pub(super) fn compare<'a>(
     let mut kept = 0;
     for old in olds.members() {
         let name = &*old.key;
-        // Most versions of a schema have their properties in the same order.
+        // Successive versions usually keep their properties in the same order.
         let beside = news.members().get(kept).filter(|member| member.key == old.key);
         let Some(new) = beside.or_else(|| news.member(name)) else {
             removed(context, out, (name, olds.declared(old)), reader);
@@ -99,7 +99,7 @@ fn add<'a>(
     }
 }
 
-/// What is said of a property that is added.
+/// The facts about an added property that select its rule and its message.
 struct Kindness {
     is_required: bool,
     has_default: bool,
@@ -205,8 +205,8 @@ fn removed<'a>(
 
 type Covering<'o> = (&'o Outcome, [&'static crate::compatibility::Rule; 2], String);
 
-/// What a partially open content model makes of a property. The policy that forgives that it is not covered forgives
-/// the reasons as well.
+/// Reports whether a partially open content model covers a property. If the policy allows an uncovered property, the
+/// nested differences are allowed too.
 fn covered(out: &mut Findings, path: &str, places: Places, (outcome, [yes, no], what): Covering<'_>) {
     if outcome.is_compatible() {
         out.absorb(path, outcome);
@@ -222,7 +222,7 @@ fn covered(out: &mut Findings, path: &str, places: Places, (outcome, [yes, no], 
     out.add(no, path, places, format!("{what}{cause}"));
 }
 
-/// What an object schema asks of a property that it does not declare. Like Confluent, by the first pattern that matches.
+/// The constraint on an undeclared property. As in Confluent's registry, the first matching pattern wins.
 fn governing<'a>(context: &mut Comparison<'a>, object: &Object<'a>, name: &str) -> Rest<'a> {
     let first = object.patterns.members().iter().find(|member| context.matches(&member.key, name) == Some(true));
     first.map_or(object.rest(), |member| Rest::Checked(object.patterns.declared(member).part))

@@ -1,4 +1,4 @@
-//! `required`.
+//! Compares `required`.
 
 use super::object::Side;
 use crate::json_schema::compatibility::comparison::Comparison;
@@ -30,7 +30,7 @@ pub(super) fn compare<'a>(
             continue;
         };
         if !old.properties.contains(name) {
-            // Properties that are added have their own rules, but for those that accept everything.
+            // Added properties have their own rules, except those that accept every value.
             if old.is_open() && matches!(context.load(declared.part).kind, Kind::Empty) {
                 undeclared(out, name, places);
             }

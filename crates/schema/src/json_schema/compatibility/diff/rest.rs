@@ -1,4 +1,4 @@
-//! What is allowed beyond what is declared: `additionalProperties`, `additionalItems` and their `unevaluated…` kin.
+//! Compares `additionalProperties`, `additionalItems`, `unevaluatedProperties` and `unevaluatedItems`.
 
 use crate::compatibility::Rule;
 use crate::json_schema::Node;
@@ -10,9 +10,9 @@ use crate::json_schema::compatibility::rule::{array, object};
 /// A keyword and its rules.
 #[derive(Debug)]
 pub(super) struct Family {
-    /// The keyword in paths.
+    /// The keyword as it appears in paths.
     keyword: &'static str,
-    /// The keyword from 2020-12 on, where it is another.
+    /// The keyword's name in 2020-12, if it was renamed.
     renamed: Option<&'static str>,
     things: &'static str,
     added: &'static Rule,

@@ -1,4 +1,4 @@
-//! Strings.
+//! Compares string schemas.
 
 use super::bound;
 use crate::compatibility::Rule;
@@ -9,7 +9,7 @@ use crate::json_schema::compatibility::rule::Family;
 use crate::json_schema::compatibility::rule::{own, scalar};
 use crate::json_schema::compatibility::value::shown;
 
-/// What to report of a keyword that was added, removed or changed.
+/// The rules for a keyword that was added, removed or changed, in that order.
 type Rules = [Option<&'static Rule>; 3];
 
 const PATTERN: Rules = [Some(scalar::PATTERN_ADDED), Some(scalar::PATTERN_REMOVED), Some(scalar::PATTERN_CHANGED)];

@@ -1,27 +1,27 @@
-//! The keywords of arrays.
+//! The model of array schemas.
 
 use super::{Part, Rest};
 use crate::json::Json;
 use crate::json_schema::{Draft, Node};
 
-/// What is asked of an array.
+/// The constraints on an array.
 #[derive(Debug)]
 pub(crate) struct Array<'a> {
     pub(crate) items: Items<'a>,
-    /// What is asked of the items after those of a tuple.
+    /// The constraint on the items after a tuple's positions.
     pub(crate) additional: Rest<'a>,
     pub(crate) unevaluated: Rest<'a>,
     pub(crate) contains: Option<Part<'a>>,
 }
 
-/// What is asked of the items by their position.
+/// The constraints on items by position.
 #[derive(Debug)]
 pub(crate) enum Items<'a> {
-    /// Nothing.
+    /// No constraint.
     Any,
-    /// The same of each.
+    /// One schema for all items.
     All(Part<'a>),
-    /// Of each its own.
+    /// One schema for each position.
     Tuple(Vec<Part<'a>>),
 }
 
@@ -33,7 +33,7 @@ impl<'a> Array<'a> {
         };
         let all = || Part::under(node, "items").map_or(Items::Any, Items::All);
         let prefix = if node.draft() >= Draft::Draft2020 { list("prefixItems") } else { None };
-        // From 2020-12 on, `items` is what `additionalItems` was.
+        // In 2020-12, `items` takes the role of `additionalItems`.
         let additional_keyword = if prefix.is_some() { "items" } else { "additionalItems" };
         let is_additional_known = prefix.is_some() || node.draft() < Draft::Draft2020;
         let has_unevaluated = node.draft() >= Draft::Draft2019
@@ -61,7 +61,7 @@ impl<'a> Array<'a> {
         }
     }
 
-    /// What is asked of the items after those of a tuple, by whichever keyword.
+    /// The constraint on the items after a tuple's positions, from `additionalItems` or else `unevaluatedItems`.
     pub(crate) fn rest(&self) -> Rest<'a> {
         if matches!(self.additional, Rest::Allowed) { self.unevaluated } else { self.additional }
     }

@@ -1,9 +1,9 @@
-//! The types of JSON values, and the keywords that concern each.
+//! The instance types, and the keywords that apply to each.
 
 use super::{Array, Kind, Object};
 use crate::json_schema::{Draft, Node};
 
-/// A type of JSON values.
+/// An instance type, as `type` names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Primitive {
     Object,
@@ -13,11 +13,11 @@ pub(crate) enum Primitive {
     String,
     Boolean,
     Null,
-    /// A name that is none of these.
+    /// An unknown type name.
     Unknown,
 }
 
-/// A keyword and the versions that know it.
+/// A keyword, with the first and the last draft that define it.
 type Keyword = (&'static str, Draft, Draft);
 
 const fn always(name: &'static str) -> Keyword {
@@ -83,7 +83,7 @@ const FAMILIES: &[(Primitive, &[Keyword])] = &[
     ),
 ];
 
-/// The types whose keywords are used here.
+/// The types whose keywords occur in a node.
 pub(super) fn used(node: Node<'_>) -> impl Iterator<Item = Primitive> {
     let is_used = move |keywords: &[Keyword]| {
         keywords

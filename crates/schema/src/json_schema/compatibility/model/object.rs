@@ -1,4 +1,4 @@
-//! The keywords of objects.
+//! The model of object schemas.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,14 +7,14 @@ use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Draft, Node};
 use crate::span::Place;
 
-/// What is asked of an object.
+/// The constraints on an object.
 #[derive(Debug)]
 pub(crate) struct Object<'a> {
     pub(crate) properties: Names<'a>,
     pub(crate) patterns: Names<'a>,
     pub(crate) additional: Rest<'a>,
     pub(crate) unevaluated: Rest<'a>,
-    /// Whether `additionalProperties` is written, so that nothing is left unevaluated.
+    /// Whether `additionalProperties` is present, in which case no property is unevaluated.
     pub(crate) is_additional_written: bool,
     pub(crate) required: BTreeMap<&'a str, Place>,
     pub(crate) array_dependencies: BTreeMap<&'a str, (BTreeSet<&'a str>, Place)>,
@@ -22,22 +22,22 @@ pub(crate) struct Object<'a> {
     pub(crate) property_names: Option<Part<'a>>,
 }
 
-/// Schemas under names, in the order of the text. What is asked for by name is looked up in the text.
+/// A map of names to subschemas, in source order. Lookups go directly to the JSON.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Names<'a> {
     node: Node<'a>,
     json: Option<&'a Json>,
 }
 
-/// A schema under a name.
+/// A subschema in such a map, as for one property.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Declared<'a> {
     pub(crate) part: Part<'a>,
-    /// The name and the schema.
+    /// The location of the name and the subschema.
     pub(crate) place: Place,
 }
 
-/// What is asked of the properties, or items, that nothing else speaks of.
+/// The constraint on the properties or items that no other keyword covers.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Rest<'a> {
     Allowed,
@@ -90,7 +90,7 @@ impl<'a> Names<'a> {
         self.node.part_member(self.json?, name)
     }
 
-    /// One of these members as a schema.
+    /// The subschema of one of the members.
     pub(crate) fn declared(self, member: &'a Member) -> Declared<'a> {
         Declared { part: Part::whole(self.node.child(&member.value)), place: member_place(self.node, member) }
     }
@@ -135,17 +135,17 @@ impl<'a> Object<'a> {
         }
     }
 
-    /// What is asked of properties that neither `properties` nor `patternProperties` speak of.
+    /// The constraint on properties that neither `properties` nor `patternProperties` covers.
     pub(crate) fn rest(&self) -> Rest<'a> {
         if self.is_additional_written { self.additional } else { self.unevaluated }
     }
 
-    /// Whether every name is taken with every value, unless `properties` says otherwise.
+    /// Whether the content model is open: every undeclared property is accepted with any value.
     pub(crate) fn is_open(&self) -> bool {
         matches!(self.rest(), Rest::Allowed) && self.patterns.is_empty()
     }
 
-    /// The place that says what is asked of the rest.
+    /// The location of the keyword that constrains undeclared properties.
     pub(crate) fn rest_place(node: Node<'_>) -> Option<Place> {
         keyword_place(node, "additionalProperties").or_else(|| keyword_place(node, "unevaluatedProperties"))
     }

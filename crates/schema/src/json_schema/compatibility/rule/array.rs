@@ -1,4 +1,4 @@
-//! Arrays, and positions of tuples that one of the two does not declare.
+//! Rules for arrays, including tuple positions that only one schema declares.
 
 rules! {
     UNIQUE_ITEMS_ADDED Breaking [

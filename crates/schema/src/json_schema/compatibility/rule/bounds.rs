@@ -5,7 +5,7 @@ use crate::Format;
 use crate::compatibility::Effect::{Breaking, Safe};
 use crate::compatibility::Rule;
 
-/// The words that depend on the side that a bound is on.
+/// The wording for an upper or a lower bound.
 macro_rules! word {
     (upper with_article) => {
         "an upper"
@@ -71,7 +71,8 @@ macro_rules! rule {
     };
 }
 
-/// Declares bounds by their keywords, with what each of them measures, and the table of all of their rules.
+/// Declares a [`Bound`] for each keyword, given the quantity that it limits, and `LIST`, which contains all their
+/// rules.
 macro_rules! bounds {
     ($($name:ident $keyword:literal $side:ident $measured:literal;)*) => {
         $(const $name: Bound = Bound {
@@ -107,7 +108,7 @@ bounds! {
     MIN_CONTAINS "minContains" lower "a number of items that match `contains`";
 }
 
-/// The bounds that concern values of one type.
+/// The bounds that apply to each instance type.
 #[derive(Debug)]
 pub(in super::super) struct Family;
 

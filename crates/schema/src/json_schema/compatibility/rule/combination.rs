@@ -1,4 +1,4 @@
-//! Enumerations, combinations and negations.
+//! Rules for `enum`, `allOf`, `anyOf`, `oneOf` and `not`.
 
 rules! {
     ENUM_ARRAY_EXTENDED Safe [

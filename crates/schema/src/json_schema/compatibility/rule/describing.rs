@@ -1,4 +1,4 @@
-//! What describes a schema and asks for nothing, and of what kind it is.
+//! Rules for annotations and for changes of type.
 
 rules! {
     ID_CHANGED Safe [

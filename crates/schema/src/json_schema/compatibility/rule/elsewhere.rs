@@ -1,4 +1,5 @@
-//! Names that a registry uses and that no comparison of two schemas comes to: of metadata, and of older versions.
+//! Rules that a registry can report but this comparison never does: metadata rules, and one of older Confluent
+//! versions.
 
 rules! {
     PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL Breaking [

@@ -1,4 +1,4 @@
-//! Objects and the dependencies between their properties.
+//! Rules for objects and for dependencies between their properties.
 
 rules! {
     REQUIRED_ATTRIBUTE_ADDED Breaking [

@@ -1,4 +1,4 @@
-//! What Confluent does not compare. None of these is a verdict of its registry.
+//! Additional rules for changes that Confluent's registry does not compare, and so never reports.
 
 rules! {
     COMPARISON_TOO_COMPLEX Breaking [

@@ -1,4 +1,4 @@
-//! Properties that one of the two does not declare.
+//! Rules for properties that only one schema declares.
 
 rules! {
     REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL Breaking [

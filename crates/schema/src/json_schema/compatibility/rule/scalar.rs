@@ -1,4 +1,4 @@
-//! Strings and numbers, but for their bounds.
+//! Rules for strings and numbers, except for their bounds.
 
 rules! {
     PATTERN_ADDED Breaking [

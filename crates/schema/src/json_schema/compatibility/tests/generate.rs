@@ -1,9 +1,9 @@
-//! Schemas, and pairs of them that have much in common. A peer judges such pairs in the crate of all tests.
+//! Generates random schemas and pairs of similar schemas. `tests/schemas` also checks such pairs with a Python library.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-/// A schema with a few keywords of every family, over few names and small values, so that pairs have much in common.
+/// A schema with a few keywords of every kind. It uses few names and small values, so that two schemas often overlap.
 pub(super) fn schemas() -> impl Strategy<Value = Value> {
     leaves().prop_recursive(3, 24, 4, |inner| {
         prop_oneof![
@@ -50,7 +50,7 @@ pub(super) fn leaves() -> impl Strategy<Value = Value> {
     ]
 }
 
-/// Some of these keywords, and one of these types or none.
+/// A schema with a random subset of the keywords, and one of the types. An empty string means no `type`.
 fn keywords(
     types: &'static [&'static str],
     numbers: &[(&'static str, std::ops::Range<i32>)],
@@ -148,14 +148,14 @@ fn extend<const N: usize>(schema: &mut Value, keywords: [(&str, Option<Value>); 
     members.extend(keywords.into_iter().filter_map(|(keyword, value)| Some((keyword.to_owned(), value?))));
 }
 
-/// Adds what references lead to.
+/// Adds the definition that the generated references point to.
 pub(super) fn with_definition(schema: Value, definition: &Value) -> Value {
     let Value::Object(mut members) = schema else { return schema };
     members.insert("definitions".into(), json!({ "d": definition }));
     Value::Object(members)
 }
 
-/// Two schemas: unrelated ones are hardly ever compatible, so most pairs share their parts.
+/// A pair of schemas. Unrelated schemas are rarely compatible, so most pairs are a schema and an edited copy.
 pub(super) fn pairs() -> impl Strategy<Value = (Value, Value)> {
     let unrelated = (schemas(), schemas());
     let related = schemas().prop_flat_map(|schema| {
@@ -171,7 +171,7 @@ pub(super) fn pairs() -> impl Strategy<Value = (Value, Value)> {
     })
 }
 
-/// The schema with one part, found by counting, removed or replaced.
+/// Removes or replaces one part of the schema, which the seed selects.
 fn edited(mut schema: Value, (seed, leaf): (u16, Value)) -> Value {
     let count = members(&schema);
     if count > 0 {

@@ -1,4 +1,4 @@
-//! Schemas that refer to themselves, and schemas that are made to hurt.
+//! Tests of recursive schemas, and of schemas that are designed to exhaust the comparison's limits.
 
 use std::fmt::Write;
 
@@ -34,7 +34,7 @@ fn two_types_that_contain_each_other_are_compared() {
 
 #[test]
 fn an_assumption_that_fails_is_withdrawn() {
-    // Whether the alternatives match depends on the list itself, which is assumed to be compatible while it is compared.
+    // Matching the alternatives depends on the list itself, which is assumed to be compatible during its comparison.
     let list = |leaf: &str| {
         format!(
             r##"{{"type":"object","additionalProperties":false,"properties":{{
@@ -66,7 +66,7 @@ fn a_reference_to_itself_is_a_hazard_and_not_a_loop() {
     assert!(circle.help.as_deref().unwrap().contains("to a concrete schema"), "{circle:?}");
 }
 
-/// A definition at each level that uses the next one twice.
+/// A chain of definitions, each of which references the next one twice.
 fn bomb(levels: usize, leaf: &str) -> String {
     let mut text = String::from(r##"{"$ref":"#/definitions/d0","definitions":{"##);
     for level in 0..levels {
@@ -108,7 +108,7 @@ fn schemas_that_are_nested_too_deeply_are_not_compared() {
     assert_eq!(strict(&chain(5000, "{}"), &chain(5000, "{}")), []);
 }
 
-/// `allOf` of schemas that are told apart by a bound.
+/// An `allOf` whose subschemas differ only in a bound.
 fn branches(count: usize, first: usize) -> String {
     let branches: Vec<String> =
         (0..count).map(|index| format!(r#"{{"type":"string","maxLength":{}}}"#, first + index)).collect();
@@ -118,7 +118,7 @@ fn branches(count: usize, first: usize) -> String {
 #[test]
 fn a_thousand_branches_are_matched_or_given_up() {
     assert_eq!(lines(&strict(&branches(1000, 1), &format!(" {}", branches(1000, 1)))), Vec::<String>::new());
-    // Each branch of the reader is wider than one of the writer, and only the last has no equal.
+    // Each branch of the reader is wider than a branch of the writer, and only the last has no identical counterpart.
     let found = strict(&branches(1000, 1), &branches(1000, 2));
     assert_eq!(lines(&found), ["MAX_LENGTH_INCREASED #/allOf/0/maxLength"]);
     let found = strict(&branches(1000, 1), &branches(1000, 5000));
@@ -198,7 +198,7 @@ fn regular_expressions_are_counted() {
     assert!(what.contains("1000 regular expressions"), "{what}");
 }
 
-/// `oneOf` of objects without a name in common.
+/// A `oneOf` of objects that have no property name in common.
 fn alternatives(count: usize, prefix: &str) -> String {
     let alternative = |number: usize| {
         let properties: Vec<String> =
@@ -213,7 +213,7 @@ fn differences_are_counted() {
     let found = strict(&alternatives(100, "a"), &alternatives(100, "b"));
     assert_eq!(lines(&found).pop().unwrap(), "COMPARISON_TOO_COMPLEX #/");
     assert!(found.len() < 1000, "{}", found.len());
-    // What a large schema of this kind has is not too much.
+    // A large but realistic schema of this kind stays within the limit.
     let found = strict(&alternatives(30, "a"), &alternatives(30, "b"));
     assert_eq!(lines(&found), ["COMBINED_TYPE_SUBSCHEMAS_CHANGED #/", "SUM_TYPE_MAY_OVERLAP #/"]);
 }

@@ -1,6 +1,6 @@
-//! Pairs of schemas with what each direction finds, and why. A peer judges the same pairs in the crate of all tests.
+//! Pairs of schemas with their expected differences. `tests/schemas` also checks these pairs with a Python library.
 
-// The paths are written out because another crate reads this file by its path.
+// The paths are explicit because `tests/schemas` includes this file with `#[path]`.
 #[path = "rows/scalars.rs"]
 mod scalars;
 #[path = "rows/properties.rs"]
@@ -12,9 +12,9 @@ mod arrays;
 #[path = "rows/combinations.rs"]
 mod combinations;
 
-/// One pair: why the cells are as they are; the two schemas; what the second finds in data of the first, and the first
-/// in data of the second. A path stands for the rule before it.
+/// A test case: a description, two schemas, the differences if the second schema is the reader's, and the differences
+/// if the first is. Each difference is written as `RULE path`.
 pub(crate) type Row = (&'static str, [&'static str; 2], &'static [&'static str], &'static [&'static str]);
 
-/// Every row, by what it is about.
+/// Every test case, grouped by subject.
 pub(crate) const ROWS: &[&[Row]] = &[scalars::ROWS, properties::ROWS, objects::ROWS, arrays::ROWS, combinations::ROWS];

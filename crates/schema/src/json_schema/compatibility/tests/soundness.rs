@@ -1,5 +1,5 @@
-//! What the engine promises: without a difference that breaks or is a hazard, everything that the writer's schema
-//! accepts is accepted by the reader's. The judge is a validator that knows nothing of this comparison.
+//! Property tests of soundness: without a breaking or risky difference, the reader's schema accepts every instance that
+//! the writer's schema accepts. An independent validator is the oracle.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ fn differences(writer: &Value, reader: &Value) -> Option<Vec<Difference>> {
     Some(compare(&reader, &writer, Policy::Strict, Direction::Backward))
 }
 
-/// Small values of every type, over the names and numbers that schemas use.
+/// Small instances of every type, built from the names and numbers that the generated schemas use.
 fn instances() -> Vec<Value> {
     let simple = [
         json!(null),
@@ -86,7 +86,7 @@ fn check_pair(writer: &Value, reader: &Value, instances: &[Value]) -> Result<(),
     Ok(())
 }
 
-/// How often a property is tried: each case of the first has 32 comparisons.
+/// Few cases are enough, because each case of the first test makes 32 comparisons.
 fn config() -> ProptestConfig {
     ProptestConfig { failure_persistence: None, cases: 48, ..ProptestConfig::default() }
 }
@@ -106,7 +106,7 @@ proptest! {
     #[test]
     fn a_schema_reads_its_own_data(schema in schemas(), definition in leaves()) {
         let schema = with_definition(schema, &definition);
-        // White space keeps the texts from being the same, so that everything is compared.
+        // Leading whitespace defeats the shortcut for identical texts, so that everything is compared.
         let (Ok(writer), Ok(reader)) = (super::read(&schema.to_string()), super::read(&format!(" {schema}"))) else { return Ok(()) };
         let found = compare(&reader, &writer, Policy::Strict, Direction::Backward);
         prop_assert_eq!(lines(&found), Vec::<String>::new());
@@ -120,7 +120,7 @@ proptest! {
     }
 }
 
-/// Objects of keywords with values that need not suit them.
+/// Objects of keywords with arbitrary, often invalid, values.
 fn anything() -> impl Strategy<Value = Value> {
     const KEYWORDS: &[&str] = &[
         "$ref",

@@ -1,4 +1,4 @@
-//! What each direction of the pairs finds, and what the rules say of themselves.
+//! Runs the table of test cases in both directions, and checks the texts of the rules.
 
 use super::rows::ROWS;
 use super::{lines, schema, strict, worst};
@@ -19,7 +19,7 @@ fn every_cell_of_the_table_holds() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// A keyword, the rules' name for it, and what stands beside it.
+/// Each bound's keyword, the prefix of its rules, and the sibling keywords that it needs.
 const BOUNDS: [(&str, &str, &str); 12] = [
     ("maxLength", "MAX_LENGTH", r#""type":"string""#),
     ("minLength", "MIN_LENGTH", r#""type":"string""#),
@@ -122,7 +122,7 @@ fn every_rule_is_found_or_belongs_elsewhere() {
         "RESERVED_PROPERTY_REMOVED",
         "RESERVED_PROPERTY_CONFLICTS_WITH_PROPERTY",
     ];
-    // Found by the tests of hostile schemas.
+    // The tests in `hostile` trigger these rules.
     let hostile = ["COMPARISON_TOO_COMPLEX", "REFERENCE_NOT_RESOLVED"];
     let found: std::collections::BTreeSet<String> = ROWS
         .iter()

@@ -1,4 +1,4 @@
-//! Limits that no value keeps, and values that their own type forbids.
+//! Reports contradictory bounds, and values that do not match the schema's `type`.
 
 use std::cmp::Ordering;
 
@@ -6,7 +6,7 @@ use super::super::{Draft, Node};
 use crate::Finding;
 use crate::json::{Json, JsonKind};
 
-/// A lower and an upper limit of one thing.
+/// Pairs of a lower and an upper bound.
 const PAIRS: [(&str, &str); 5] = [
     ("minimum", "maximum"),
     ("minLength", "maxLength"),
@@ -15,7 +15,7 @@ const PAIRS: [(&str, &str); 5] = [
     ("minContains", "maxContains"),
 ];
 
-/// The limits, `enum`, `const` and `default` of one schema.
+/// Checks the bounds, `enum`, `const` and `default` of one schema.
 pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     if node.ref_overrides_siblings() {
         return;
@@ -37,7 +37,7 @@ pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// `at_least` is how the lower limit must compare with the upper one to leave nothing between them.
+/// Reports an empty range. `at_least` is the smallest result of comparing `low` with `high` for which it is empty.
 fn contradiction(node: Node<'_>, low: &str, high: &str, at_least: Ordering) -> Option<Finding> {
     let (lower, upper) = (node.get(low)?, node.get(high)?);
     let order = compare(lower, upper)?;
@@ -111,7 +111,7 @@ fn is_of(json: &Json, name: &str) -> bool {
         (JsonKind::Number(written), "integer") => {
             written.parse::<i128>().is_ok() || written.parse::<f64>().is_ok_and(|number| number.fract() == 0.0)
         }
-        // A type that does not exist is a finding of its own.
+        // An unknown type name is reported by the metaschema check.
         (_, "null" | "boolean" | "number" | "string" | "array" | "object" | "integer") => false,
         _ => true,
     }

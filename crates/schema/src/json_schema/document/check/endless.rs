@@ -1,7 +1,7 @@
-//! References that lead back to where they start without consuming anything of the value.
+//! Finds reference cycles that never descend into the instance.
 //!
-//! A reference to a schema around it is how trees are described, and fine: each round is about a smaller value. But a
-//! round that only goes through `$ref`, `allOf` and the like is about the same value for ever.
+//! Recursion is how schemas describe trees, and is harmless if each iteration validates a smaller value. A cycle
+//! through only `$ref`, `allOf` and other in-place applicators validates the same value forever.
 
 use std::collections::BTreeMap;
 
@@ -10,49 +10,49 @@ use crate::json::{Json, JsonKind};
 use crate::span::Place;
 use crate::{Finding, Severity};
 
-/// Keywords whose schemas apply to the same value.
+/// The in-place applicators: keywords whose subschemas apply to the same instance.
 const IN_PLACE: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
 
-/// How many places of one circle are shown.
+/// The maximum number of further references to label in one cycle.
 const SHOWN: usize = 10;
 
-/// How many circles are told: of references alone, and of others. A text can have one for each reference.
+/// The maximum number of cycles to report for each of the two kinds. A schema can have one cycle for each reference.
 const MOST: usize = 100;
 
-/// One way from a schema to another that is about the same value.
+/// An edge from a schema to another schema that applies to the same instance.
 #[derive(Clone, Copy)]
 struct Edge<'a> {
     to: Node<'a>,
-    /// Where the way is written.
+    /// The location of the reference or subschema.
     place: Place,
     is_reference: bool,
 }
 
-/// A schema on the way from where the search began.
+/// A frame of the depth-first search.
 struct Visit<'a> {
     node: Place,
     edges: Vec<Edge<'a>>,
-    /// The edge that was taken last.
+    /// The edge that was followed last.
     taken: Option<Edge<'a>>,
-    /// How many ways to here are not references.
+    /// The number of edges on the path to this schema that are not references.
     steps: usize,
 }
 
-/// How far the search has come with a schema.
+/// The search state of a schema.
 enum State {
-    /// It is on the way, at this position.
+    /// The schema is on the stack, at this index.
     Open(usize),
     Done,
 }
 
-/// What has been found; circles of references alone are counted apart, because they are errors.
+/// Collects the findings. Cycles that consist only of references are counted separately, because they are errors.
 struct Found<'f> {
     findings: &'f mut Vec<Finding>,
     references: usize,
     others: usize,
 }
 
-/// Finds every circle by a depth-first search with a stack of its own.
+/// Finds every cycle with a depth-first search that uses an explicit stack.
 pub(super) fn check(schemas: &[Node<'_>], findings: &mut Vec<Finding>) {
     let mut states: BTreeMap<Place, State> = BTreeMap::new();
     let mut found = Found { findings, references: 0, others: 0 };
@@ -89,7 +89,7 @@ fn visit(node: Node<'_>, steps: usize) -> Visit<'_> {
 }
 
 impl Found<'_> {
-    /// Tells a circle unless enough of its kind have been told. `steps` is counted up to its last edge.
+    /// Reports a cycle, unless the limit for its kind is reached. `steps` includes the edge that closes the cycle.
     fn add(&mut self, circle: &[Visit<'_>], steps: usize) {
         let is_all_references = circle.first().is_some_and(|first| first.steps == steps);
         let count = if is_all_references { &mut self.references } else { &mut self.others };

@@ -1,4 +1,5 @@
-//! Keywords that mean nothing where they stand: of another version, of `OpenAPI`, misspelt, or beside a `$ref`.
+//! Reports keywords that have no effect: those of another draft or of `OpenAPI`, misspelled ones, and siblings of
+//! `$ref`.
 
 use super::super::Node;
 use super::super::keyword::{self, Keyword};
@@ -6,7 +7,7 @@ use crate::Finding;
 use crate::json::{JsonKind, Member};
 use crate::near::{distance, nearest};
 
-/// What validators skip beside a `$ref` without loss: it says nothing about the value.
+/// The keywords that are harmless as siblings of `$ref`, because they do not constrain the instance.
 const ANNOTATIONS: [&str; 14] = [
     "$comment",
     "$defs",
@@ -24,7 +25,7 @@ const ANNOTATIONS: [&str; 14] = [
     "writeOnly",
 ];
 
-/// Keywords of `OpenAPI`'s dialects.
+/// The keywords of `OpenAPI`'s dialects, each with its help.
 const OPEN_API: [(&str, &str); 5] = [
     ("nullable", "add `\"null\"` to `type`"),
     ("discriminator", "tell the cases of `oneOf` apart by a `const`"),
@@ -33,7 +34,7 @@ const OPEN_API: [(&str, &str); 5] = [
     ("xml", "remove it"),
 ];
 
-/// Every keyword of a schema that does not do what it looks like.
+/// Reports every keyword of a schema that has no effect.
 pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     let JsonKind::Object(members) = &node.json().kind else { return };
     let is_overridden = node.ref_overrides_siblings();
@@ -67,7 +68,8 @@ fn sibling(node: Node<'_>, member: &Member, known: Option<&Keyword>) -> Option<F
     })
 }
 
-/// Places for definitions work under any name, because references lead into them.
+/// Reports a keyword of another draft. `$defs` and `definitions` work in every draft, because references point into
+/// them.
 fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Finding> {
     let draft = node.draft();
     if matches!(known.name, "$defs" | "definitions") {
@@ -84,7 +86,7 @@ fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Fin
     }))
 }
 
-/// The keyword of the same meaning in older or in newer versions.
+/// The equivalent keyword in older or newer drafts.
 fn replacement(name: &str, is_too_new: bool) -> Option<&'static str> {
     Some(match (name, is_too_new) {
         ("$id", true) => "id",

@@ -1,4 +1,4 @@
-//! Values that a keyword does not take, by the metaschema of the version.
+//! Validates keyword values against the metaschema of the draft.
 
 use std::collections::BTreeSet;
 
@@ -14,12 +14,12 @@ use crate::json::{Json, JsonKind};
 use crate::near::nearest;
 use crate::span::Place;
 
-/// The most that is reported; a text with more is no schema at all.
+/// The maximum number of findings. A document with more errors is hardly a schema at all.
 const MOST: usize = 200;
 
 const TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 
-/// Checks the text, and each part with a `$schema` of its own by that version.
+/// Validates the root, and each embedded resource that has its own `$schema` against that draft.
 pub(super) fn check(document: &Document, findings: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
     for resource in document.index.resources.iter().filter(|resource| resource.place.file == 0) {
@@ -53,7 +53,8 @@ fn check_resource(root: Node<'_>, seen: &mut BTreeSet<Place>, findings: &mut Vec
     }
 }
 
-/// The errors behind an error: where one of several forms fits except for something inside, what is wrong there.
+/// The root causes of an error. If a branch of `anyOf` or `oneOf` fails only in nested values, those errors are the
+/// cause.
 fn causes<'a>(error: &'a ValidationError<'a>) -> Vec<&'a ValidationError<'a>> {
     let (ValidationErrorKind::AnyOf { context } | ValidationErrorKind::OneOfNotValid { context }) = error.kind() else {
         return vec![error];
@@ -66,13 +67,13 @@ fn causes<'a>(error: &'a ValidationError<'a>) -> Vec<&'a ValidationError<'a>> {
     }
 }
 
-/// What an error is about.
+/// The location of a validation error.
 struct Located<'a> {
-    /// The innermost schema around it.
+    /// The innermost enclosing schema.
     node: Node<'a>,
-    /// The keyword of that schema whose value it is in; `None` if the schema itself is wrong.
+    /// The keyword of that schema whose value has the error, or `None` if the schema itself is invalid.
     keyword: Option<&'a str>,
-    /// The value that is wrong.
+    /// The invalid value.
     json: &'a Json,
 }
 
@@ -82,7 +83,7 @@ impl Located<'_> {
     }
 }
 
-/// The place of an error. Formats are not among the errors: references and patterns are checked with more care.
+/// Locates an error. Format errors are skipped, because references and patterns have more precise checks.
 fn locate<'a>(root: Node<'a>, error: &ValidationError<'_>) -> Option<Located<'a>> {
     if matches!(error.kind(), ValidationErrorKind::Format { .. }) {
         return None;
@@ -173,7 +174,7 @@ fn shown(json: &Json) -> String {
     }
 }
 
-/// What the value of a keyword must be.
+/// Describes the valid values of a keyword.
 fn must(name: &str, draft: Draft) -> &'static str {
     match name {
         "type" => {
@@ -203,7 +204,7 @@ fn must(name: &str, draft: Draft) -> &'static str {
     }
 }
 
-/// The value as the validator reads it. Numbers beyond its range become the largest that it has.
+/// Converts JSON for the validator. Numbers outside the range of an `f64` are clamped.
 fn value(json: &Json) -> Value {
     match &json.kind {
         JsonKind::Null => Value::Null,

@@ -1,4 +1,4 @@
-//! Names in `required` that `properties` does not have.
+//! Reports names in `required` that are missing from `properties`.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::Finding;
 use crate::json::{Json, JsonKind, Member};
 use crate::near::nearest;
 
-/// Keywords that can describe a property elsewhere.
+/// The keywords that can declare a property outside `properties`.
 const ELSEWHERE: [&str; 11] = [
     "$ref",
     "$dynamicRef",
@@ -22,10 +22,10 @@ const ELSEWHERE: [&str; 11] = [
     "patternProperties",
 ];
 
-/// How many names of one schema are reported.
+/// The maximum number of names to report for one schema.
 const MOST: usize = 20;
 
-/// Looks only at schemas that say everything about their properties themselves.
+/// Checks a schema, unless another keyword could declare the properties.
 pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     let Some(JsonKind::Object(properties)) = node.get("properties").map(|json| &json.kind) else { return };
     let Some(required) = node.get("required").and_then(Json::as_array) else { return };

@@ -1,7 +1,8 @@
-//! Regular expressions that some or all validators cannot read.
+//! Reports regular expressions that some or all validators cannot parse.
 //!
-//! JSON Schema asks for the expressions of ECMA-262; registries in Java read Java's. What neither grammar knows is an
-//! error, what only one of them knows is a warning. Nothing is compiled or matched: that could take any time.
+//! JSON Schema specifies ECMA-262 syntax, but registries written in Java use Java's. A pattern that is invalid in both
+//! dialects is an error, and one that is valid in only one is a warning. Patterns are never compiled or matched,
+//! because that could take unbounded time.
 
 use jsonschema_regex::{is_valid_ecma_regex, to_rust_regex};
 
@@ -10,14 +11,14 @@ use crate::json::JsonKind;
 use crate::span::Place;
 use crate::{Finding, Severity};
 
-/// The longest expression that is checked, in bytes.
+/// The maximum length of a checked pattern, in bytes.
 const LONGEST: usize = 10_000;
 
-/// Escapes of letters that Java and Perl know and ECMA-262 does not.
+/// The escapes that Java and Perl support and ECMA-262 does not.
 const OTHER_ESCAPES: [&str; 15] =
     ["\\A", "\\Z", "\\z", "\\h", "\\H", "\\R", "\\X", "\\e", "\\Q", "\\E", "\\G", "\\a", "\\C", "\\V", "\\K"];
 
-/// The `pattern` and the keys of `patternProperties`.
+/// Checks `pattern` and the keys of `patternProperties`.
 pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     if node.ref_overrides_siblings() {
         return;
@@ -74,7 +75,8 @@ fn dialect(place: Place) -> Finding {
         .help("use only syntax that JavaScript accepts with the `u` flag")
 }
 
-/// The translation reads the text again for each `\c`, so more than a few are not tried.
+/// Whether the pattern translates to Rust's syntax. The translation rescans it for each `\c`, so a pattern with many of
+/// them is assumed to be valid.
 fn is_rust(text: &str) -> bool {
     text.matches("\\c").count() > 16 || to_rust_regex(text).is_ok()
 }

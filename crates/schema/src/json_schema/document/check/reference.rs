@@ -1,15 +1,15 @@
-//! References that lead nowhere, names that two schemas claim, and versions that nobody knows.
+//! Reports unresolved references, duplicate or invalid identifiers, and unknown drafts.
 
 use super::super::{Document, Draft, Node, built_in, index, uri};
 use crate::finding::{Finding, Severity};
 use crate::json::{Json, JsonKind, Member};
 use crate::near::nearest;
 
-/// How many references that lead nowhere get a suggestion; each looks at many names.
+/// The maximum number of unresolved references that get a suggestion. Each search compares many names.
 const SUGGESTIONS: usize = 50;
 
-/// The references and names of all texts. What is wrong in the texts that a schema refers to is a warning: they are
-/// in use.
+/// Checks the references and identifiers of all files. A problem in a referenced schema is only a warning, because that
+/// schema is already in use.
 pub(super) fn check(document: &Document, schemas: &[Node<'_>], findings: &mut Vec<Finding>) {
     let mut suggestions = 0;
     for &node in schemas {
@@ -77,7 +77,7 @@ fn unresolved(document: &Document, node: Node<'_>, member: &Member, may_suggest:
     missing_part(finding, root, location, fragment, may_suggest)
 }
 
-/// Says how far a reference leads in a text that exists, and what may have been meant.
+/// Labels the first part of a fragment that does not resolve, and suggests a correction.
 fn missing_part(finding: Finding, root: Node<'_>, location: &str, fragment: &str, may_suggest: bool) -> Finding {
     let decoded = uri::decode(fragment).unwrap_or_default();
     let Some(pointer) = decoded.strip_prefix('/') else {

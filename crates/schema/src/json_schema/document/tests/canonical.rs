@@ -1,4 +1,4 @@
-//! Claims about the texts that a registry stores.
+//! Tests of the canonical and normalized forms.
 
 use proptest::prelude::*;
 
@@ -9,7 +9,7 @@ fn canonical_number(written: &str) -> String {
     text[5..text.len() - 1].to_owned()
 }
 
-/// What `new BigDecimal(text).toString()` answers, and the text of integers.
+/// The expected values are the output of `new BigDecimal(text).toString()`; integers are unchanged.
 #[test]
 fn numbers_are_written_as_java_writes_them() {
     for (written, expected) in [
@@ -96,7 +96,7 @@ fn any_json() -> impl Strategy<Value = serde_json::Value> {
     })
 }
 
-/// The value with every number as a float: `1E+1` and `10` are the same.
+/// Converts every number to a float, so that `1E+1` equals `10`.
 fn by_size(value: &serde_json::Value) -> serde_json::Value {
     match value {
         serde_json::Value::Number(number) => number.as_f64().into(),

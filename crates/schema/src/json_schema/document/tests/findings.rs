@@ -1,4 +1,4 @@
-//! Claims about what is found in new schemas, with the exact words and places.
+//! Tests of the findings for new schemas, with their exact messages and spans.
 
 use super::{codes, lenient, narrate, parse, source};
 use crate::json_schema::Draft;
@@ -135,8 +135,8 @@ fn a_document_is_there_exactly_if_there_is_no_error() {
     }
 }
 
-/// Odd schemas, and whether the metaschemas of drafts 4, 6, 7, 2019-09 and 2020-12 allow them; Python's `jsonschema`
-/// says the same.
+/// Unusual schemas, and whether the metaschemas of drafts 4, 6, 7, 2019-09 and 2020-12 allow each (`y` or `n`).
+/// Python's `jsonschema` agrees.
 #[rustfmt::skip]
 const ODD: &[(&str, &str)] = &[
     (r#"{"type": []}"#, "nnnnn"),

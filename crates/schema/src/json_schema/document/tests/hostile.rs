@@ -1,4 +1,4 @@
-//! Claims about texts that want to take all time, memory or stack. Each of these ends in seconds or fails the run.
+//! Tests of input that is designed to exhaust time, memory or the stack. Each test must finish in seconds.
 
 use std::fmt::Write;
 
@@ -84,7 +84,7 @@ fn long_patterns_are_not_read() {
     assert_eq!(codes(r#"{"pattern": "((a{1000}){1000}){1000}"}"#), Vec::<&str>::new());
 }
 
-/// Text that looks like a schema: keywords with values of all kinds, references among them.
+/// JSON that resembles a schema: keywords with values of all kinds, including references.
 fn schema() -> impl Strategy<Value = serde_json::Value> {
     let reference = prop_oneof![
         Just("#"),
@@ -181,7 +181,7 @@ fn a_text_full_of_circles_is_searched_once() {
         text
     };
     assert_eq!(codes(&circles("{}")), ["schema::endless-schema"; 100]);
-    // However many of those there are, a circle of references alone is an error.
+    // A cycle of only references is reported as an error, however many other cycles there are.
     let found = codes(&circles(r##"{"$ref": "#/definitions/d5000"}"##));
     assert_eq!(found.iter().filter(|code| **code == "schema::endless-reference").count(), 1);
 }

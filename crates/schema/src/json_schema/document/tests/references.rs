@@ -1,4 +1,4 @@
-//! Claims about where references lead, in every version.
+//! Tests of reference resolution in every draft.
 
 use super::{lenient, parse, source};
 use crate::Strictness;
@@ -6,7 +6,7 @@ use crate::json_schema::Draft;
 
 const DRAFTS: [Draft; 5] = Draft::ALL;
 
-/// What the `$ref` (or its dynamic relatives) of the schema at a pointer leads to.
+/// Resolves the first reference keyword of the schema at `pointer`, and returns the JSON of its target.
 fn leads(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<String> {
     let (document, _) = parse(&source(text, references), Strictness::Lenient);
     let document = document.expect("a readable schema");
@@ -16,7 +16,7 @@ fn leads(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<Strin
     Some(target.json().to_string())
 }
 
-/// The title of what the first reference of `properties/a` leads to.
+/// The title of the schema that `#/properties/a` references.
 fn title(text: &str, references: &[(&str, &str)]) -> Option<String> {
     let found = leads(text, references, "#/properties/a")?;
     Some(lenient(&found).record_name().unwrap_or_else(|| "untitled".to_owned()))

@@ -1,4 +1,4 @@
-//! Fields that come, go and change their names and labels.
+//! Tests of fields that are added, removed, renamed or given another label.
 
 use super::{breaking, proto2, risky, safe};
 
@@ -11,7 +11,7 @@ fn a_field_may_be_added_and_removed() {
 
 #[test]
 fn a_required_field_may_be_neither_added_nor_removed() {
-    // A reader that requires it refuses data without it; a writer without it is refused by those who still do.
+    // Adding the field breaks new readers of old data, and removing it breaks old readers of new data.
     let (old, new) = (proto2("optional int32 a = 1;"), proto2("optional int32 a = 1; required int32 b = 2;"));
     assert_eq!(breaking(&new, &old), ["REQUIRED_FIELD_ADDED #/M/2"]);
     assert_eq!(breaking(&old, &new), ["REQUIRED_FIELD_REMOVED #/M/2"]);
@@ -65,7 +65,7 @@ fn a_label_that_is_not_written_is_not_compared_and_a_hazard() {
 fn presence_is_a_hazard_for_what_has_no_presence_of_its_own() {
     assert_eq!(risky("optional int32 a = 1;", "int32 a = 1;"), ["FIELD_PRESENCE_CHANGED #/M/1"]);
     assert_eq!(risky("int32 a = 1;", "optional int32 a = 1;"), ["FIELD_PRESENCE_CHANGED #/M/1"]);
-    // A message is absent or not in any case.
+    // A message field always has presence.
     assert_eq!(risky("optional M a = 1;", "M a = 1;"), [""; 0]);
     assert_eq!(risky("repeated int32 a = 1;", "repeated int32 a = 1;"), [""; 0]);
 }

@@ -1,4 +1,4 @@
-//! Hazards that Confluent's registry does not look at: what is free to be used again, and what callers rely on.
+//! Tests of hazards that Confluent's registry ignores: reusable numbers and names, and changes to services.
 
 use super::{breaking, compare, proto2, risky, shown};
 use crate::compatibility::{Effect, Level, Older, Policy, check};
@@ -12,7 +12,7 @@ fn what_is_removed_is_to_be_reserved() {
         ("int32 a = 1; reserved 2;", vec!["FIELD_REMOVED_WITHOUT_RESERVED #/M/2"]),
         ("int32 a = 1; reserved \"b\";", vec!["FIELD_REMOVED_WITHOUT_RESERVED #/M/2"]),
         ("int32 a = 1; reserved 2 to 5; reserved \"b\";", vec![]),
-        // The name is in use: it cannot be used for anything else.
+        // The name is still in use, so it is not free for reuse.
         ("int32 a = 1; int32 b = 3; reserved 2;", vec![]),
     ] {
         assert_eq!(risky(new, old), expected, "{new}");
@@ -50,7 +50,7 @@ fn values_of_enums_are_to_be_reserved_and_keep_their_names() {
         ("enum E { A = 0; reserved 1, 5; reserved \"B\"; }", vec![]),
         ("enum E { A = 0; B = 1; }", vec!["RESERVED_NUMBER_USED #/E"]),
         ("enum E { A = 0; C = 1; reserved 5; }", vec!["ENUM_VALUE_RENAMED #/E/1"]),
-        // Both names are known: JSON of either kind can be read.
+        // Both names are defined, so JSON with either name can be read.
         ("enum E { option allow_alias = true; A = 0; C = 1; B = 1; reserved 5; }", vec![]),
     ] {
         assert_eq!(risky(new, old), expected, "{new}");
@@ -111,7 +111,7 @@ fn removals_are_told_once_and_of_the_newer_schema_alone() {
             .collect()
     };
     for level in [Level::Backward, Level::Forward, Level::Full] {
-        // Of `c`, which is new, nothing is said: that the old schema lacks it is no removal.
+        // The new field `c` is not reported: its absence from the old schema is not a removal.
         assert_eq!(warnings(&new, &old, level), ["FIELD_REMOVED_WITHOUT_RESERVED #/M/2"], "{level}");
     }
 }

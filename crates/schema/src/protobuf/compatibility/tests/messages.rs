@@ -1,4 +1,4 @@
-//! Packages, messages, enums, and what imports hold.
+//! Tests of packages, messages, enums and imported types.
 
 use super::{breaking, compare, compare_with, of_effect, safe, shown};
 use crate::compatibility::Effect;
@@ -13,7 +13,7 @@ fn another_package_breaks() {
 
 #[test]
 fn a_type_is_the_same_in_another_package_if_its_name_is() {
-    // The package is said once, for the file: every field of it would repeat the same.
+    // The package change is reported once for the file, not again for every field.
     let (old, new) =
         ("package a; message M { N n = 1; } message N {}", "package b; message M { N n = 1; } message N {}");
     assert_eq!(breaking(new, old), ["PACKAGE_CHANGED #/"]);
@@ -31,17 +31,17 @@ fn a_message_may_be_added_and_not_removed() {
 
 #[test]
 fn a_message_may_move_among_its_neighbours() {
-    // Data names the id of the schema that it was written with, and its message by position in that schema.
+    // A record has the id of the writer's schema, and its message index refers to that schema.
     let (old, new) = ("message M {} message N {}", "message N {} message M {}");
     assert_eq!((breaking(new, old), safe(new, old).len()), (vec![], 2));
-    // The entry of a map is a message in the descriptor alone: it moves nothing.
+    // A map entry message exists only in the descriptor, so it does not shift the positions.
     let (old, new) = ("message M { message N {} }", "message M { map<int32, int32> m = 1; message N {} }");
     assert_eq!(safe(new, old), ["FIELD_ADDED #/M/1"]);
 }
 
 #[test]
 fn the_entry_of_a_map_that_is_removed_is_no_message() {
-    // Redpanda once refused it for this reason (redpanda#30374).
+    // Redpanda once rejected this change, because it counted the map entry as a message (redpanda#30374).
     assert_eq!(breaking("int32 a = 2;", "map<int32, int32> m = 1; int32 a = 2;"), [""; 0]);
 }
 
@@ -60,7 +60,7 @@ fn what_an_import_defines_is_compared_where_a_field_holds_it() {
     let new = "syntax = \"proto3\"; package x; message X { string a = 1; X next = 2; }";
     let found = compare_with(text, text, [&[("x.proto", new)], &[("x.proto", old)]]);
     assert_eq!(of_effect(&found, Effect::Breaking), ["FIELD_SCALAR_KIND_CHANGED #/M/3/1"]);
-    // The places are in the reference, which is file 1 on both sides.
+    // The spans are in the reference, which is file 1 on both sides.
     assert_eq!(found[0].reader.map(|place| &new[place.span.range()]), Some("string"));
     assert_eq!(found[0].writer.map(|place| (place.file, &old[place.span.range()])), Some((1, "int32")));
     assert_eq!(compare_with(text, text, [&[("x.proto", new)], &[("x.proto", new)]]), []);

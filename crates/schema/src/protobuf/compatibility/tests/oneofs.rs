@@ -1,4 +1,4 @@
-//! Oneofs, and fields that move into and out of them.
+//! Tests of oneofs, and of fields that move into and out of them.
 
 use super::{breaking, risky, safe};
 
@@ -19,7 +19,7 @@ fn a_whole_oneof_may_be_added_and_removed() {
 
 #[test]
 fn one_field_may_move_into_a_new_oneof_and_several_may_not() {
-    // Data may hold several fields; the reader keeps the last that is a member of one oneof.
+    // The data may have several of the fields, and the reader keeps only the last member of the oneof.
     let old = "int32 a = 1; int32 b = 2;";
     assert_eq!(breaking("oneof o { int32 a = 1; } int32 b = 2;", old), [""; 0]);
     assert_eq!(breaking("oneof o { int32 a = 1; int32 b = 2; }", old), ["MULTIPLE_FIELDS_MOVED_TO_ONEOF #/M/o"]);
@@ -31,7 +31,7 @@ fn no_field_may_move_into_a_oneof_that_exists() {
     let old = "oneof o { int32 a = 1; } int32 b = 2;";
     let new = "oneof o { int32 a = 1; int32 b = 2; }";
     assert_eq!(breaking(new, old), ["FIELD_MOVED_TO_EXISTING_ONEOF #/M/o"]);
-    // Out of it, all may: what the data holds, the reader sees.
+    // Any field may move out of a oneof, because the reader still sees everything in the data.
     assert_eq!(
         (breaking(old, new), safe(old, new)),
         (vec![], vec!["ONEOF_FIELD_MOVED_TO_TOP_LEVEL #/M/o/2".to_owned()])
@@ -76,7 +76,7 @@ fn a_member_that_moves_is_compared_all_the_same() {
 
 #[test]
 fn optional_is_no_oneof() {
-    // proto3 writes it down as one in the descriptor.
+    // The descriptor represents a proto3 `optional` field as a synthetic oneof.
     let (old, new) = ("int32 a = 1; int32 b = 2;", "optional int32 a = 1; optional int32 b = 2;");
     assert_eq!((breaking(new, old), breaking(old, new)), (vec![], vec![]));
     assert_eq!((safe(new, old), safe(old, new)), (vec![], vec![]));

@@ -1,23 +1,23 @@
-//! Types: every scalar as every other.
+//! Tests of type changes, including every pair of scalar types.
 
 use super::{breaking, risky, shown};
 
 const GENERAL: &[&str] = &["int32", "int64", "uint32", "uint64", "bool", "E"];
 const GROUPS: &[&[&str]] = &[
-    // All are variable in length, and the smaller are cut off the larger.
+    // Varints, which a narrower type truncates.
     GENERAL,
-    // Zigzag: 1 is written as 2.
+    // ZigZag varints: 1 is encoded as 2.
     &["sint32", "sint64"],
-    // Both are bytes with a length before.
+    // Length-delimited bytes.
     &["string", "bytes"],
-    // Four bytes; a float's mean something else.
+    // Four bytes, which a float interprets differently.
     &["fixed32", "sfixed32"],
     &["fixed64", "sfixed64"],
     &["float"],
     &["double"],
 ];
 
-/// A reader, and a writer all of whose values it has.
+/// Pairs of a reader's and a writer's type, in which the reader can represent every value of the writer.
 const WIDER: &[(&str, &str)] = &[
     ("int64", "int32"),
     ("int64", "uint32"),
@@ -26,7 +26,7 @@ const WIDER: &[(&str, &str)] = &[
     ("int64", "bool"),
     ("uint32", "bool"),
     ("uint64", "bool"),
-    // An enum is written as an int32.
+    // An enum is encoded as an `int32`.
     ("int32", "E"),
     ("int64", "E"),
     ("sint64", "sint32"),
@@ -46,7 +46,7 @@ fn scalars_are_read_as_others_of_their_kind_alone() {
             let found = breaking(&message(reader), &message(writer));
             if reader_group == writer_group {
                 assert_eq!(found, [""; 0], "{writer} as {reader}");
-                // What Confluent lets pass, and can cut values off, is a hazard.
+                // A change that Confluent accepts but that can truncate values is a hazard.
                 let loses = reader != writer && !WIDER.contains(&(*reader, *writer));
                 let hazard: &[&str] = if loses { &["FIELD_SCALAR_TYPE_CHANGED #/M/1"] } else { &[] };
                 assert_eq!(risky(&message(reader), &message(writer)), hazard, "{writer} as {reader}");
@@ -75,7 +75,7 @@ fn scalars_messages_and_maps_are_kinds_of_their_own() {
 
 #[test]
 fn a_group_is_no_message() {
-    // A group is written between two marks, a message with its length before.
+    // A group is delimited by start and end tags, whereas a message has a length prefix.
     let group = "syntax = \"proto2\"; message M { optional group N = 1 { optional int32 a = 1; } }";
     let message = "syntax = \"proto2\"; message M { optional N n = 1; message N { optional int32 a = 1; } }";
     assert_eq!(breaking(group, message), ["FIELD_KIND_CHANGED #/M/1"]);

@@ -1,8 +1,8 @@
-//! A matching of maximum cardinality in a bipartite graph.
+//! Maximum-cardinality matching in a bipartite graph.
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// Two sides, the edges between them, and the pairs chosen so far.
+/// A bipartite graph with its current matching.
 #[derive(Debug)]
 pub(super) struct Matching {
     edges: Vec<Vec<usize>>,
@@ -19,7 +19,7 @@ impl Matching {
         self.edges[left].push(right);
     }
 
-    /// Chooses a pair for good: no edge leads to it.
+    /// Matches two vertices. If no edge leads to them, the match is permanent.
     pub(super) fn fix(&mut self, left: usize, right: usize) {
         self.left[left] = Some(right);
         self.right[right] = Some(left);
@@ -33,7 +33,7 @@ impl Matching {
         free(&self.right)
     }
 
-    /// Chooses as many pairs as the edges allow. What is matched stays matched, though not to the same.
+    /// Extends the matching to a maximum one. A matched vertex stays matched, but its partner may change.
     pub(super) fn grow(&mut self) {
         for start in self.free_left() {
             self.augment(start);
@@ -44,8 +44,7 @@ impl Matching {
         self.left.into_iter().enumerate().filter_map(|(left, right)| Some((left, right?))).collect()
     }
 
-    /// Looks for a path from `start` to a free vertex on the right that alternates between edges and pairs, and swaps
-    /// the two along it.
+    /// Searches for an augmenting path from `start` to a free vertex on the right, and flips the matches along it.
     fn augment(&mut self, start: usize) {
         let mut came_from = BTreeMap::new();
         let mut waiting = VecDeque::from([start]);

@@ -1,4 +1,4 @@
-//! Arrays.
+//! Test cases for arrays.
 
 use super::Row;
 

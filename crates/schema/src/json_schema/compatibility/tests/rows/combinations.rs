@@ -1,4 +1,4 @@
-//! Enumerations, combinations, and what is outside of the schemas.
+//! Test cases for enumerations, combinations, conditions, drafts and references.
 
 use super::Row;
 

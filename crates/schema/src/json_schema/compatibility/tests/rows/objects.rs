@@ -1,4 +1,4 @@
-//! What else is asked of objects.
+//! Test cases for the object keywords other than `properties` and `patternProperties`.
 
 use super::Row;
 

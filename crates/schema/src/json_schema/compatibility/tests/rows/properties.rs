@@ -1,4 +1,4 @@
-//! Properties that one of the two does not declare, and patterns.
+//! Test cases for properties that only one schema declares, and for `patternProperties`.
 
 use super::Row;
 

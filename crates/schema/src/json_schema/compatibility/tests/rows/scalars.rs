@@ -1,4 +1,4 @@
-//! Schemas of any kind, strings and numbers.
+//! Test cases for annotations, types, strings and numbers.
 
 use super::Row;
 
