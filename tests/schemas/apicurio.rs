@@ -30,7 +30,7 @@ pub(crate) enum Verdict {
     Accepts,
     /// The schemas are incompatible, for these reasons, each with its path. Protobuf always has a single generic
     /// reason.
-    Refuses(Vec<String>),
+    Rejects(Vec<String>),
     /// Apicurio rejected one of the schemas or failed, with this message.
     Fails(String),
 }
@@ -59,12 +59,12 @@ impl Apicurio {
 
     fn start() -> Self {
         let [port] = ports::free();
-        let home = home();
+        let install_dir = install_dir();
         let process = Command::new("java")
             .args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dquarkus.http.host=127.0.0.1"])
             .args([format!("-Dquarkus.http.port={port}"), "-Dquarkus.log.level=ERROR".to_owned(), "-jar".to_owned()])
-            .arg(home.join(format!("apicurio-registry-app-{VERSION}-runner.jar")))
-            .current_dir(&home)
+            .arg(install_dir.join(format!("apicurio-registry-app-{VERSION}-runner.jar")))
+            .current_dir(&install_dir)
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
@@ -78,18 +78,18 @@ impl Apicurio {
         let version =
             poll::until("Apicurio Registry answers", 120, || this.version().map_err(|error| error.to_string()));
         assert_eq!(version, VERSION);
-        let (status, answer) = this.post("/admin/rules", &json!({"ruleType": "COMPATIBILITY", "config": "BACKWARD"}));
-        assert!(status < 300, "{answer}");
+        let (status, response) = this.post("/admin/rules", &json!({"ruleType": "COMPATIBILITY", "config": "BACKWARD"}));
+        assert!(status < 300, "{response}");
         this
     }
 
     fn version(&self) -> Result<Value, ureq::Error> {
-        let mut answer = self.agent.get(format!("{}/system/info", self.base)).call()?;
-        Ok(answer.body_mut().read_json::<Value>()?["version"].take())
+        let mut response = self.agent.get(format!("{}/system/info", self.base)).call()?;
+        Ok(response.body_mut().read_json::<Value>()?["version"].take())
     }
 
     /// Returns the verdict on each pair, in order.
-    pub(crate) fn judge(&self, kind: &str, pairs: &[Pair]) -> Vec<Verdict> {
+    pub(crate) fn verdicts_for(&self, kind: &str, pairs: &[Pair]) -> Vec<Verdict> {
         let next = AtomicUsize::new(0);
         let verdicts: Vec<OnceLock<Verdict>> = pairs.iter().map(|_| OnceLock::new()).collect();
         std::thread::scope(|scope| {
@@ -99,7 +99,7 @@ impl Apicurio {
                         let at = next.fetch_add(1, Ordering::Relaxed);
                         pairs.get(at).zip(verdicts.get(at))
                     } {
-                        verdict.set(self.one(kind, pair)).expect("each position is taken once");
+                        verdict.set(self.verdict_for(kind, pair)).expect("each position is taken once");
                     }
                 });
             }
@@ -107,27 +107,27 @@ impl Apicurio {
         verdicts.into_iter().map(|verdict| verdict.into_inner().expect("every pair was taken")).collect()
     }
 
-    fn one(&self, kind: &str, pair: &Pair) -> Verdict {
+    fn verdict_for(&self, kind: &str, pair: &Pair) -> Verdict {
         let id = format!("pair-{}", self.artifacts.fetch_add(1, Ordering::Relaxed));
         let content = |text: &str| json!({"content": {"content": text, "contentType": content_type(kind)}});
         let first = json!({"artifactId": id, "artifactType": kind, "firstVersion": content(&pair.writer)});
-        let (status, answer) = self.post("/groups/default/artifacts", &first);
+        let (status, response) = self.post("/groups/default/artifacts", &first);
         if status >= 300 {
-            return Verdict::Fails(format!("writer: {}", answer["title"]));
+            return Verdict::Fails(format!("writer: {}", response["title"]));
         }
         let path = format!("/groups/default/artifacts/{id}/versions?dryRun=true");
-        let (status, answer) = self.post(&path, &content(&pair.reader));
-        match (status, answer["causes"].as_array()) {
+        let (status, response) = self.post(&path, &content(&pair.reader));
+        match (status, response["causes"].as_array()) {
             (200..300, _) => Verdict::Accepts,
-            (409, Some(causes)) => Verdict::Refuses(causes.iter().map(cause).collect()),
-            _ => Verdict::Fails(format!("reader: {}", answer["title"])),
+            (409, Some(causes)) => Verdict::Rejects(causes.iter().map(cause).collect()),
+            _ => Verdict::Fails(format!("reader: {}", response["title"])),
         }
     }
 
     fn post(&self, path: &str, body: &Value) -> (u16, Value) {
-        let answer = self.agent.post(format!("{}{path}", self.base)).send_json(body);
-        let mut answer = answer.expect("Apicurio Registry answers");
-        (answer.status().as_u16(), answer.body_mut().read_json().unwrap_or_default())
+        let response = self.agent.post(format!("{}{path}", self.base)).send_json(body);
+        let mut response = response.expect("Apicurio Registry answers");
+        (response.status().as_u16(), response.body_mut().read_json().unwrap_or_default())
     }
 }
 
@@ -147,21 +147,21 @@ fn content_type(kind: &str) -> &'static str {
 }
 
 /// The directory of the unpacked archive, which is downloaded on first use.
-fn home() -> PathBuf {
-    let home = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
-    let complete = home.join("complete");
+fn install_dir() -> PathBuf {
+    let install_dir = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
+    let complete = install_dir.join("complete");
     if !complete.exists() {
-        std::fs::create_dir_all(&home).expect("the target folder is writable");
+        std::fs::create_dir_all(&install_dir).expect("the target folder is writable");
         let output = Command::new("mvn")
             .args(["-B", "-q", "-ntp", "dependency:unpack"])
             // Maven writes marker files to the current directory.
-            .current_dir(&home)
+            .current_dir(&install_dir)
             .arg(format!("-Dartifact=io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"))
-            .arg(format!("-DoutputDirectory={}", home.display()))
+            .arg(format!("-DoutputDirectory={}", install_dir.display()))
             .output()
             .expect("Maven is needed to fetch Apicurio Registry");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
         std::fs::write(complete, "").expect("the target folder is writable");
     }
-    home
+    install_dir
 }

@@ -82,7 +82,7 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
 }
 
 /// The breaking differences, in the format of the Java oracle.
-fn told(reader: &str, writer: &str) -> Vec<Value> {
+fn breaking_differences(reader: &str, writer: &str) -> Vec<Value> {
     let document = |text| parse(text, &[], Strictness::Lenient).expect("Java takes it");
     let differences = compare(&document(reader), &document(writer), Policy::Strict).expect("both are Avro");
     let breaking = differences.iter().filter(|difference| difference.effect == Effect::Breaking);
@@ -94,7 +94,7 @@ fn told(reader: &str, writer: &str) -> Vec<Value> {
         .collect()
 }
 
-fn once(differences: &[Value]) -> Vec<Value> {
+fn deduplicated(differences: &[Value]) -> Vec<Value> {
     let mut seen = Vec::new();
     for difference in differences {
         if !seen.contains(difference) {
@@ -111,8 +111,8 @@ fn assert_none(what: &str, disagreements: &[String], all: usize) {
 }
 
 #[test]
-fn agrees_with_java_about_what_is_a_schema_and_how_it_is_printed() {
-    let mut cases: Vec<(String, Vec<String>)> = generate::edges();
+fn agrees_with_java_on_validity_and_printing() {
+    let mut cases: Vec<(String, Vec<String>)> = generate::edge_cases();
     for family in 0..FAMILIES {
         let mut generator = Generator::new(family);
         let first = generator.schema();
@@ -122,18 +122,18 @@ fn agrees_with_java_about_what_is_a_schema_and_how_it_is_printed() {
     }
     let requests: Vec<Value> =
         cases.iter().map(|(text, references)| json!({"schema": text, "references": references})).collect();
-    let answers = oracle::java("AvroOracle.java", &requests);
-    let disagreements = cases.iter().zip(&answers).filter_map(|((text, references), answer)| {
-        let what = disagreement(text, references, answer)?;
+    let responses = oracle::java("AvroOracle.java", &requests);
+    let disagreements = cases.iter().zip(&responses).filter_map(|((text, references), response)| {
+        let what = disagreement(text, references, response)?;
         Some(format!("{text}\nreferences: {references:?}\n  {what}"))
     });
     assert_none("schemas", &disagreements.collect::<Vec<_>>(), cases.len());
-    let taken = answers.iter().filter(|answer| answer["strict"] == "").count();
-    assert!(taken > cases.len() / 4 && taken < cases.len() * 9 / 10, "{taken} of {} are schemas", cases.len());
+    let accepted = responses.iter().filter(|response| response["strict"] == "").count();
+    assert!(accepted > cases.len() / 4 && accepted < cases.len() * 9 / 10, "{accepted} of {} are schemas", cases.len());
 }
 
 #[test]
-fn agrees_with_java_about_what_reads_what() {
+fn agrees_with_java_on_compatibility() {
     let mut pairs: Vec<(String, String)> = Vec::new();
     for family in 0..FAMILIES {
         let mut generator = Generator::new(family);
@@ -150,19 +150,21 @@ fn agrees_with_java_about_what_reads_what() {
     }
     let requests: Vec<Value> =
         pairs.iter().map(|(reader, writer)| json!({"reader": reader, "writer": writer})).collect();
-    let answers = oracle::java("AvroOracle.java", &requests);
+    let responses = oracle::java("AvroOracle.java", &requests);
     let mut disagreements = Vec::new();
-    for ((reader, writer), answer) in pairs.iter().zip(&answers).filter(|(_, answer)| answer["refused"].is_null()) {
-        let ours = told(reader, writer);
-        let agrees = match answer["differences"].as_array() {
-            Some(theirs) => once(theirs) == once(&ours),
+    for ((reader, writer), response) in
+        pairs.iter().zip(&responses).filter(|(_, response)| response["refused"].is_null())
+    {
+        let ours = breaking_differences(reader, writer);
+        let agrees = match response["differences"].as_array() {
+            Some(theirs) => deduplicated(theirs) == deduplicated(&ours),
             None => ours.iter().any(|difference| difference[0] == "SEVERAL_WRITER_FIELDS"),
         };
         if !agrees {
-            disagreements.push(format!("reader {reader}\nwriter {writer}\n  ours {ours:?}\n  java {answer}"));
+            disagreements.push(format!("reader {reader}\nwriter {writer}\n  ours {ours:?}\n  java {response}"));
         }
     }
     assert_none("pairs", &disagreements, pairs.len());
-    let fitting = answers.iter().filter(|answer| answer["differences"] == json!([])).count();
-    assert!(fitting > pairs.len() / 10 && fitting < pairs.len() * 9 / 10, "{fitting} of {} fit", pairs.len());
+    let compatible = responses.iter().filter(|response| response["differences"] == json!([])).count();
+    assert!(compatible > pairs.len() / 10 && compatible < pairs.len() * 9 / 10, "{compatible} of {} fit", pairs.len());
 }

@@ -1,6 +1,6 @@
 //! Compares the Avro IDL parser with Java's `IdlReader`: which files are valid, and which schemas they define.
 
-mod edges;
+mod edge_cases;
 mod generate;
 
 use generate::Generator;
@@ -54,7 +54,7 @@ fn parse(text: &str) -> Result<Document, String> {
 }
 
 fn cases() -> Vec<String> {
-    let mut cases: Vec<String> = edges::TEXTS.iter().map(|text| (*text).to_owned()).collect();
+    let mut cases: Vec<String> = edge_cases::TEXTS.iter().map(|text| (*text).to_owned()).collect();
     for seed in 0..FILES {
         let mut generator = Generator::new(seed);
         let text = generator.file();
@@ -74,12 +74,12 @@ fn disagreement(ours: &Result<Document, String>, java: &Value) -> Option<String>
         (Ok(ours), None) => Some(format!("ours: {}\njava: {java}", ours.canonical())),
         // This is a disagreement unless every error has an entry in `EXPLAINED`.
         (Err(ours), None) => Some(format!("ours refuses: {ours}"))
-            .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(words, _)| error.contains(words)))),
+            .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(fragment, _)| error.contains(fragment)))),
     }
 }
 
 #[test]
-fn agrees_with_java_about_what_a_text_stands_for() {
+fn agrees_with_java_on_validity_and_the_resulting_schema() {
     let cases = cases();
     let ours: Vec<_> = cases.iter().map(|text| parse(text)).collect();
     let requests: Vec<Value> = cases
@@ -90,18 +90,17 @@ fn agrees_with_java_about_what_a_text_stands_for() {
             json!({"idl": text, "names": name.into_iter().collect::<Vec<_>>()})
         })
         .collect();
-    let answers = oracle::java("IdlOracle.java", &requests);
-    let all = cases.iter().zip(&ours).zip(&answers);
+    let responses = oracle::java("IdlOracle.java", &requests);
+    let all = cases.iter().zip(&ours).zip(&responses);
     let disagreements: Vec<_> =
         all.filter_map(|((text, ours), java)| Some(format!("{text}\n{}", disagreement(ours, java)?))).collect();
     let shown = disagreements.iter().take(5).cloned().collect::<Vec<_>>().join("\n\n");
     assert!(disagreements.is_empty(), "{} of {} texts differ:\n\n{shown}", disagreements.len(), cases.len());
-    for (words, _) in EXPLAINED {
-        let is_seen = ours
-            .iter()
-            .zip(&answers)
-            .any(|(ours, java)| java["refused"].is_null() && ours.as_ref().is_err_and(|error| error.contains(words)));
-        assert!(is_seen, "nothing needs the explanation of `{words}` any more");
+    for (fragment, _) in EXPLAINED {
+        let is_seen = ours.iter().zip(&responses).any(|(ours, java)| {
+            java["refused"].is_null() && ours.as_ref().is_err_and(|error| error.contains(fragment))
+        });
+        assert!(is_seen, "nothing needs the explanation of `{fragment}` any more");
     }
     let read = ours.iter().filter(|ours| ours.is_ok()).count();
     assert!(read > cases.len() / 3 && read < cases.len() * 9 / 10, "{read} of {} are read", cases.len());

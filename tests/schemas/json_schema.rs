@@ -2,13 +2,13 @@
 
 #[path = "../../crates/schema/src/json_schema/compatibility/tests/generate.rs"]
 mod generate;
-mod peer;
+mod disagreements;
 #[path = "../../crates/schema/src/json_schema/compatibility/tests/rows.rs"]
 mod rows;
 
 use std::collections::BTreeSet;
 
-use peer::{ACCEPTED, FAILED, REFUSED};
+use disagreements::{ACCEPTED, FAILED, REJECTED};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config as ProptestConfig, RngAlgorithm, TestRng, TestRunner};
 use schema::compatibility::{Difference, Effect, Policy, compare};
@@ -43,7 +43,7 @@ fn differences(pair: &Pair) -> Option<Vec<Difference>> {
 }
 
 /// Adds `$schema` if it is missing, so that both implementations use the same draft.
-fn drafted(schema: &str) -> String {
+fn with_draft(schema: &str) -> String {
     match schema.strip_prefix('{') {
         Some("}") => r#"{"$schema":"http://json-schema.org/draft-07/schema#"}"#.to_owned(),
         Some(rest) if !schema.contains("$schema") => {
@@ -59,13 +59,13 @@ fn pairs() -> Vec<Pair> {
     let strategy = generate::pairs();
     let mut pairs = Vec::new();
     for (_, [first, second], _, _) in rows::ROWS.iter().copied().flatten() {
-        let [first, second] = [drafted(first), drafted(second)];
+        let [first, second] = [with_draft(first), with_draft(second)];
         let both = [(&first, &second), (&second, &first)];
         pairs.extend(both.map(|(writer, reader)| Pair { writer: writer.clone(), reader: reader.clone() }));
     }
     while pairs.len() < PAIRS {
         let (writer, reader) = strategy.new_tree(&mut runner).expect("nothing is filtered").current();
-        let pair = Pair { writer: drafted(&writer.to_string()), reader: drafted(&reader.to_string()) };
+        let pair = Pair { writer: with_draft(&writer.to_string()), reader: with_draft(&reader.to_string()) };
         // Apicurio prints this keyword twice, and then cannot parse its own output.
         if pair.writer.contains("dependencies") || pair.reader.contains("dependencies") {
             continue;
@@ -77,31 +77,32 @@ fn pairs() -> Vec<Pair> {
     pairs
 }
 
-/// The entries in `peer` that explain a different verdict from Apicurio, or `None` if there is no explanation. The list
+/// The entries in `disagreements` that explain a different verdict from Apicurio, or `None` if there is no explanation. The list
 /// is empty if the verdicts agree.
 fn reasons(found: &[Difference], verdict: &Verdict) -> Option<Vec<&'static str>> {
-    let rules =
-        |is_asked: fn(&Difference) -> bool| found.iter().filter(move |one| is_asked(one)).map(|one| one.rule.name);
+    let rules = |filter: fn(&Difference) -> bool| found.iter().filter(move |one| filter(one)).map(|one| one.rule.name);
     let known =
         |table: &[(&'static str, _)], rule: &str| table.iter().map(|(name, _)| *name).find(|name| *name == rule);
     let is_compatible = found.iter().all(|one| one.effect != Effect::Breaking);
     match verdict {
         Verdict::Accepts if is_compatible => Some(Vec::new()),
-        Verdict::Refuses(_) if !is_compatible => Some(Vec::new()),
+        Verdict::Rejects(_) if !is_compatible => Some(Vec::new()),
         // Every breaking rule must be one that Apicurio is known to lack.
         Verdict::Accepts => rules(|one| one.effect == Effect::Breaking).map(|rule| known(ACCEPTED, rule)).collect(),
-        Verdict::Refuses(_) => {
-            let found: Vec<_> = rules(|_| true).filter_map(|rule| known(REFUSED, rule)).collect();
+        Verdict::Rejects(_) => {
+            let found: Vec<_> = rules(|_| true).filter_map(|rule| known(REJECTED, rule)).collect();
             Some(found).filter(|found| !found.is_empty())
         }
-        Verdict::Fails(words) => FAILED.iter().find(|(said, _)| words.contains(said)).map(|(said, _)| vec![*said]),
+        Verdict::Fails(error) => {
+            FAILED.iter().find(|(fragment, _)| error.contains(fragment)).map(|(fragment, _)| vec![*fragment])
+        }
     }
 }
 
 #[test]
-fn agrees_with_apicurio_or_says_why_not() {
+fn agrees_with_apicurio_except_in_known_cases() {
     let pairs = pairs();
-    let verdicts = Apicurio::shared().judge("JSON", &pairs);
+    let verdicts = Apicurio::shared().verdicts_for("JSON", &pairs);
     let mut used: BTreeSet<&str> = BTreeSet::new();
     let mut unexplained = Vec::new();
     for (pair, verdict) in pairs.iter().zip(&verdicts) {
@@ -120,15 +121,15 @@ fn agrees_with_apicurio_or_says_why_not() {
     }
     let shown = unexplained.iter().take(8).cloned().collect::<Vec<_>>().join("\n\n");
     assert!(unexplained.is_empty(), "{} of {} pairs are judged otherwise:\n\n{shown}", unexplained.len(), pairs.len());
-    let rows = REFUSED.iter().chain(ACCEPTED).chain(FAILED).map(|(name, _)| *name);
-    let idle: Vec<_> = rows.filter(|name| !used.contains(name)).collect();
-    assert!(idle.is_empty(), "nothing needs the explanation of {idle:?} any more");
+    let rows = REJECTED.iter().chain(ACCEPTED).chain(FAILED).map(|(name, _)| *name);
+    let unused: Vec<_> = rows.filter(|name| !used.contains(name)).collect();
+    assert!(unused.is_empty(), "nothing needs the explanation of {unused:?} any more");
     let judged = verdicts.iter().filter(|verdict| !matches!(verdict, Verdict::Fails(_))).count();
     assert!(judged > pairs.len() * 9 / 10, "Apicurio judged {judged} of {}", pairs.len());
 }
 
 #[test]
-fn the_python_library_takes_the_same_values_for_schemas() {
+fn the_python_library_accepts_the_same_schemas() {
     const DRAFTS: [&str; 5] = [
         "http://json-schema.org/draft-04/schema#",
         "http://json-schema.org/draft-06/schema#",
@@ -148,9 +149,9 @@ fn the_python_library_takes_the_same_values_for_schemas() {
         }
     }
     let requests: Vec<Value> = schemas.iter().map(|schema| json!({"schema": schema})).collect();
-    let answers = oracle::python("validity.py", &requests);
-    let (mut refused, mut wrong) = (0, Vec::new());
-    for (schema, answer) in schemas.iter().zip(&answers) {
+    let responses = oracle::python("validity.py", &requests);
+    let (mut rejected, mut wrong) = (0, Vec::new());
+    for (schema, response) in schemas.iter().zip(&responses) {
         let text = schema.to_string();
         let parsed = Document::parse(&Source::new(Format::Json, text.as_str()), Strictness::Strict);
         // Other findings are outside the metaschemas: references, patterns and ignored keywords.
@@ -158,9 +159,9 @@ fn the_python_library_takes_the_same_values_for_schemas() {
         // The metaschema of draft 4 does not cover `$ref`, but the specification requires a string.
         let ours =
             ours.find(|finding| !finding.message.starts_with("`$ref` must be a string") || !text.contains("draft-04"));
-        refused += usize::from(!answer["refused"].is_null());
-        if ours.is_some() == answer["refused"].is_null() {
-            wrong.push(format!("{text}\n  ours {ours:?}\n  Python {}", answer["refused"]));
+        rejected += usize::from(!response["refused"].is_null());
+        if ours.is_some() == response["refused"].is_null() {
+            wrong.push(format!("{text}\n  ours {ours:?}\n  Python {}", response["refused"]));
         }
     }
     assert!(
@@ -171,8 +172,8 @@ fn the_python_library_takes_the_same_values_for_schemas() {
         wrong[..wrong.len().min(5)].join("\n\n")
     );
     assert!(
-        refused > schemas.len() / 5 && refused < schemas.len() * 4 / 5,
-        "{refused} of {} are refused",
+        rejected > schemas.len() / 5 && rejected < schemas.len() * 4 / 5,
+        "{rejected} of {} are refused",
         schemas.len()
     );
 }

@@ -12,7 +12,7 @@ pub(crate) fn java(program: &str, requests: &[Value]) -> Vec<Value> {
     let mut command = Command::new("java");
     command.args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::folder().join("*"));
     command.arg(repository().join("tests/peers/java").join(program));
-    ask(command, requests)
+    exchange(command, requests)
 }
 
 /// Runs a program in `tests/peers/python`, and returns its responses in request order.
@@ -21,10 +21,10 @@ pub(crate) fn python(program: &str, requests: &[Value]) -> Vec<Value> {
         .expect("TOPOLOGY_TEST_PYTHON names a Python with grpcio-tools; `cargo xtask test interop` sets it");
     let mut command = Command::new(python);
     command.arg(repository().join("tests/peers/python").join(program));
-    ask(command, requests)
+    exchange(command, requests)
 }
 
-fn ask(mut command: Command, requests: &[Value]) -> Vec<Value> {
+fn exchange(mut command: Command, requests: &[Value]) -> Vec<Value> {
     let mut process = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -36,9 +36,9 @@ fn ask(mut command: Command, requests: &[Value]) -> Vec<Value> {
     let writing = std::thread::spawn(move || input.write_all(text.as_bytes()));
     let output = process.wait_with_output().expect("the oracle ends");
     let written = writing.join().expect("writing does not panic");
-    let answers = String::from_utf8(output.stdout).expect("the oracle writes UTF-8");
-    let answers: Vec<Value> = answers.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(answers.len(), requests.len(), "{command:?} ended early: {}, {written:?}\n{said}", output.status);
-    answers
+    let responses = String::from_utf8(output.stdout).expect("the oracle writes UTF-8");
+    let responses: Vec<Value> = responses.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(responses.len(), requests.len(), "{command:?} ended early: {}, {written:?}\n{stderr}", output.status);
+    responses
 }

@@ -1,13 +1,13 @@
 //! Compares Protobuf compatibility with Apicurio Registry, and validation with `protoc`.
 
-mod edges;
+mod edge_cases;
 mod file;
 mod generate;
 mod rows;
 mod validity;
 
 use generate::Generator;
-use rows::{Peer, ROWS};
+use rows::{Expected, ROWS};
 use schema::compatibility::{Difference, Effect, Policy, compare, rules};
 use schema::{Document, Format, Source, Strictness};
 
@@ -50,45 +50,45 @@ fn row(rule: &str) -> &'static rows::Row {
 }
 
 /// The verdict that the table predicts from Apicurio for these differences.
-fn foretold(found: &[Difference]) -> Peer {
-    found.iter().map(|one| row(one.rule.name).2).max().unwrap_or(Peer::Accepts)
+fn predicted(found: &[Difference]) -> Expected {
+    found.iter().map(|one| row(one.rule.name).2).max().unwrap_or(Expected::Accepts)
 }
 
-fn told(found: &[Difference]) -> Vec<String> {
+fn summary(found: &[Difference]) -> Vec<String> {
     found.iter().map(|one| format!("{:?} {}", one.effect, one.rule.name)).collect()
 }
 
 #[test]
-fn every_rule_has_a_row_whose_pair_it_finds() {
+fn every_rule_has_a_test_case_that_triggers_it() {
     for rule in rules().filter(|rule| rule.format == Format::Protobuf) {
         let (_, [writer, reader], peer, why) = row(rule.name);
         let pair = Pair { writer: with_syntax(writer), reader: with_syntax(reader) };
         let found = differences(&pair).unwrap_or_else(|| panic!("{pair:?}"));
-        assert!(found.iter().any(|one| one.rule == rule), "{}: {:?}", rule.name, told(&found));
-        let expected = if rule.effect == Effect::Breaking { Peer::Refuses } else { Peer::Accepts };
+        assert!(found.iter().any(|one| one.rule == rule), "{}: {:?}", rule.name, summary(&found));
+        let expected = if rule.effect == Effect::Breaking { Expected::Rejects } else { Expected::Accepts };
         assert!(*peer == expected || !why.is_empty(), "{} needs a reason", rule.name);
     }
 }
 
 #[test]
-fn agrees_with_apicurio_or_says_why_not() {
+fn agrees_with_apicurio_except_in_known_cases() {
     let pairs = pairs();
-    let verdicts = Apicurio::shared().judge("PROTOBUF", &pairs);
+    let verdicts = Apicurio::shared().verdicts_for("PROTOBUF", &pairs);
     let (mut wrong, mut agreed, mut decided) = (Vec::new(), 0, 0);
     for (pair, verdict) in pairs.iter().zip(&verdicts) {
         let found = differences(pair).unwrap_or_else(|| panic!("{pair:?} is not read"));
         let peer = match verdict {
-            Verdict::Accepts => Peer::Accepts,
-            Verdict::Refuses(_) => Peer::Refuses,
-            Verdict::Fails(words) => panic!("{words}: {pair:?}"),
+            Verdict::Accepts => Expected::Accepts,
+            Verdict::Rejects(_) => Expected::Rejects,
+            Verdict::Fails(error) => panic!("{error}: {pair:?}"),
         };
-        let foretold = foretold(&found);
+        let predicted = predicted(&found);
         let is_breaking = found.iter().any(|one| one.effect == Effect::Breaking);
-        agreed += usize::from(is_breaking == (peer == Peer::Refuses));
-        decided += usize::from(foretold != Peer::Either);
-        if foretold != Peer::Either && foretold != peer {
+        agreed += usize::from(is_breaking == (peer == Expected::Rejects));
+        decided += usize::from(predicted != Expected::Either);
+        if predicted != Expected::Either && predicted != peer {
             let (writer, reader) = (&pair.writer, &pair.reader);
-            wrong.push(format!("{writer}\n{reader}\n  ours {:?}\n  Apicurio {peer:?}", told(&found)));
+            wrong.push(format!("{writer}\n{reader}\n  ours {:?}\n  Apicurio {peer:?}", summary(&found)));
         }
     }
     let shown = wrong.iter().take(4).cloned().collect::<Vec<_>>().join("\n\n");

@@ -94,7 +94,7 @@ pub struct Rule {
     pub other: Map<String, Value>,
 }
 
-macro_rules! words {
+macro_rules! open_enum {
     ($(#[$doc:meta])* $name:ident { $($(#[$of:meta])* $variant:ident = $word:literal,)* }) => {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Eq)]
@@ -137,7 +137,7 @@ macro_rules! words {
     };
 }
 
-words! {
+open_enum! {
     /// What a rule does to data.
     RuleKind {
         /// The rule transforms data.
@@ -147,7 +147,7 @@ words! {
     }
 }
 
-words! {
+open_enum! {
     /// When a rule runs.
     RuleMode {
         /// From an older version to a newer one.
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_fields_that_it_does_not_know() {
+    fn unknown_fields_are_preserved() {
         let text = r#"{"domainRules":[{"name":"a","kind":"CONDITION","mode":"NEWMODE","type":"CEL","expr":"x","new":1}],"later":[2]}"#;
         assert_eq!(serde_json::to_string(&rules(text)).unwrap(), text);
         let text = r#"{"properties":{"owner":"a"},"later":{"b":null}}"#;
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn null_is_as_good_as_nothing() {
+    fn null_fields_are_treated_as_absent() {
         assert!(rules(r#"{"domainRules":null,"migrationRules":null,"enableAt":null}"#).is_empty());
         assert!(metadata(r#"{"tags":null,"properties":null,"sensitive":null}"#).is_empty());
     }
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_replaces_its_namesake() {
+    fn a_rule_replaces_the_rule_with_the_same_name() {
         let default = rules(r#"{"domainRules":[{"name":"a","expr":"1"},{"name":"b"}],"enableAt":"soon"}"#);
         let specific = rules(r#"{"domainRules":[{"name":"a","expr":"2"}]}"#);
         let merged = effective_rule_set(Some(&default), Some(&specific), None).unwrap();
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_is_wrong_with_rules() {
+    fn invalid_rules_are_reported() {
         let fault = |text| rules(text).fault();
         assert_eq!(fault(r#"{"domainRules":[{"name":"a","mode":"WRITE"}]}"#), None);
         assert!(fault(r#"{"domainRules":[{"mode":"WRITE"}]}"#).unwrap().contains("no name"));

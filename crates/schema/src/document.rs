@@ -111,7 +111,7 @@ impl Document {
     /// A hash that two schemas of one format share if and only if they are equivalent. Use it to compare many schemas.
     pub fn equivalence(&self) -> Identity {
         let text = match self {
-            Self::Avro(document) => document.compared(),
+            Self::Avro(document) => document.equivalence_text(),
             Self::Protobuf(_) | Self::Json(_) => self.canonical(),
         };
         Identity::of(&text, [], None, None)

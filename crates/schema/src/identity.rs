@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn references_metadata_and_rules_count() {
+    fn references_metadata_and_rules_change_the_identity() {
         let reference = ReferenceKey { name: "a.B", subject: "b", version: 1 };
         let metadata = Metadata::default();
         let rules = RuleSet::default();
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_what_it_prints() {
+    fn guids_and_base64_round_trip() {
         let identity = plain("x");
         assert_eq!(identity.to_string().parse(), Ok(identity));
         assert_eq!(Identity::from_base64(&identity.to_base64()), Some(identity));

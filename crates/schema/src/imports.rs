@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_comment_does_not_end_where_it_begins() {
+    fn the_opening_star_does_not_close_a_block_comment() {
         let text = "/*/ import \"a.proto\"; */ import \"b.proto\"; /**/ import public \"c.proto\";";
         let names: Vec<String> = of(Format::Protobuf, text).into_iter().map(|import| import.name).collect();
         assert_eq!(names, ["b.proto", "c.proto"]);

@@ -5,7 +5,7 @@
 
 mod text;
 mod scan;
-mod words;
+mod interned;
 mod error;
 mod read;
 mod write;
@@ -19,7 +19,7 @@ use crate::Span;
 
 pub use error::{JsonError, JsonFault};
 pub(crate) use jackson::{Keys, java_double, write_double, write_float, write_jackson, write_quoted, write_with};
-pub(crate) use read::{Comments, Reading, read_noticing};
+pub(crate) use read::{Comments, ReadOutput, read_with_details};
 pub use read::{MAX_DEPTH, read, read_shared, read_with_comments};
 pub use text::Text;
 pub(crate) use write::Quoted;
@@ -179,7 +179,7 @@ impl Json {
     fn collect_duplicate_keys<'a>(&'a self, found: &mut Vec<DuplicateKey<'a>>) {
         match &self.kind {
             JsonKind::Array(items) => items.iter().for_each(|item| item.collect_duplicate_keys(found)),
-            JsonKind::Object(members) if members.len() <= FEW => {
+            JsonKind::Object(members) if members.len() <= MAX_PAIRWISE_KEYS => {
                 for (index, member) in members.iter().enumerate() {
                     if let Some(first) = members[..index].iter().find(|first| first.key == member.key) {
                         found.push(DuplicateKey { key: &member.key, first: first.key_span, again: member.key_span });
@@ -220,7 +220,7 @@ fn same_members(left: &[Member], right: &[Member]) -> bool {
 }
 
 /// Objects with up to this many keys are checked for duplicates pairwise. That covers most, and is cheaper than a map.
-const FEW: usize = 12;
+const MAX_PAIRWISE_KEYS: usize = 12;
 
 /// The member whose value contains a span. A binary search over the keys usually finds it. The linear fallback is for a
 /// value that `keep_last_of_duplicates` has moved to an earlier key.

@@ -21,7 +21,7 @@ pub mod finding;
 pub mod format;
 pub mod source;
 pub mod imports;
-pub mod near;
+pub mod suggest;
 pub mod avro;
 pub mod protobuf;
 pub mod json_schema;
@@ -36,3 +36,7 @@ pub use finding::{Finding, Severity};
 pub use format::Format;
 pub use source::{Referenced, Source, Strictness};
 pub use span::{Place, Span};
+
+// The earlier name of a released module.
+#[doc(hidden)]
+pub use suggest as near;

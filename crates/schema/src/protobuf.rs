@@ -4,17 +4,17 @@
 //! * [`compatibility`]: whether a reader's file can read data written with a writer's file.
 //!
 //! `protox` does the parsing. This module adds limits for hostile input (`limits`), the well-known imports that need no
-//! reference (`known`), linking that reports every error with its span (`load`, `errors`, `validity`, `spans`),
+//! reference (`well_known`), linking that reports every error with its span (`load`, `errors`, `validity`, `spans`),
 //! serialized descriptors as input (`serialized`), and printing (`print`).
 
 pub mod document;
 pub mod compatibility;
 mod load;
 mod limits;
-mod known;
+mod well_known;
 mod errors;
 mod validity;
-mod places;
+mod spans;
 mod serialized;
 mod print;
 

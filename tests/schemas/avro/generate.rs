@@ -402,7 +402,7 @@ fn count(json: &Value) -> usize {
 }
 
 /// Edge cases that random generation would miss.
-pub(crate) fn edges() -> Vec<(String, Vec<String>)> {
+pub(crate) fn edge_cases() -> Vec<(String, Vec<String>)> {
     let alone = [
         r#""string""#,
         r#"{"type":"string"}"#,

@@ -71,7 +71,7 @@ impl File {
             }
         }
         self.messages.iter().for_each(|message| message.write(&mut text, 0));
-        self.enums.iter().for_each(|one| one.write(&mut text, 0));
+        self.enums.iter().for_each(|enum_type| enum_type.write(&mut text, 0));
         for service in &self.services {
             let _ = writeln!(text, "service {} {{", service.name);
             for [name, request, response] in &service.methods {
@@ -99,7 +99,7 @@ impl Message {
             oneof.fields.iter().for_each(|field| field.write(text, depth + 2));
             let _ = writeln!(text, "{indent}  }}");
         }
-        self.enums.iter().for_each(|one| one.write(text, depth + 1));
+        self.enums.iter().for_each(|enum_type| enum_type.write(text, depth + 1));
         self.messages.iter().for_each(|message| message.write(text, depth + 1));
         let _ = writeln!(text, "{indent}}}");
     }

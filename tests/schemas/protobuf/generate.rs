@@ -115,11 +115,11 @@ impl Generator {
         let prefix = name.to_uppercase();
         let values = 0..2 + i32::try_from(self.random.below(3)).expect("it is small");
         let values = values.map(|number| (format!("{prefix}_{number}"), number)).collect();
-        let mut one = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
+        let mut enum_type = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
         if self.random.one_in(4) {
-            one.reserved.numbers = vec![40];
+            enum_type.reserved.numbers = vec![40];
         }
-        one
+        enum_type
     }
 
     /// The file with one or two changes of the kinds that the rules are about.
@@ -162,13 +162,16 @@ impl Generator {
         }
     }
 
-    fn change_enum(&mut self, one: &mut Enum) {
+    fn change_enum(&mut self, enum_type: &mut Enum) {
         let number = self.unique();
         match self.random.below(4) {
-            0 if one.values.len() > 1 => drop(one.values.pop()),
-            1 => one.values.last_mut().expect("an enum has values").0 = format!("{}_RENAMED_{number}", one.name),
-            2 if !one.reserved.numbers.is_empty() => one.reserved.numbers.clear(),
-            _ => one.values.push((format!("{}_ADDED_{number}", one.name), number)),
+            0 if enum_type.values.len() > 1 => drop(enum_type.values.pop()),
+            1 => {
+                enum_type.values.last_mut().expect("an enum has values").0 =
+                    format!("{}_RENAMED_{number}", enum_type.name)
+            }
+            2 if !enum_type.reserved.numbers.is_empty() => enum_type.reserved.numbers.clear(),
+            _ => enum_type.values.push((format!("{}_ADDED_{number}", enum_type.name), number)),
         }
     }
 

@@ -6,23 +6,24 @@
 
 /// Apicurio's verdict on pairs that trigger a rule. If several rules fire, the greatest variant wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Peer {
+pub(crate) enum Expected {
     Accepts,
     /// The verdict depends on something that the rule does not check.
     Either,
-    Refuses,
+    Rejects,
 }
 
-use Peer::{Accepts, Either, Refuses};
+use Expected::{Accepts, Either, Rejects};
 
 /// A test case: the rule; the writer's and the reader's file, in which `syntax` defaults to proto3; Apicurio's verdict;
 /// and the reason, if that verdict differs from the rule's effect.
-pub(crate) type Row = (&'static str, [&'static str; 2], Peer, &'static str);
+pub(crate) type Row = (&'static str, [&'static str; 2], Expected, &'static str);
 
 /// The reason why Apicurio rejects a change that Confluent accepts and this implementation warns about.
-const LOCKED: &str = "Apicurio refuses what is a warning of ours: bytes can still be read, so Confluent accepts it.";
+const ONLY_APICURIO_REJECTS: &str =
+    "Apicurio refuses what is a warning of ours: bytes can still be read, so Confluent accepts it.";
 /// The reason why Apicurio accepts a change that Confluent rejects.
-const UNSEEN: &str = "Confluent refuses it, and Apicurio has no rule for it.";
+const ONLY_CONFLUENT_REJECTS: &str = "Confluent refuses it, and Apicurio has no rule for it.";
 /// The reason why Apicurio may reject a removal although the number and the name are reserved.
 const RESERVED: &str = "Apicurio wants the number and the name to be reserved, and only finds that in a message that had \
                         reservations before.";
@@ -31,18 +32,18 @@ const LABELS: &str = "Apicurio compares labels as words: `optional` that is writ
                       though nothing changes in the bytes.";
 
 pub(crate) const ROWS: &[Row] = &[
-    ("PACKAGE_CHANGED", ["package a; message M {}", "package b; message M {}"], Accepts, UNSEEN),
+    ("PACKAGE_CHANGED", ["package a; message M {}", "package b; message M {}"], Accepts, ONLY_CONFLUENT_REJECTS),
     ("MESSAGE_ADDED", ["message M {}", "message M {} message N {}"], Accepts, ""),
-    ("MESSAGE_REMOVED", ["message M {} message N { int32 a = 1; }", "message M {}"], Refuses, ""),
+    ("MESSAGE_REMOVED", ["message M {} message N { int32 a = 1; }", "message M {}"], Rejects, ""),
     ("MESSAGE_MOVED", ["message M {} message N {}", "message N {} message M {}"], Accepts, ""),
     ("ENUM_ADDED", ["message M {}", "message M {} enum E { A = 0; }"], Accepts, ""),
     ("ENUM_REMOVED", ["message M {} enum E { A = 0; }", "message M {}"], Accepts, ""),
     ("ENUM_CONST_ADDED", ["enum E { A = 0; }", "enum E { A = 0; B = 1; }"], Accepts, ""),
-    ("ENUM_CONST_CHANGED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Refuses, LOCKED),
+    ("ENUM_CONST_CHANGED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Rejects, ONLY_APICURIO_REJECTS),
     (
         "ENUM_CONST_REMOVED",
         ["enum E { A = 0; B = 1; }", "enum E { A = 0; reserved 1; reserved \"B\"; }"],
-        Refuses,
+        Rejects,
         "Apicurio refuses it even if number and name are reserved; data holds the number, which Confluent accepts.",
     ),
     ("FIELD_ADDED", ["message M {}", "message M { int32 a = 1; }"], Accepts, ""),
@@ -50,27 +51,27 @@ pub(crate) const ROWS: &[Row] = &[
     (
         "FIELD_NAME_CHANGED",
         ["message M { int32 a = 1; }", "message M { int32 b = 1 [json_name = \"a\"]; }"],
-        Refuses,
+        Rejects,
         "A lock file holds names; data holds numbers, so Confluent accepts it.",
     ),
-    ("FIELD_KIND_CHANGED", ["message M { int32 a = 1; }", "message M { M a = 1; }"], Refuses, ""),
-    ("FIELD_SCALAR_KIND_CHANGED", ["message M { int32 a = 1; }", "message M { string a = 1; }"], Refuses, ""),
+    ("FIELD_KIND_CHANGED", ["message M { int32 a = 1; }", "message M { M a = 1; }"], Rejects, ""),
+    ("FIELD_SCALAR_KIND_CHANGED", ["message M { int32 a = 1; }", "message M { string a = 1; }"], Rejects, ""),
     (
         "FIELD_NAMED_TYPE_CHANGED",
         ["message M { A a = 1; } message A {} message B {}", "message M { B a = 1; } message A {} message B {}"],
-        Refuses,
+        Rejects,
         "",
     ),
     (
         "FIELD_STRING_OR_BYTES_LABEL_CHANGED",
         ["message M { optional string a = 1; }", "message M { repeated string a = 1; }"],
-        Refuses,
+        Rejects,
         "The last of several strings is read, which Confluent takes to be meant.",
     ),
     (
         "FIELD_NUMERIC_LABEL_CHANGED",
         ["message M { optional int32 a = 1; }", "message M { repeated int32 a = 1; }"],
-        Refuses,
+        Rejects,
         "",
     ),
     (
@@ -79,7 +80,7 @@ pub(crate) const ROWS: &[Row] = &[
             "syntax = \"proto2\"; message M { optional int32 b = 2; }",
             "syntax = \"proto2\"; message M { optional int32 b = 2; required int32 a = 1; }",
         ],
-        Refuses,
+        Rejects,
         "",
     ),
     (
@@ -102,7 +103,7 @@ pub(crate) const ROWS: &[Row] = &[
     (
         "ONEOF_FIELD_REMOVED",
         ["message M { oneof o { int32 a = 1; int32 b = 2; } }", "message M { oneof o { int32 a = 1; } }"],
-        Refuses,
+        Rejects,
         "",
     ),
     (
@@ -115,31 +116,31 @@ pub(crate) const ROWS: &[Row] = &[
         "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
         ["message M { int32 a = 1; int32 b = 2; }", "message M { oneof o { int32 a = 1; int32 b = 2; } }"],
         Either,
-        UNSEEN,
+        ONLY_CONFLUENT_REJECTS,
     ),
     (
         "FIELD_MOVED_TO_EXISTING_ONEOF",
         ["message M { int32 a = 1; oneof o { int32 b = 2; } }", "message M { oneof o { int32 b = 2; int32 a = 1; } }"],
         Either,
-        UNSEEN,
+        ONLY_CONFLUENT_REJECTS,
     ),
     (
         "FIELD_REMOVED_WITHOUT_RESERVED",
         ["message M { int32 a = 1; int32 b = 2; }", "message M { int32 b = 2; }"],
-        Refuses,
-        LOCKED,
+        Rejects,
+        ONLY_APICURIO_REJECTS,
     ),
     (
         "RESERVED_NUMBER_USED",
         ["message M { reserved 1; int32 b = 2; }", "message M { int32 a = 1; int32 b = 2; }"],
-        Refuses,
-        LOCKED,
+        Rejects,
+        ONLY_APICURIO_REJECTS,
     ),
     (
         "RESERVED_NAME_USED",
         ["message M { reserved \"a\"; int32 b = 2; }", "message M { int32 a = 1; int32 b = 2; }"],
-        Refuses,
-        LOCKED,
+        Rejects,
+        ONLY_APICURIO_REJECTS,
     ),
     (
         "FIELD_JSON_NAME_CHANGED",
@@ -147,17 +148,32 @@ pub(crate) const ROWS: &[Row] = &[
         Accepts,
         "Neither Confluent nor Apicurio looks at it: a warning of ours.",
     ),
-    ("FIELD_SCALAR_TYPE_CHANGED", ["message M { int32 a = 1; }", "message M { int64 a = 1; }"], Refuses, LOCKED),
-    ("FIELD_LABEL_CHANGED", ["message M { int32 a = 1; }", "message M { repeated int32 a = 1; }"], Refuses, LOCKED),
-    ("FIELD_PRESENCE_CHANGED", ["message M { int32 a = 1; }", "message M { optional int32 a = 1; }"], Refuses, LOCKED),
+    (
+        "FIELD_SCALAR_TYPE_CHANGED",
+        ["message M { int32 a = 1; }", "message M { int64 a = 1; }"],
+        Rejects,
+        ONLY_APICURIO_REJECTS,
+    ),
+    (
+        "FIELD_LABEL_CHANGED",
+        ["message M { int32 a = 1; }", "message M { repeated int32 a = 1; }"],
+        Rejects,
+        ONLY_APICURIO_REJECTS,
+    ),
+    (
+        "FIELD_PRESENCE_CHANGED",
+        ["message M { int32 a = 1; }", "message M { optional int32 a = 1; }"],
+        Rejects,
+        ONLY_APICURIO_REJECTS,
+    ),
     (
         "FIELD_REQUIRED_CHANGED",
         [
             "syntax = \"proto2\"; message M { optional int32 a = 1; }",
             "syntax = \"proto2\"; message M { required int32 a = 1; }",
         ],
-        Refuses,
-        LOCKED,
+        Rejects,
+        ONLY_APICURIO_REJECTS,
     ),
     (
         "FIELD_DEFAULT_CHANGED",
@@ -174,8 +190,8 @@ pub(crate) const ROWS: &[Row] = &[
             "message M { E a = 1; } enum E { A = 0; } enum F { B = 0; }",
             "message M { F a = 1; } enum E { A = 0; } enum F { B = 0; }",
         ],
-        Refuses,
-        LOCKED,
+        Rejects,
+        ONLY_APICURIO_REJECTS,
     ),
     (
         "ONEOF_FIELD_MOVED",
@@ -186,8 +202,13 @@ pub(crate) const ROWS: &[Row] = &[
         Accepts,
         "Neither Confluent nor Apicurio looks at it: a warning of ours.",
     ),
-    ("ENUM_VALUE_REMOVED_WITHOUT_RESERVED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; }"], Refuses, LOCKED),
-    ("ENUM_VALUE_RENAMED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Refuses, LOCKED),
+    (
+        "ENUM_VALUE_REMOVED_WITHOUT_RESERVED",
+        ["enum E { A = 0; B = 1; }", "enum E { A = 0; }"],
+        Rejects,
+        ONLY_APICURIO_REJECTS,
+    ),
+    ("ENUM_VALUE_RENAMED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Rejects, ONLY_APICURIO_REJECTS),
     (
         "ENUM_DEFAULT_CHANGED",
         ["syntax = \"proto2\"; enum E { A = 0; B = 1; }", "syntax = \"proto2\"; enum E { B = 1; A = 0; }"],
@@ -200,15 +221,20 @@ pub(crate) const ROWS: &[Row] = &[
         Accepts,
         "Neither Confluent nor Apicurio looks at it: a warning of ours.",
     ),
-    ("SERVICE_REMOVED", ["message M {} service S { rpc A(M) returns (M); }", "message M {}"], Refuses, LOCKED),
+    (
+        "SERVICE_REMOVED",
+        ["message M {} service S { rpc A(M) returns (M); }", "message M {}"],
+        Rejects,
+        ONLY_APICURIO_REJECTS,
+    ),
     (
         "RPC_REMOVED",
         [
             "message M {} service S { rpc A(M) returns (M); rpc B(M) returns (M); }",
             "message M {} service S { rpc A(M) returns (M); }",
         ],
-        Refuses,
-        LOCKED,
+        Rejects,
+        ONLY_APICURIO_REJECTS,
     ),
     (
         "RPC_SIGNATURE_CHANGED",
@@ -217,6 +243,6 @@ pub(crate) const ROWS: &[Row] = &[
             "message M {} message N {} service S { rpc A(N) returns (M); }",
         ],
         Either,
-        LOCKED,
+        ONLY_APICURIO_REJECTS,
     ),
 ];

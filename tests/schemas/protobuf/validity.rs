@@ -6,7 +6,7 @@ use schema::{Document, Format, Severity, Source, Strictness, layout};
 use serde_json::{Value, json};
 use topology_tests::binary::repository;
 
-use super::edges;
+use super::edge_cases;
 use super::generate::Generator;
 use crate::oracle;
 use crate::random::Random;
@@ -16,14 +16,14 @@ const FILES: u64 = 400;
 
 /// Known cases that only `protoc` rejects: a fragment of its error, and the reason. None affects the wire format, other
 /// registries accept them, and `protox` does not check them.
-const TAKEN: &[(&str, &str)] = &[
+const ACCEPTED: &[(&str, &str)] = &[
     ("Expected type name.", "An empty statement in a oneof, which the grammar had for long, and Wire reads."),
     ("if you ignore case and strip out the enum name prefix", "A rule for languages that strip prefixes."),
     ("must define 0 as the first value", "proto2 alone: what an absent value of a map is, no byte says."),
 ];
 
 /// Known cases that only `protoc` accepts: a fragment of this implementation's error, and the reason.
-const REFUSED: &[(&str, &str)] = &[
+const REJECTED: &[(&str, &str)] = &[
     ("schema::edition", "Editions are not supported, which the finding says."),
     ("invalid identifier", "`protoc` warns of a reserved name that nothing can have; it reserves nothing."),
     ("a field with JSON name", "`protoc` warns of it in proto2: in JSON one of the two fields is lost."),
@@ -41,13 +41,13 @@ fn parse(text: &str) -> Result<Document, String> {
 
 /// Compiles each text with `protoc`, always under the same file name.
 fn protoc(texts: &[String]) -> Vec<Value> {
-    let known = repository().join("crates/schema/src/protobuf/known");
+    let known = repository().join("crates/schema/src/protobuf/well_known");
     let requests: Vec<Value> = texts.iter().map(|text| json!({"proto": text, "known": known})).collect();
     oracle::python("validity.py", &requests)
 }
 
 fn cases() -> Vec<String> {
-    let mut cases: Vec<String> = edges::TEXTS.iter().map(|text| (*text).to_owned()).collect();
+    let mut cases: Vec<String> = edge_cases::TEXTS.iter().map(|text| (*text).to_owned()).collect();
     for seed in 0..FILES {
         let text = Generator::new(seed).file().text();
         cases.push(broken(&mut Random::new(seed), &text));
@@ -97,51 +97,51 @@ fn broken(random: &mut Random, text: &str) -> String {
 }
 
 #[test]
-fn protoc_takes_the_same_texts_for_files() {
+fn protoc_accepts_the_same_files() {
     let cases = cases();
-    let answers = protoc(&cases);
-    let (mut unexplained, mut used, mut refused) = (Vec::new(), BTreeSet::new(), 0);
-    for (text, answer) in cases.iter().zip(&answers) {
-        let (ours, theirs) = (parse(text), answer["refused"].as_str());
-        refused += usize::from(theirs.is_some());
+    let responses = protoc(&cases);
+    let (mut unexplained, mut used, mut rejected) = (Vec::new(), BTreeSet::new(), 0);
+    for (text, response) in cases.iter().zip(&responses) {
+        let (ours, theirs) = (parse(text), response["refused"].as_str());
+        rejected += usize::from(theirs.is_some());
         let reason = match (&ours, theirs) {
             (Ok(_), None) | (Err(_), Some(_)) => continue,
             // A missing import is only a warning until a registry supplies the references.
             (Ok(_), Some(words)) if words.contains("File not found") => continue,
-            (Ok(_), Some(words)) => TAKEN.iter().find(|(piece, _)| words.contains(piece)),
-            (Err(words), None) => REFUSED.iter().find(|(piece, _)| words.contains(piece)),
+            (Ok(_), Some(words)) => ACCEPTED.iter().find(|(fragment, _)| words.contains(fragment)),
+            (Err(words), None) => REJECTED.iter().find(|(fragment, _)| words.contains(fragment)),
         };
         match reason {
-            Some((piece, _)) => drop(used.insert(*piece)),
+            Some((fragment, _)) => drop(used.insert(*fragment)),
             None => unexplained.push(format!("{text}\n  ours: {:?}\n  protoc: {theirs:?}", ours.err())),
         }
     }
     let shown = unexplained.iter().take(8).cloned().collect::<Vec<_>>().join("\n\n");
     assert!(unexplained.is_empty(), "{} of {} texts differ:\n\n{shown}", unexplained.len(), cases.len());
-    let idle: Vec<_> = TAKEN.iter().chain(REFUSED).filter(|(piece, _)| !used.contains(piece)).collect();
-    assert!(idle.is_empty(), "nothing needs these explanations any more: {idle:?}");
-    assert!(refused > cases.len() / 5 && refused < cases.len() * 4 / 5, "{refused} of {} are refused", cases.len());
+    let unused: Vec<_> = ACCEPTED.iter().chain(REJECTED).filter(|(fragment, _)| !used.contains(fragment)).collect();
+    assert!(unused.is_empty(), "nothing needs these explanations any more: {unused:?}");
+    assert!(rejected > cases.len() / 5 && rejected < cases.len() * 4 / 5, "{rejected} of {} are refused", cases.len());
 }
 
 #[test]
-fn what_is_printed_is_the_same_file_for_protoc() {
+fn printing_preserves_the_descriptor_for_protoc() {
     let (mut originals, mut printed, mut normalized) = (Vec::new(), Vec::new(), Vec::new());
     let texts: Vec<String> = cases().into_iter().filter(|text| !text.contains("none.proto")).collect();
-    let taken = protoc(&texts);
-    for (text, answer) in texts.into_iter().zip(taken) {
-        let (Ok(document), true) = (parse(&text), answer["refused"].is_null()) else { continue };
+    let accepted = protoc(&texts);
+    for (text, response) in texts.into_iter().zip(accepted) {
+        let (Ok(document), true) = (parse(&text), response["refused"].is_null()) else { continue };
         printed.push([document.canonical(), layout::braces(&text)]);
         normalized.push(document.normalized());
-        originals.push((text, answer));
+        originals.push((text, response));
     }
     assert!(originals.len() > 400, "{} files are compared", originals.len());
     for which in 0..2 {
         let again: Vec<String> = printed.iter().map(|both| both[which].clone()).collect();
-        for (((text, original), again), answer) in originals.iter().zip(&again).zip(protoc(&again)) {
-            assert_eq!(&answer, original, "{text}\nis printed as\n{again}");
+        for (((text, original), again), response) in originals.iter().zip(&again).zip(protoc(&again)) {
+            assert_eq!(&response, original, "{text}\nis printed as\n{again}");
         }
     }
-    for (answer, text) in protoc(&normalized).iter().zip(&normalized) {
-        assert!(answer["refused"].is_null(), "{text}\n{}", answer["refused"]);
+    for (response, text) in protoc(&normalized).iter().zip(&normalized) {
+        assert!(response["refused"].is_null(), "{text}\n{}", response["refused"]);
     }
 }

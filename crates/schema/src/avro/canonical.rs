@@ -12,16 +12,20 @@ use crate::json::Quoted;
 impl Schemas {
     /// The Parsing Canonical Form.
     pub fn canonical_form(&self, schema: &Type) -> String {
-        let mut canon =
-            Canon { schemas: self, out: String::new(), defined: BTreeSet::new(), work: vec![Work::Type(schema)] };
-        while let Some(work) = canon.work.pop() {
+        let mut writer = CanonicalWriter {
+            schemas: self,
+            out: String::new(),
+            defined: BTreeSet::new(),
+            work: vec![Work::Type(schema)],
+        };
+        while let Some(work) = writer.work.pop() {
             match work {
-                Work::Text(text) => canon.out.push_str(text),
-                Work::FieldStart(name) => canon.text(format_args!("{{\"name\":{},\"type\":", Quoted(name))),
-                Work::Type(schema) => canon.schema(schema),
+                Work::Text(text) => writer.out.push_str(text),
+                Work::FieldStart(name) => writer.text(format_args!("{{\"name\":{},\"type\":", Quoted(name))),
+                Work::Type(schema) => writer.schema(schema),
             }
         }
-        canon.out
+        writer.out
     }
 
     /// The CRC-64-AVRO fingerprint of the Parsing Canonical Form.
@@ -36,7 +40,7 @@ enum Work<'a> {
     Type(&'a Type),
 }
 
-struct Canon<'a> {
+struct CanonicalWriter<'a> {
     schemas: &'a Schemas,
     out: String,
     defined: BTreeSet<TypeId>,
@@ -44,7 +48,7 @@ struct Canon<'a> {
     work: Vec<Work<'a>>,
 }
 
-impl<'a> Canon<'a> {
+impl<'a> CanonicalWriter<'a> {
     fn schema(&mut self, schema: &'a Type) {
         match schema {
             Type::Named(id) => self.named(*id),

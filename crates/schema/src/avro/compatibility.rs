@@ -12,7 +12,7 @@ mod check;
 mod fields;
 mod location;
 mod hazard;
-mod words;
+mod messages;
 #[cfg(test)]
 mod tests;
 
@@ -21,8 +21,8 @@ use super::model::{NamedKind, Place, Symbol, Type};
 use crate::compatibility::{Difference, Direction};
 use crate::json::Json;
 
+pub(super) use fields::FieldIndex;
 use fields::Fields;
-pub(super) use fields::Record;
 pub use rules::RULES;
 
 pub(crate) use hazard::changes_unit;
@@ -104,11 +104,11 @@ impl<'a> Node<'a> {
     /// Whether both types have equal JSON and contain no named type, in which case they cannot differ.
     ///
     /// This fast path covers most fields of two versions of a schema.
-    fn is_same_without_names(self, other: Self) -> bool {
-        is_without_names(self.schema) && self.says_the_same(other)
+    fn is_trivially_equal(self, other: Self) -> bool {
+        has_no_named_type(self.schema) && self.has_same_json(other)
     }
 
-    fn says_the_same(self, other: Self) -> bool {
+    fn has_same_json(self, other: Self) -> bool {
         let text = |node: Self| node.document.json_text(node.file).and_then(|text| text.get(node.json.span.range()));
         text(self).is_some_and(|left| text(other) == Some(left)) || self.json.same(other.json)
     }
@@ -129,11 +129,11 @@ impl<'a> Node<'a> {
     }
 }
 
-fn is_without_names(schema: &Type) -> bool {
+fn has_no_named_type(schema: &Type) -> bool {
     match schema {
         Type::Named(_) => false,
-        Type::Array(inner) | Type::Map(inner) => is_without_names(inner),
-        Type::Union(branches) => branches.iter().all(is_without_names),
+        Type::Array(inner) | Type::Map(inner) => has_no_named_type(inner),
+        Type::Union(branches) => branches.iter().all(has_no_named_type),
         _ => true,
     }
 }

@@ -11,7 +11,7 @@ use md5::{Digest, Md5};
 use sha2::Sha256;
 
 use super::model::{Place, Schemas, Type, TypeId};
-use super::parse::{Demand, Linked, link};
+use super::parse::{Linked, Validation, link};
 use super::text::{self, Style};
 use super::tree::{Duplicates, Notation, Tree, read_tree};
 use crate::document::MAX_BYTES;
@@ -46,7 +46,7 @@ struct Model {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum References {
     /// The root type of each reference is written as a name.
-    Kept,
+    ByName,
     /// Every type is inlined, so the output is self-contained.
     Inlined,
 }
@@ -117,29 +117,29 @@ impl Document {
 
     /// The output of Java's `Schema.toString(referencedSchemas, false)`, in which referenced schemas appear as names.
     pub fn canonical(&self) -> String {
-        self.written(Style::Plain, self.references())
+        self.serialize(Style::Plain, self.references())
     }
 
     /// Confluent's normalized form: the canonical text with sorted aliases and properties, with defaults formatted
     /// according to their types, and without empty docs on types.
     pub fn normalized(&self) -> String {
-        self.written(Style::Normalized, self.references())
+        self.serialize(Style::Normalized, self.references())
     }
 
     /// Renders the format `resolved`: the canonical text with each reference inlined at its first use.
     pub fn formatted(&self, format: &str) -> Option<String> {
-        (format == "resolved").then(|| self.written(Style::Plain, References::Inlined))
+        (format == "resolved").then(|| self.serialize(Style::Plain, References::Inlined))
     }
 
     /// A text that is equal for two schemas if and only if they satisfy Java's `Schema.equals` and have the same docs
     /// and aliases. The order of attributes, aliases and object keys in defaults is irrelevant.
-    pub(crate) fn compared(&self) -> String {
-        self.written(Style::Compared, References::Inlined)
+    pub(crate) fn equivalence_text(&self) -> String {
+        self.serialize(Style::Equivalence, References::Inlined)
     }
 
-    fn written(&self, style: Style, references: References) -> String {
+    fn serialize(&self, style: Style, references: References) -> String {
         let known = match references {
-            References::Kept => self.referenced_roots().collect(),
+            References::ByName => self.referenced_roots().collect(),
             References::Inlined => BTreeSet::new(),
         };
         text::write(self.schemas(), (self.root(), self.tree()), style, known)
@@ -175,7 +175,7 @@ impl Document {
 
     /// IDL imports refer to files rather than subjects, so an IDL schema is registered with its references inlined.
     fn references(&self) -> References {
-        if self.notation(0) == Notation::Json { References::Kept } else { References::Inlined }
+        if self.notation(0) == Notation::Json { References::ByName } else { References::Inlined }
     }
 
     /// The source text of the schema (file 0) or of a reference. `None` for IDL, whose spans do not contain JSON.
@@ -204,7 +204,7 @@ impl Model {
         strictness: Strictness,
         findings: &mut Vec<Finding>,
     ) -> Option<Box<Self>> {
-        let demand = Demand::from(strictness);
+        let validation = Validation::from(strictness);
         let mut found = Vec::new();
         let texts = std::iter::once(&source.text).chain(source.references.iter().map(|reference| &reference.text));
         let read = |(file, text): (usize, &Arc<str>)| {
@@ -213,7 +213,7 @@ impl Model {
         };
         let trees: Vec<Option<Tree>> = texts.enumerate().map(read).collect();
         let distinct: Vec<usize> = (0..trees.len()).collect();
-        let Linked { mut schemas, findings: found } = link(trees, &distinct, demand, found);
+        let Linked { mut schemas, findings: found } = link(trees, &distinct, validation, found);
         let is_usable = found.iter().all(|finding| finding.severity != Severity::Error);
         findings.extend(found);
         if is_usable && schemas.tree(0).is_some_and(|tree| tree.root.is_none()) {
@@ -259,7 +259,7 @@ fn read(file: usize, name: &str, (text, notation): (&Arc<str>, Notation), findin
         findings.push(Finding::error("schema::too-large", place, message).label("this text"));
         return None;
     }
-    read_tree((file, name), text, (notation, Duplicates::LastCounts), findings)
+    read_tree((file, name), text, (notation, Duplicates::LastWins), findings)
 }
 
 fn no_type() -> Finding {

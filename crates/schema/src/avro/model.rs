@@ -7,7 +7,7 @@ pub use crate::span::Place;
 
 use std::sync::OnceLock;
 
-use super::compatibility::Record;
+use super::compatibility::FieldIndex;
 use super::tree::Tree;
 use crate::json::{Json, Text};
 
@@ -35,7 +35,7 @@ pub struct Schemas {
     /// The location of the JSON object that defines each type.
     pub(super) definitions: Vec<Place>,
     /// The field index of each type, built on first use.
-    pub(super) records: OnceLock<Vec<Record>>,
+    pub(super) field_indexes: OnceLock<Vec<FieldIndex>>,
 }
 
 /// A record, an enum or a fixed.
@@ -212,8 +212,8 @@ impl Schemas {
     }
 
     /// The field index of a type.
-    pub(super) fn record(&self, id: TypeId) -> &Record {
-        &self.records.get_or_init(|| Record::all(self))[id.0 as usize]
+    pub(super) fn field_index(&self, id: TypeId) -> &FieldIndex {
+        &self.field_indexes.get_or_init(|| FieldIndex::all(self))[id.0 as usize]
     }
 }
 

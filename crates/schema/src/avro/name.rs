@@ -18,7 +18,7 @@ impl FullName {
 }
 
 /// The bytes that a simple name may contain after its first byte.
-const IN_NAMES: [bool; 256] = {
+const IS_NAME_BYTE: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = 0;
     while byte < table.len() {
@@ -33,7 +33,7 @@ const IN_NAMES: [bool; 256] = {
 /// Validates a simple name against `[A-Za-z_][A-Za-z0-9_]*`. Returns the problem as a phrase that completes "it ...".
 pub(super) fn simple_name_problem(name: &str) -> Option<String> {
     let [starts, ..] = name.as_bytes() else { return Some("is empty".to_owned()) };
-    if !starts.is_ascii_digit() && name.bytes().all(|byte| IN_NAMES[usize::from(byte)]) {
+    if !starts.is_ascii_digit() && name.bytes().all(|byte| IS_NAME_BYTE[usize::from(byte)]) {
         return None;
     }
     if let Some(first) = name.chars().next().filter(|first| !(first.is_ascii_alphabetic() || *first == '_')) {

@@ -10,7 +10,7 @@
 //! The parser recovers from errors: an invalid type becomes `null` in the model, and its file gets no root. `copies`
 //! handles names that are defined in several files.
 
-mod demand;
+mod strictness;
 mod declare;
 mod copies;
 mod define;
@@ -25,8 +25,8 @@ mod finite;
 use std::collections::{BTreeMap, BTreeSet};
 
 use copies::Copies;
-pub(super) use demand::Demand;
-use demand::Refusal;
+use strictness::JavaRejects;
+pub(super) use strictness::Validation;
 
 use super::model::{FullName, NamedType, Place, Schemas, Type, TypeId};
 use super::tree::{Duplicates, Notation, Tree, read_tree};
@@ -59,11 +59,11 @@ pub struct Parsed {
 pub fn parse(files: &[File<'_>]) -> Parsed {
     let mut findings = Vec::new();
     let read = |(position, file): (usize, &File<'_>)| {
-        let notation = (Notation::of_path(file.name), Duplicates::Refused);
+        let notation = (Notation::of_path(file.name), Duplicates::Rejected);
         read_tree((position, file.name), &file.text.into(), notation, &mut findings)
     };
     let trees: Vec<Option<Tree>> = files.iter().enumerate().map(read).collect();
-    let linked = link(trees, &first_positions(files), Demand::Project, findings);
+    let linked = link(trees, &first_positions(files), Validation::Project, findings);
     Parsed { schemas: linked.schemas, findings: linked.findings }
 }
 
@@ -74,10 +74,15 @@ pub(super) struct Linked {
 }
 
 /// Resolves the names in the trees. `distinct` maps each file to the index of its first occurrence.
-pub(super) fn link(trees: Vec<Option<Tree>>, distinct: &[usize], demand: Demand, findings: Vec<Finding>) -> Linked {
-    let mut parser = declare(&trees, distinct, demand, Copies::One);
-    if parser.has_stages {
-        parser = declare(&trees, distinct, demand, Copies::Apart);
+pub(super) fn link(
+    trees: Vec<Option<Tree>>,
+    distinct: &[usize],
+    validation: Validation,
+    findings: Vec<Finding>,
+) -> Linked {
+    let mut parser = declare(&trees, distinct, validation, Copies::Merged);
+    if parser.has_conflicting_copies {
+        parser = declare(&trees, distinct, validation, Copies::Separate);
     }
     parser.findings.splice(0..0, findings);
     let mut roots: Vec<Option<Type>> = Vec::with_capacity(trees.len());
@@ -93,8 +98,8 @@ pub(super) fn link(trees: Vec<Option<Tree>>, distinct: &[usize], demand: Demand,
         };
         roots.push(root);
     }
-    if parser.copies == Copies::Apart {
-        parser.unite_copies(&mut roots);
+    if parser.copies == Copies::Separate {
+        parser.merge_copies(&mut roots);
     }
     let mut linked = parser.finish(roots, distinct);
     linked.schemas.trees = trees;
@@ -102,11 +107,11 @@ pub(super) fn link(trees: Vec<Option<Tree>>, distinct: &[usize], demand: Demand,
 }
 
 /// Assigns an id to every named type.
-fn declare<'a>(trees: &'a [Option<Tree>], distinct: &[usize], demand: Demand, copies: Copies) -> Parser<'a> {
+fn declare<'a>(trees: &'a [Option<Tree>], distinct: &[usize], validation: Validation, copies: Copies) -> Parser<'a> {
     let is_idl = trees.iter().map(|tree| tree.as_ref().is_some_and(|tree| tree.notation == Notation::Idl)).collect();
-    let mut parser = Parser { demand, is_idl, copies, ..Parser::default() };
+    let mut parser = Parser { validation, is_idl, copies, ..Parser::default() };
     // In a registry, file 0 is declared last, so that a redefinition is reported in the schema and not in a reference.
-    let order = if demand == Demand::Project { 0 } else { 1.min(trees.len()) };
+    let order = if validation == Validation::Project { 0 } else { 1.min(trees.len()) };
     for file in (order..trees.len()).chain(0..order).filter(|file| distinct[*file] == *file) {
         if let Some(tree) = &trees[file] {
             let scope = Scope { file, namespace: tree.namespace.as_deref() };
@@ -156,7 +161,7 @@ impl Scope<'_> {
 /// The state that the passes share.
 #[derive(Default)]
 struct Parser<'a> {
-    demand: Demand,
+    validation: Validation,
     /// Which files are Avro IDL.
     is_idl: Vec<bool>,
     types: Vec<NamedType>,
@@ -164,11 +169,11 @@ struct Parser<'a> {
     names: BTreeMap<FullName, TypeId>,
     copies: Copies,
     /// Whether two files define a name differently.
-    has_stages: bool,
+    has_conflicting_copies: bool,
     /// Each file's own definition of a name. Only used with `Copies::Separate`.
-    own: BTreeMap<(usize, FullName), TypeId>,
+    local_definitions: BTreeMap<(usize, FullName), TypeId>,
     /// Names that a file uses without defining them. Only used with `Copies::Separate`.
-    borrowed: Vec<(FullName, Place)>,
+    external_uses: Vec<(FullName, Place)>,
     /// The JSON definition of each type, for comparison with a redefinition.
     definitions: Vec<&'a Json>,
     /// The type that each JSON object defines, by file and span.
@@ -188,16 +193,16 @@ impl Parser<'_> {
 
     /// Reports a violation of the specification that Java's parser may accept. Its severity depends on the
     /// `Validation`.
-    fn report_if(&mut self, refusal: Refusal, finding: Finding) {
-        self.findings.push(self.demand.judge(refusal, finding));
+    fn report_if(&mut self, java_rejects: JavaRejects, finding: Finding) {
+        self.findings.push(self.validation.adjust_severity(java_rejects, finding));
     }
 
     fn finish(mut self, roots: Vec<Option<Type>>, distinct: &[usize]) -> Linked {
         let definitions = self.definitions.iter().zip(&self.types);
         let definitions = definitions.map(|(json, named)| Place { file: named.place.file, span: json.span }).collect();
         let mut schemas = Schemas { types: self.types, roots, definitions, ..Schemas::default() };
-        default::check(&schemas, self.demand, &mut self.findings);
-        finite::check(&schemas, self.demand, &mut self.findings);
+        default::check(&schemas, self.validation, &mut self.findings);
+        finite::check(&schemas, self.validation, &mut self.findings);
         self.findings.sort_by_key(|finding| (finding.place.file, finding.place.span));
         // The fields of one IDL declaration share their type, and so repeat its findings.
         self.findings.dedup();

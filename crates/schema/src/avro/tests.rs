@@ -20,15 +20,15 @@ fn one(text: &str) -> Parsed {
     parse(&[File { name: "a.avsc", text }])
 }
 
-fn usable(text: &str) -> (Schemas, Type) {
+fn parse_valid(text: &str) -> (Schemas, Type) {
     let parsed = one(text);
-    assert_eq!(narrate(&[text], &parsed), "");
+    assert_eq!(render_findings(&[text], &parsed), "");
     let root = parsed.schemas.root(0).expect("the file has a root").clone();
     (parsed.schemas, root)
 }
 
 /// Renders every finding, with the source text of its spans.
-fn narrate(texts: &[&str], parsed: &Parsed) -> String {
+fn render_findings(texts: &[&str], parsed: &Parsed) -> String {
     let mut out = String::new();
     for finding in &parsed.findings {
         let severity = format!("{:?}", finding.severity).to_lowercase();
@@ -45,7 +45,7 @@ fn narrate(texts: &[&str], parsed: &Parsed) -> String {
 }
 
 fn findings(text: &str) -> String {
-    narrate(&[text], &one(text))
+    render_findings(&[text], &one(text))
 }
 
 fn fields(fields: &str) -> String {
@@ -57,16 +57,16 @@ fn codes(text: &str) -> Vec<&'static str> {
 }
 
 #[test]
-fn prints_a_schema_that_stands_alone() {
-    let (schemas, root) = usable(ORDER);
+fn prints_a_self_contained_schema() {
+    let (schemas, root) = parse_valid(ORDER);
     insta::assert_snapshot!(schemas.self_contained(&root));
 }
 
 #[test]
-fn what_is_printed_reads_back_as_the_same() {
-    let (schemas, root) = usable(ORDER);
+fn a_printed_schema_round_trips() {
+    let (schemas, root) = parse_valid(ORDER);
     let printed = schemas.self_contained(&root);
-    let (again, root_again) = usable(&printed);
+    let (again, root_again) = parse_valid(&printed);
     assert_eq!(again.self_contained(&root_again), printed);
     assert_eq!(again.fingerprint(&root_again), schemas.fingerprint(&root));
 }
@@ -76,7 +76,7 @@ fn names_work_across_files_in_any_order() {
     let payment = r#"{"type":"record","name":"shop.Payment","fields":[{"name":"region","type":"Region"},{"name":"next","type":["null","Order"]}]}"#;
     let order = r#"{"type":"record","name":"Order","namespace":"shop","fields":[{"name":"region","type":{"type":"enum","name":"Region","symbols":["EU"]}},{"name":"paid","type":["null","shop.Payment"]}]}"#;
     let parsed = parse(&[File { name: "p", text: payment }, File { name: "o", text: order }]);
-    assert_eq!(narrate(&[payment, order], &parsed), "");
+    assert_eq!(render_findings(&[payment, order], &parsed), "");
     let root = parsed.schemas.root(0).unwrap();
     assert_eq!(
         parsed.schemas.self_contained(root),
@@ -99,7 +99,7 @@ fn agrees_with_apache_avro_about_canonical_form_and_fingerprint() {
         r#"{"type":"record","name":"L","fields":[{"name":"x","type":"float"},{"name":"y","type":"boolean"},{"name":"z","type":"null"},{"name":"w","type":"double"}]}"#,
     ];
     for text in schemas {
-        let (schemas, root) = usable(text);
+        let (schemas, root) = parse_valid(text);
         let theirs = apache_avro::Schema::parse_str(text).unwrap();
         let canonical = schemas.canonical_form(&root);
         assert_eq!(without_logical_types(&theirs.canonical_form()), canonical);
@@ -119,23 +119,23 @@ fn without_logical_types(canonical: &str) -> String {
 
 #[test]
 fn fingerprints_are_those_of_the_specification() {
-    let (schemas, root) = usable(r#""null""#);
+    let (schemas, root) = parse_valid(r#""null""#);
     assert_eq!(schemas.fingerprint(&root), 7_195_948_357_588_979_594);
-    let (schemas, root) = usable(r#"{"type":"fixed","name":"foo","size":15}"#);
+    let (schemas, root) = parse_valid(r#"{"type":"fixed","name":"foo","size":15}"#);
     assert_eq!(schemas.canonical_form(&root), r#"{"name":"foo","type":"fixed","size":15}"#);
     assert_eq!(schemas.fingerprint(&root), 1_756_455_273_707_447_556);
 }
 
 #[test]
 fn a_record_named_string_with_a_field_named_type_is_fine() {
-    usable(
+    parse_valid(
         r#"{"type":"record","name":"String","fields":[{"name":"type","type":"string"},{"name":"name","type":["null","String"]}]}"#,
     );
 }
 
 #[test]
 fn a_type_may_be_wrapped_in_objects() {
-    let (schemas, root) = usable(&fields(r#"{"name":"a","type":{"type":{"type":"array","items":{"type":"R"}}}}"#));
+    let (schemas, root) = parse_valid(&fields(r#"{"name":"a","type":{"type":{"type":"array","items":{"type":"R"}}}}"#));
     assert_eq!(
         schemas.canonical_form(&root),
         r#"{"name":"R","type":"record","fields":[{"name":"a","type":{"type":"array","items":"R"}}]}"#
@@ -143,7 +143,7 @@ fn a_type_may_be_wrapped_in_objects() {
 }
 
 #[test]
-fn one_definition_may_stand_in_two_files() {
+fn identical_definitions_in_two_files_are_one_type() {
     let text = r#"{"type":"enum","name":"E","symbols":["A"]}"#;
     let parsed = parse(&[
         File { name: "a", text },
@@ -155,7 +155,7 @@ fn one_definition_may_stand_in_two_files() {
 }
 
 #[test]
-fn a_name_with_two_meanings_is_unclear_only_to_a_file_that_does_not_define_it() {
+fn a_name_is_ambiguous_only_in_a_file_that_does_not_define_it() {
     let texts = [
         r#"{"type":"enum","name":"E","symbols":["A"]}"#,
         r#"{"type":"enum","name":"E","symbols":["B"]}"#,
@@ -164,12 +164,12 @@ fn a_name_with_two_meanings_is_unclear_only_to_a_file_that_does_not_define_it() 
     let files = ["a", "b", "c"].map(|name| File { name, text: texts[usize::from(name.as_bytes()[0] - b'a')] });
     assert_eq!(parse(&files[..2]).findings, []);
     let parsed = parse(&files);
-    insta::assert_snapshot!(narrate(&texts, &parsed));
+    insta::assert_snapshot!(render_findings(&texts, &parsed));
     assert_eq!([0, 1, 2].map(|file| parsed.schemas.root(file).is_some()), [true, true, false]);
 }
 
 #[test]
-fn every_mistake_of_a_file_is_found_in_one_run() {
+fn all_errors_of_a_file_are_reported_in_one_run() {
     let text = r#"{"type": "record", "name": "9R", "namespace": "a..b", "fields": [
         {"name": "a-b", "type": "strng"},
         {"name": "list", "type": "array", "items": "string"},
@@ -197,18 +197,18 @@ fn a_simple_name_is_looked_up_in_its_namespace_only() {
     let base = r#"{"type":"enum","name":"a.E","symbols":["A"]}"#;
     let user = fields(r#"{"name":"e","type":"E"},{"name":"f","type":"a.E"}"#);
     let parsed = parse(&[File { name: "a", text: base }, File { name: "b", text: &user }]);
-    insta::assert_snapshot!(narrate(&[base, &user], &parsed));
+    insta::assert_snapshot!(render_findings(&[base, &user], &parsed));
 }
 
 #[test]
-fn a_default_of_any_branch_fits_a_union() {
-    usable(&fields(
+fn a_union_default_may_match_any_branch() {
+    parse_valid(&fields(
         r#"{"name":"a","type":["null","string"],"default":"x"},{"name":"b","type":["string","null"],"default":null}"#,
     ));
 }
 
 #[test]
-fn defaults_are_checked_to_the_bottom() {
+fn defaults_are_validated_recursively() {
     let text = fields(
         r#"{"name":"a","type":"int","default":2147483648},
         {"name":"b","type":{"type":"array","items":"long"},"default":[1,"2"]},
@@ -224,14 +224,14 @@ fn defaults_are_checked_to_the_bottom() {
 }
 
 #[test]
-fn an_endless_record_is_an_error() {
+fn an_infinitely_recursive_record_is_an_error() {
     let text = r#"[{"type":"record","name":"A","fields":[{"name":"b","type":"B"}]},{"type":"record","name":"B","fields":[{"name":"n","type":"int"},{"name":"a","type":["A","B"]}]},{"type":"record","name":"C","fields":[{"name":"c","type":"C"}]},{"type":"record","name":"User","fields":[{"name":"a","type":"A"}]}]"#;
     insta::assert_snapshot!(findings(text));
 }
 
 #[test]
-fn recursion_through_a_union_an_array_or_a_map_ends() {
-    usable(&fields(
+fn recursion_through_a_union_an_array_or_a_map_is_valid() {
+    parse_valid(&fields(
         r#"{"name":"a","type":["null","R"]},{"name":"b","type":{"type":"array","items":"R"}},{"name":"c","type":{"type":"map","values":"R"}}"#,
     ));
 }
@@ -244,7 +244,7 @@ fn a_truncated_file_never_panics() {
 }
 
 #[test]
-fn a_file_with_any_value_missing_never_panics() {
+fn replacing_any_string_never_panics() {
     let starts: Vec<usize> = ORDER.match_indices('"').map(|(at, _)| at).collect();
     for pair in starts.chunks_exact(2) {
         for replacement in ["null", "7", "[]", "{}", "\"\"", "\"record\"", "\"Order\""] {
@@ -254,7 +254,7 @@ fn a_file_with_any_value_missing_never_panics() {
 }
 
 #[test]
-fn what_is_not_a_schema_is_said() {
+fn invalid_schemas_are_reported() {
     insta::assert_snapshot!(findings("order.avsc\n"));
     insta::assert_snapshot!(findings(r#"{"fields": []}"#));
     assert_eq!(codes("7"), ["schema::attribute-type"]);
@@ -262,20 +262,20 @@ fn what_is_not_a_schema_is_said() {
 }
 
 #[test]
-fn a_chain_of_a_hundred_thousand_records_is_no_problem() {
+fn a_chain_of_fifty_thousand_records_does_not_overflow_the_stack() {
     let mut text = String::from("[");
     for index in 0..50_000 {
         let next = if index == 49_999 { "int".to_owned() } else { format!("R{}", index + 1) };
         let _ = write!(text, r#"{{"type":"record","name":"R{index}","fields":[{{"name":"f","type":"{next}"}}]}},"#);
     }
     text.push_str("\"null\"]");
-    let (schemas, root) = usable(&text);
+    let (schemas, root) = parse_valid(&text);
     assert!(schemas.self_contained(&root).len() > 2_000_000);
     assert!(schemas.canonical_form(&root).len() > 2_000_000);
 }
 
 #[test]
-fn an_exponential_default_is_checked_in_time() {
+fn a_default_for_nested_unions_does_not_take_exponential_time() {
     let mut text = String::from("[");
     let names: Vec<String> = (0..10).map(|index| format!("\"R{index}\"")).collect();
     for name in &names {
@@ -292,7 +292,7 @@ fn an_exponential_default_is_checked_in_time() {
 }
 
 #[test]
-fn five_megabytes_of_unknown_names_are_found() {
+fn a_hundred_thousand_unknown_names_are_all_reported() {
     let unknown: Vec<String> =
         (0..100_000).map(|index| format!(r#"{{"name":"f{index}","type":"Unknown{index}"}}"#)).collect();
     assert_eq!(codes(&fields(&unknown.join(","))).len(), 100_000);

@@ -28,23 +28,23 @@ pub(super) enum Style {
     /// Values as they were written, and full names for references. Used for generated code and for registration.
     Standalone,
     /// A form in which two schemas have equal text if and only if Avro considers them equal.
-    Compared,
+    Equivalence,
 }
 
 impl Style {
     /// Whether references always use full names, and `error` is written as `record`.
     fn is_explicit(self) -> bool {
-        matches!(self, Self::Standalone | Self::Compared)
+        matches!(self, Self::Standalone | Self::Equivalence)
     }
 
     /// Whether aliases and properties are sorted.
     fn is_sorted(self) -> bool {
-        matches!(self, Self::Normalized | Self::Compared)
+        matches!(self, Self::Normalized | Self::Equivalence)
     }
 }
 
 /// A placeholder for types that have no source JSON.
-static NOTHING: Json = Json { span: Span { start: 0, end: 0 }, kind: JsonKind::Null };
+static NO_JSON: Json = Json { span: Span { start: 0, end: 0 }, kind: JsonKind::Null };
 
 impl Schemas {
     /// Serializes a named type, or the root of a file, as one line of self-contained JSON. The output has all docs,
@@ -56,7 +56,7 @@ impl Schemas {
             Type::Named(_) => None,
             _ => self.roots.iter().position(is_root).and_then(|file| self.tree(file)?.root()),
         };
-        write(self, (schema, json.unwrap_or(&NOTHING)), Style::Standalone, BTreeSet::new())
+        write(self, (schema, json.unwrap_or(&NO_JSON)), Style::Standalone, BTreeSet::new())
     }
 }
 
@@ -138,7 +138,7 @@ impl<'a> Writer<'a> {
             Type::Union(branches) => {
                 self.out.push('[');
                 let items = json.as_array().unwrap_or_default();
-                let item = |position: usize| items.get(position).unwrap_or(&NOTHING);
+                let item = |position: usize| items.get(position).unwrap_or(&NO_JSON);
                 let branches = branches.iter().enumerate();
                 self.list(branches.map(|(position, branch)| Work::Type(branch, item(position), namespace)), "]");
             }
@@ -190,7 +190,7 @@ impl<'a> Writer<'a> {
             }
             NamedKind::Enum { symbols, default } => {
                 self.out.push_str(",\"symbols\":");
-                self.texts(symbols.iter().map(|symbol| &*symbol.name));
+                self.string_array(symbols.iter().map(|symbol| &*symbol.name));
                 if let Some(default) = default {
                     self.out.push_str(",\"default\":");
                     write_quoted(&mut self.out, default);
@@ -218,9 +218,9 @@ impl<'a> Writer<'a> {
         write_quoted(&mut self.out, &name);
     }
 
-    fn texts<'t>(&mut self, texts: impl Iterator<Item = &'t str>) {
+    fn string_array<'t>(&mut self, string_array: impl Iterator<Item = &'t str>) {
         self.out.push('[');
-        for (index, text) in texts.enumerate() {
+        for (index, text) in string_array.enumerate() {
             if index > 0 {
                 self.out.push(',');
             }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::idl;
 use super::parse::{duplicate_finding, syntax_finding};
-use crate::json::{Comments, Json, JsonKind, Reading, read_noticing};
+use crate::json::{Comments, Json, JsonKind, ReadOutput, read_with_details};
 use crate::{Finding, Severity, Span};
 
 /// The syntax of an Avro file.
@@ -84,9 +84,9 @@ impl Tree {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Duplicates {
     /// A duplicate key is an error, as in a project's files.
-    Refused,
+    Rejected,
     /// The last value wins, as in Java's parser.
-    LastCounts,
+    LastWins,
 }
 
 /// Parses one file. After a syntax error, adds a finding and returns `None`.
@@ -98,11 +98,11 @@ pub(super) fn read_tree(
 ) -> Option<Tree> {
     let (mut tree, may_repeat_keys) = match notation {
         Notation::Idl => (idl::read(file, text, findings)?, true),
-        Notation::Json | Notation::Protocol => match read_noticing(text, Comments::Skipped) {
-            Ok(Reading { json, may_repeat_keys, .. }) if notation == Notation::Protocol => {
+        Notation::Json | Notation::Protocol => match read_with_details(text, Comments::Skipped) {
+            Ok(ReadOutput { json, may_repeat_keys, .. }) if notation == Notation::Protocol => {
                 (Tree::of_protocol(json), may_repeat_keys)
             }
-            Ok(Reading { json, may_repeat_keys, .. }) => (Tree::of_json(json), may_repeat_keys),
+            Ok(ReadOutput { json, may_repeat_keys, .. }) => (Tree::of_json(json), may_repeat_keys),
             Err(error) => {
                 findings.push(syntax_finding(file, name, &error));
                 return None;
@@ -110,14 +110,14 @@ pub(super) fn read_tree(
         },
     };
     if may_repeat_keys {
-        tree.items.iter_mut().for_each(|item| settle_duplicates(item, file, duplicates, findings));
+        tree.items.iter_mut().for_each(|item| resolve_duplicates(item, file, duplicates, findings));
     }
     Some(tree)
 }
 
-fn settle_duplicates(item: &mut Json, file: usize, duplicates: Duplicates, findings: &mut Vec<Finding>) {
+fn resolve_duplicates(item: &mut Json, file: usize, duplicates: Duplicates, findings: &mut Vec<Finding>) {
     let found: Vec<Finding> = item.duplicate_keys().iter().map(|key| duplicate_finding(file, key)).collect();
-    if duplicates == Duplicates::LastCounts && !found.is_empty() {
+    if duplicates == Duplicates::LastWins && !found.is_empty() {
         findings.extend(found.into_iter().map(|finding| Finding { severity: Severity::Warning, ..finding }));
         item.keep_last_of_duplicates();
     } else {

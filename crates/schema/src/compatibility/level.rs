@@ -43,7 +43,7 @@ impl Direction {
     }
 
     /// Orders a value of the reader and a value of the writer as `[new, old]`.
-    pub(crate) fn by_age<T>(self, reader: T, writer: T) -> [T; 2] {
+    pub(crate) fn new_and_old<T>(self, reader: T, writer: T) -> [T; 2] {
         match self {
             Self::Backward => [reader, writer],
             Self::Forward => [writer, reader],

@@ -12,7 +12,7 @@ use pairs::{AVRO, PROTOBUF, Pair, json};
 const DIRECTIONS: [Direction; 2] = [Direction::Backward, Direction::Forward];
 
 /// Rules that these pairs do not trigger: size limits, metadata rules, and rules of earlier registry versions.
-const ELSEWHERE: [&str; 6] = [
+const NOT_TRIGGERED: [&str; 6] = [
     "COMPARISON_TOO_COMPLEX",
     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
     "REFERENCE_NOT_RESOLVED",
@@ -22,7 +22,7 @@ const ELSEWHERE: [&str; 6] = [
 ];
 
 /// Rules that concern the history of a subject, and so fire only in the backward direction.
-const LOOKING_BACK: [&str; 8] = [
+const BACKWARD_ONLY: [&str; 8] = [
     "ENUM_SYMBOL_WITHOUT_DEFAULT",
     "ENUM_VALUE_REMOVED_WITHOUT_RESERVED",
     "EXTENSION_RANGE_REMOVED",
@@ -39,7 +39,7 @@ fn document(format: Format, text: &str) -> Document {
 }
 
 /// A risky or breaking difference, with the schemas that produced it.
-struct Told {
+struct Reported {
     direction: Direction,
     new: String,
     old: String,
@@ -47,8 +47,8 @@ struct Told {
 }
 
 /// Compares every pair in both orders and both directions.
-fn told(format: Format, pairs: &[Pair]) -> Vec<Told> {
-    let mut told = Vec::new();
+fn reported(format: Format, pairs: &[Pair]) -> Vec<Reported> {
+    let mut reported = Vec::new();
     for [first, second] in pairs {
         for [old, new] in [[first, second], [second, first]] {
             let documents = [document(format, new), document(format, old)];
@@ -56,32 +56,42 @@ fn told(format: Format, pairs: &[Pair]) -> Vec<Told> {
                 let found =
                     differences(&documents[0], &documents[1], direction, Policy::Strict).expect("of one format");
                 let found = found.into_iter().filter(|difference| difference.effect > Effect::Safe);
-                told.extend(found.map(|difference| Told { direction, new: new.clone(), old: old.clone(), difference }));
+                reported.extend(found.map(|difference| Reported {
+                    direction,
+                    new: new.clone(),
+                    old: old.clone(),
+                    difference,
+                }));
             }
         }
     }
-    told
+    reported
 }
 
-fn all() -> BTreeMap<Format, Vec<Told>> {
+fn all() -> BTreeMap<Format, Vec<Reported>> {
     let strings = |pairs: &[[&str; 2]]| -> Vec<Pair> { pairs.iter().map(|pair| pair.map(str::to_owned)).collect() };
     BTreeMap::from([
-        (Format::Avro, told(Format::Avro, &strings(AVRO))),
-        (Format::Protobuf, told(Format::Protobuf, &strings(PROTOBUF))),
-        (Format::Json, told(Format::Json, &json())),
+        (Format::Avro, reported(Format::Avro, &strings(AVRO))),
+        (Format::Protobuf, reported(Format::Protobuf, &strings(PROTOBUF))),
+        (Format::Json, reported(Format::Json, &json())),
     ])
 }
 
 /// A registry calls only `verdict`, so its failures must equal those of the full check.
 #[test]
 fn a_verdict_has_the_failures_of_a_check_and_no_warnings() {
-    for (format, told) in all() {
-        for told in told {
-            let (new, old) = (document(format, &told.new), document(format, &told.old));
+    for (format, reported) in all() {
+        for reported in reported {
+            let (new, old) = (document(format, &reported.new), document(format, &reported.old));
             let older = [Older { version: 1, document: &old }];
             for level in [Level::Backward, Level::Forward, Level::Full] {
                 let [check, verdict] = [check, verdict].map(|check| check(&new, &older, level, Policy::Strict));
-                assert_eq!(format!("{:?}", verdict.failures), format!("{:?}", check.failures), "{level} {}", told.new);
+                assert_eq!(
+                    format!("{:?}", verdict.failures),
+                    format!("{:?}", check.failures),
+                    "{level} {}",
+                    reported.new
+                );
                 assert!(verdict.warnings.is_empty());
             }
         }
@@ -102,9 +112,9 @@ fn objects<'t>(text: &'t str, verbs: &[&str]) -> Vec<&'t str> {
 }
 
 #[test]
-fn what_is_to_be_kept_is_in_the_old_schema_and_what_is_to_be_left_out_in_the_new() {
+fn suggestions_name_elements_of_the_right_schema() {
     let mut wrong = String::new();
-    for Told { direction, new, old, difference } in all().into_values().flatten() {
+    for Reported { direction, new, old, difference } in all().into_values().flatten() {
         let help = difference.suggestion(direction);
         let kept = objects(help, &["keep "]).into_iter().filter(|name| !old.contains(*name));
         let left = objects(help, &["leave out ", "leave "]).into_iter().filter(|name| !new.contains(*name));
@@ -119,28 +129,29 @@ fn what_is_to_be_kept_is_in_the_old_schema_and_what_is_to_be_left_out_in_the_new
 #[test]
 fn every_rule_suggests_something_in_both_directions() {
     let mut found = BTreeSet::new();
-    for told in all().values().flatten() {
-        assert!(!told.difference.suggestion(told.direction).is_empty());
-        assert!(!told.difference.what.contains("%s"));
-        found.insert((told.difference.rule.name, told.direction));
+    for reported in all().values().flatten() {
+        assert!(!reported.difference.suggestion(reported.direction).is_empty());
+        assert!(!reported.difference.what.contains("%s"));
+        found.insert((reported.difference.rule.name, reported.direction));
     }
     let missing: Vec<_> = rules()
-        .filter(|rule| rule.effect > Effect::Safe && !ELSEWHERE.contains(&rule.name))
+        .filter(|rule| rule.effect > Effect::Safe && !NOT_TRIGGERED.contains(&rule.name))
         .flat_map(|rule| DIRECTIONS.map(|direction| (rule.name, direction)))
         .filter(|(name, direction)| {
-            !found.contains(&(*name, *direction)) && (*direction == Direction::Backward || !LOOKING_BACK.contains(name))
+            !found.contains(&(*name, *direction))
+                && (*direction == Direction::Backward || !BACKWARD_ONLY.contains(name))
         })
         .collect();
     assert_eq!(missing, []);
-    assert!(LOOKING_BACK.iter().all(|name| !found.contains(&(*name, Direction::Forward))));
+    assert!(BACKWARD_ONLY.iter().all(|name| !found.contains(&(*name, Direction::Forward))));
 }
 
 #[test]
-fn an_old_schema_that_reads_is_not_asked_to_change() {
-    for (format, told) in all() {
+fn forward_suggestions_change_only_the_new_schema() {
+    for (format, reported) in all() {
         let mut page = String::new();
         let mut seen = BTreeSet::new();
-        for Told { direction, old, new, difference } in told {
+        for Reported { direction, old, new, difference } in reported {
             if direction == Direction::Forward && seen.insert(difference.rule.name) {
                 let (name, what, help) = (difference.rule.name, &difference.what, difference.suggestion(direction));
                 writeln!(page, "{name}\n  old:  {old}\n  new:  {new}\n  what: {what}\n  help: {help}\n").unwrap();
@@ -151,7 +162,7 @@ fn an_old_schema_that_reads_is_not_asked_to_change() {
 }
 
 #[test]
-fn one_change_is_told_to_both_sides_in_the_same_words() {
+fn a_change_has_the_same_message_in_both_directions() {
     let (old, new) =
         ("syntax = \"proto3\"; message M { int32 x = 1; }", "syntax = \"proto3\"; message M { string x = 1; }");
     let [old, new] = [old, new].map(|text| document(Format::Protobuf, text));

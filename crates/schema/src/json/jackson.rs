@@ -12,7 +12,7 @@ use super::{Json, JsonKind, Member};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keys {
     /// In source order.
-    Kept,
+    SourceOrder,
     /// Sorted by key.
     Sorted,
 }

@@ -11,14 +11,14 @@ use crate::Span;
 pub const MAX_DEPTH: usize = 128;
 
 /// The byte order mark, which some editors put at the start of a file.
-const MARK: char = '\u{feff}';
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// The error is boxed so that the `Result` stays small and is cheap to move.
 type Read<T> = Result<T, Box<JsonError>>;
 
 /// A parsed value, with facts that the parser gathered about the input.
 #[derive(Debug)]
-pub(crate) struct Reading {
+pub(crate) struct ReadOutput {
     pub(crate) json: Json,
     /// Whether an object may have a duplicate key. `false` proves that there is none.
     pub(crate) may_repeat_keys: bool,
@@ -29,7 +29,7 @@ pub(crate) struct Reading {
 /// Whether Java-style comments are allowed. Java's Avro parser accepts them anywhere before the end of the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comments {
-    Refused,
+    Rejected,
     Skipped,
 }
 
@@ -50,7 +50,7 @@ pub fn read(text: &str) -> Result<Json, JsonError> {
 ///
 /// The same as for [`read`].
 pub fn read_shared(text: &Arc<str>) -> Result<Json, JsonError> {
-    read_noticing(text, Comments::Refused).map(|reading| reading.json)
+    read_with_details(text, Comments::Rejected).map(|output| output.json)
 }
 
 /// Like [`read_shared`], but allows `//` and `/* */` comments before the end of the value, as Avro does.
@@ -59,15 +59,15 @@ pub fn read_shared(text: &Arc<str>) -> Result<Json, JsonError> {
 ///
 /// The same as for [`read`].
 pub fn read_with_comments(text: &Arc<str>) -> Result<Json, JsonError> {
-    read_noticing(text, Comments::Skipped).map(|reading| reading.json)
+    read_with_details(text, Comments::Skipped).map(|output| output.json)
 }
 
 /// Parses a value, and also reports whether the input has comments or may have duplicate keys.
-pub(crate) fn read_noticing(text: &Arc<str>, comments: Comments) -> Result<Reading, JsonError> {
+pub(crate) fn read_with_details(text: &Arc<str>, comments: Comments) -> Result<ReadOutput, JsonError> {
     let mut reader =
         Reader { whole: text, text, at: 0, depth: 0, comments, may_repeat_keys: false, has_comments: false };
     let json = reader.whole_text().map_err(|error| *error)?;
-    Ok(Reading { json, may_repeat_keys: reader.may_repeat_keys, has_comments: reader.has_comments })
+    Ok(ReadOutput { json, may_repeat_keys: reader.may_repeat_keys, has_comments: reader.has_comments })
 }
 
 struct Reader<'a> {
@@ -82,12 +82,12 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn whole_text(&mut self) -> Read<Json> {
-        if self.text.starts_with(MARK) {
-            self.at = MARK.len_utf8();
+        if self.text.starts_with(BYTE_ORDER_MARK) {
+            self.at = BYTE_ORDER_MARK.len_utf8();
         }
         self.skip_whitespace();
         let value = self.value()?;
-        let may_comment = std::mem::replace(&mut self.comments, Comments::Refused) == Comments::Skipped;
+        let may_comment = std::mem::replace(&mut self.comments, Comments::Rejected) == Comments::Skipped;
         self.skip_whitespace();
         if self.at < self.text.len() {
             let rest = &self.text[self.at..];
@@ -197,7 +197,7 @@ impl Reader<'_> {
             let _sign = self.eat(b'+') || self.eat(b'-');
             self.digits()?;
         }
-        Ok(Text::part(self.whole, start..self.at))
+        Ok(Text::slice(self.whole, start..self.at))
     }
 
     fn digits(&mut self) -> Read<()> {
@@ -291,9 +291,10 @@ impl Reader<'_> {
         let (found, length) = match self.text[self.at..].chars().next() {
             None => ("the end of the text".to_owned(), 0),
             Some('\n') => ("the end of the line".to_owned(), 1),
-            Some(MARK) => {
-                ("a byte order mark, which is allowed only at the start of the text".to_owned(), MARK.len_utf8())
-            }
+            Some(BYTE_ORDER_MARK) => (
+                "a byte order mark, which is allowed only at the start of the text".to_owned(),
+                BYTE_ORDER_MARK.len_utf8(),
+            ),
             Some(other) if other.is_control() => (format!("the control character {other:?}"), other.len_utf8()),
             Some(other) => (format!("`{other}`"), other.len_utf8()),
         };

@@ -21,7 +21,7 @@ fn spans_cover_the_values() {
 }
 
 #[test]
-fn says_what_is_expected_and_where() {
+fn syntax_errors_name_the_expected_token_and_its_span() {
     assert_eq!(error(""), "not JSON: expected a value, found the end of the text at 0..0");
     assert_eq!(error("{\"a\": 1"), "not JSON: expected `,` or `}`, found the end of the text at 7..7");
     assert_eq!(error("{\"a\" 1}"), "not JSON: expected `:`, found `1` at 5..6");
@@ -45,7 +45,7 @@ fn says_what_is_expected_and_where() {
 }
 
 #[test]
-fn an_unclosed_bracket_is_remembered() {
+fn an_error_points_at_the_unclosed_bracket() {
     assert_eq!(read(" [1, 2").unwrap_err().opened.map(|span| span.start), Some(1));
 }
 
@@ -76,7 +76,7 @@ fn duplicate_keys_are_found_at_any_depth() {
 }
 
 #[test]
-fn no_text_panics() {
+fn arbitrary_input_never_panics() {
     let sample = "{\"é\": [1.5e-3, \"\\ud83d\\ude00\\n\", true, null], \"b\": {\"c\": \"\u{1f600}\"}}";
     for (end, _) in sample.char_indices() {
         assert!(read(&sample[..end]).is_err());
@@ -87,7 +87,7 @@ fn no_text_panics() {
 }
 
 #[test]
-fn agrees_with_serde_json_about_what_is_json() {
+fn accepts_the_same_input_as_serde_json() {
     let pieces = ["{", "}", "[", "]", ",", ":", "\"a\"", "1", "-", "0", ".5", "e1", "true", " ", "\\"];
     let mut state = 7_u64;
     for _ in 0..20_000 {

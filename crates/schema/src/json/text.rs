@@ -17,21 +17,21 @@ pub struct Text(Repr);
 #[derive(Clone)]
 enum Repr {
     /// A static string, such as a common keyword.
-    Word(&'static str),
+    Static(&'static str),
     /// A slice of a shared string.
-    Part { whole: Arc<str>, start: u32, end: u32 },
+    Slice { whole: Arc<str>, start: u32, end: u32 },
 }
 
 impl Text {
     /// Wraps a static string without allocating.
     pub const fn word(word: &'static str) -> Self {
-        Self(Repr::Word(word))
+        Self(Repr::Static(word))
     }
 
     /// A slice of `whole`, or a copy if the offsets do not fit in a `u32`.
-    pub(crate) fn part(whole: &Arc<str>, range: Range<usize>) -> Self {
+    pub(crate) fn slice(whole: &Arc<str>, range: Range<usize>) -> Self {
         match (u32::try_from(range.start), u32::try_from(range.end)) {
-            (Ok(start), Ok(end)) => Self(Repr::Part { whole: whole.clone(), start, end }),
+            (Ok(start), Ok(end)) => Self(Repr::Slice { whole: whole.clone(), start, end }),
             _ => whole.get(range).unwrap_or_default().into(),
         }
     }
@@ -40,8 +40,8 @@ impl Text {
     #[inline]
     pub fn as_str(&self) -> &str {
         match &self.0 {
-            Repr::Word(word) => word,
-            Repr::Part { whole, start, end } => whole.get(*start as usize..*end as usize).unwrap_or_default(),
+            Repr::Static(word) => word,
+            Repr::Slice { whole, start, end } => whole.get(*start as usize..*end as usize).unwrap_or_default(),
         }
     }
 }
@@ -71,7 +71,7 @@ impl From<Arc<str>> for Text {
     /// Truncates a string of 4 GiB or more. No schema of that size is accepted.
     fn from(whole: Arc<str>) -> Self {
         let end = u32::try_from(whole.len()).unwrap_or(u32::MAX);
-        Self(Repr::Part { whole, start: 0, end })
+        Self(Repr::Slice { whole, start: 0, end })
     }
 }
 

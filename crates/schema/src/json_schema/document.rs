@@ -66,12 +66,12 @@ impl Document {
     fn text(&self, file: usize) -> Node<'_> {
         let json = &self.index.texts[file];
         let resource = self.index.resource_at(Place { file, span: json.span }).expect("every text is a resource");
-        Node { index: &self.index, json, file, resource, entered: None }
+        Node { index: &self.index, json, file, resource, referenced_from: None }
     }
 
     /// The schema as Jackson serializes it: without whitespace, and with keys in source order.
     pub fn canonical(&self) -> String {
-        canonical::print(self.root().json(), Keys::Kept)
+        canonical::print(self.root().json(), Keys::SourceOrder)
     }
 
     /// Confluent's normalized form, in which keys are sorted.

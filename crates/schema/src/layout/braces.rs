@@ -22,15 +22,15 @@ pub fn braces(text: &str) -> String {
         }
         empty_lines = 0;
         let depth = if closes { state.depth.saturating_sub(1) } else { state.depth };
-        let written = line.chars().take_while(|letter| letter.is_whitespace()).count();
+        let original = line.chars().take_while(|character| character.is_whitespace()).count();
         let indent = match inside_comment {
             false => depth * INDENT,
             true if trimmed.starts_with('*') => depth * INDENT + 1,
             // The lines of a block comment keep their indentation relative to its first line.
-            true => (written + state.comment.laid_out).saturating_sub(state.comment.written),
+            true => (original + state.comment.formatted).saturating_sub(state.comment.original),
         };
         if !inside_comment {
-            state.comment = Indent { written, laid_out: indent };
+            state.comment = Indent { original, formatted: indent };
         }
         output.extend(std::iter::repeat_n(' ', indent));
         output.push_str(trimmed);
@@ -56,35 +56,35 @@ struct State {
 /// The indentation of a line before and after formatting.
 #[derive(Default)]
 struct Indent {
-    written: usize,
-    laid_out: usize,
+    original: usize,
+    formatted: usize,
 }
 
 impl State {
     fn read(&mut self, line: &str) {
-        let mut letters = line.chars().peekable();
+        let mut characters = line.chars().peekable();
         let mut quote = None;
-        while let Some(letter) = letters.next() {
-            let next = letters.peek().copied();
+        while let Some(character) = characters.next() {
+            let next = characters.peek().copied();
             if self.in_comment {
-                if (letter, next) == ('*', Some('/')) {
-                    letters.next();
+                if (character, next) == ('*', Some('/')) {
+                    characters.next();
                     self.in_comment = false;
                 }
             } else if let Some(open) = quote {
-                if letter == '\\' {
-                    letters.next();
-                } else if letter == open {
+                if character == '\\' {
+                    characters.next();
+                } else if character == open {
                     quote = None;
                 }
             } else {
-                match (letter, next) {
+                match (character, next) {
                     ('/', Some('/')) => return,
                     ('/', Some('*')) => {
-                        letters.next();
+                        characters.next();
                         self.in_comment = true;
                     }
-                    ('"' | '\'', _) => quote = Some(letter),
+                    ('"' | '\'', _) => quote = Some(character),
                     ('{' | '[' | '(', _) => self.depth += 1,
                     ('}' | ']' | ')', _) => self.depth = self.depth.saturating_sub(1),
                     _ => {}

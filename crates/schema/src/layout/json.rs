@@ -1,7 +1,7 @@
 //! Formats JSON with an indentation of two spaces. A value that fits on one line stays on one line.
 
 use super::{INDENT, WIDTH, braces};
-use crate::json::{Comments, Json, JsonError, JsonKind, read_noticing};
+use crate::json::{Comments, Json, JsonError, JsonKind, read_with_details};
 
 /// Formats JSON. Keys keep their order, and strings and numbers keep their spelling.
 ///
@@ -20,8 +20,8 @@ pub fn json(text: &str, value: &Json) -> String {
 ///
 /// Returns an error if `text` is not valid JSON.
 pub fn avro(text: &str) -> Result<String, JsonError> {
-    let reading = read_noticing(&text.into(), Comments::Skipped)?;
-    Ok(if reading.has_comments { braces(text) } else { json(text, &reading.json) })
+    let output = read_with_details(&text.into(), Comments::Skipped)?;
+    Ok(if output.has_comments { braces(text) } else { json(text, &output.json) })
 }
 
 struct Layout<'a> {

@@ -5,17 +5,17 @@ use proptest::prelude::*;
 use super::{braces, json};
 use crate::json::read;
 
-fn laid_out(text: &str) -> String {
+fn formatted(text: &str) -> String {
     json(text, &read(text).expect("it is JSON"))
 }
 
 #[test]
-fn a_record_reads_well() {
+fn a_record_is_formatted_for_reading() {
     let text = r#"{"type":"record","name":"Order","namespace":"shop","doc":"An order.","fields":[
         {"name":"id","type":"string"},{"name":"status","type":{"type":"enum","name":"Status","symbols":["NEW","PAID"],"default":"NEW"}},
         {"name":"tags","type":["null",{"type":"array","items":"string"}],"default":null},
         {"name":"a","doc":"A text that is long enough to need a line of its own, as those of documentation are.","type":"long"}]}"#;
-    insta::assert_snapshot!(laid_out(text), @r#"
+    insta::assert_snapshot!(formatted(text), @r#"
     {
       "type": "record",
       "name": "Order",
@@ -43,12 +43,12 @@ fn a_record_reads_well() {
 }
 
 #[test]
-fn letters_stay_as_they_are_written() {
+fn literals_keep_their_spelling() {
     assert_eq!(
-        laid_out(r#"{ "a" : 1.50e+3,"b\u0041":"\/\u00e9é" , "c":[ ],"d":{ } }"#),
+        formatted(r#"{ "a" : 1.50e+3,"b\u0041":"\/\u00e9é" , "c":[ ],"d":{ } }"#),
         "{ \"a\": 1.50e+3, \"b\\u0041\": \"\\/\\u00e9é\", \"c\": [], \"d\": {} }\n"
     );
-    assert_eq!(laid_out(" null "), "null\n");
+    assert_eq!(formatted(" null "), "null\n");
 }
 
 #[test]
@@ -74,17 +74,17 @@ fn a_proto_file_keeps_its_comments() {
 }
 
 #[test]
-fn the_lines_of_a_comment_keep_their_places() {
+fn block_comments_keep_their_relative_indentation() {
     let text = "message Order {\n      /* a:\n           b\n        c */\n}\n";
     assert_eq!(braces(text), "message Order {\n  /* a:\n       b\n    c */\n}\n");
 }
 
 proptest! {
     #[test]
-    fn both_layouts_are_stable(text in "[a-z{}\\[\\](),;/*\" \n]{0,200}") {
+    fn formatting_is_idempotent_and_changes_only_whitespace(text in "[a-z{}\\[\\](),;/*\" \n]{0,200}") {
         let once = braces(&text);
         prop_assert_eq!(braces(&once), once.clone());
-        let strip = |text: &str| text.chars().filter(|letter| !letter.is_whitespace()).collect::<String>();
+        let strip = |text: &str| text.chars().filter(|character| !character.is_whitespace()).collect::<String>();
         prop_assert_eq!(strip(&once), strip(&text));
     }
 }

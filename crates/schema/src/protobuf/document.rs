@@ -5,9 +5,9 @@ use std::sync::{Arc, OnceLock};
 use prost_reflect::{FileDescriptor, MessageDescriptor};
 use prost_types::FileDescriptorProto;
 
-use super::places::Places;
 use super::print::Printer;
 use super::serialized::{self, Serialized};
+use super::spans::Spans;
 use super::{limits, load};
 use crate::span::{Place, Span};
 use crate::{Finding, Source, Strictness};
@@ -21,7 +21,7 @@ pub struct Document {
     file: FileDescriptor,
     /// The spans of each file, computed on demand by parsing it again. Most comparisons find no difference and need
     /// none.
-    places: Arc<Vec<OnceLock<Places>>>,
+    spans: Arc<Vec<OnceLock<Spans>>>,
 }
 
 impl Document {
@@ -33,8 +33,8 @@ impl Document {
             }
             None => (load::load(source, strictness, findings)?, None),
         };
-        let places = (0..=source.references.len()).map(|_| OnceLock::new()).collect();
-        Some(Self { source: source.clone(), printed, file, places: Arc::new(places) })
+        let spans = (0..=source.references.len()).map(|_| OnceLock::new()).collect();
+        Some(Self { source: source.clone(), printed, file, spans: Arc::new(spans) })
     }
 
     /// The source text of the schema and of its references.
@@ -57,11 +57,11 @@ impl Document {
             let reference = self.source.references.iter().position(|reference| *reference.name == *file)?;
             (reference + 1, &self.source.references[reference].text)
         };
-        let places = self.places.get(number)?.get_or_init(|| {
+        let spans = self.spans.get(number)?.get_or_init(|| {
             let parsed = load::parse(file, text, number).ok();
-            parsed.map(|descriptor| Places::new(&descriptor, text)).unwrap_or_default()
+            parsed.map(|descriptor| Spans::new(&descriptor, text)).unwrap_or_default()
         });
-        Some(Place { file: number, span: places.exact(path)? })
+        Some(Place { file: number, span: spans.exact(path)? })
     }
 
     /// The output of Confluent's printer, which drops comments and preserves the order.
@@ -91,7 +91,7 @@ impl Document {
         let info = written.source_code_info.as_ref();
         let is_proto2 = written.syntax().is_empty() || written.syntax() == "proto2";
         let printer = Printer { linked: None, info, normalized: false, is_proto2, without_extensions };
-        printer.file(&written, written_syntax(&written))
+        printer.file(&written, declared_syntax(&written))
     }
 
     /// The full name of the first message.
@@ -113,9 +113,9 @@ impl Document {
 }
 
 /// The declared syntax. A descriptor does not distinguish `proto2` from no declaration, but its source locations do.
-fn written_syntax(file: &FileDescriptorProto) -> Option<&str> {
-    let is_written = || file.source_code_info.iter().flat_map(|info| &info.location).any(|one| one.path == [12]);
-    file.syntax.as_deref().or_else(|| is_written().then_some("proto2"))
+fn declared_syntax(file: &FileDescriptorProto) -> Option<&str> {
+    let is_declared = || file.source_code_info.iter().flat_map(|info| &info.location).any(|one| one.path == [12]);
+    file.syntax.as_deref().or_else(|| is_declared().then_some("proto2"))
 }
 
 /// Loads a serialized descriptor twice: first to resolve its imports, then with the custom options that they define.

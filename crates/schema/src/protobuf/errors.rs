@@ -2,17 +2,17 @@
 
 use miette::{Diagnostic, LabeledSpan};
 
-use super::places::Places;
+use super::spans::Spans;
 use crate::Finding;
 use crate::span::{Place, Span};
 
 /// The maximum number of syntax errors to report for one file. Half a million `/*` would produce as many errors.
-const MOST: usize = 100;
+const MAX_FINDINGS: usize = 100;
 
 /// Converts the syntax errors of a file. Their spans are byte offsets in `text`.
 pub(super) fn parse_errors(error: &dyn Diagnostic, file: usize, text: &str) -> Vec<Finding> {
     each(error)
-        .take(MOST)
+        .take(MAX_FINDINGS)
         .map(|error| {
             let mut labels = labels(error).map(|(span, label)| (Place { file, span }, label));
             let end = || (Place { file, span: Span::from(text.len()..text.len()) }, "the text ends here".to_owned());
@@ -26,12 +26,12 @@ pub(super) fn parse_errors(error: &dyn Diagnostic, file: usize, text: &str) -> V
 
 /// Converts the link errors of a file. The offsets in their labels are indexes into `spans`, because the compiler was
 /// told that element `n` is at byte `n`.
-pub(super) fn link_errors(error: &dyn Diagnostic, file: usize, places: &Places) -> Vec<Finding> {
+pub(super) fn link_errors(error: &dyn Diagnostic, file: usize, spans: &Spans) -> Vec<Finding> {
     each(error)
-        .filter(|error| !repeats_another(&error.to_string()))
+        .filter(|error| !is_redundant(&error.to_string()))
         .map(|error| {
             let mut labels: Vec<_> = labels(error)
-                .filter_map(|(span, label)| Some((Place { file, span: places.nth(span.start as usize)? }, label)))
+                .filter_map(|(span, label)| Some((Place { file, span: spans.nth(span.start as usize)? }, label)))
                 .collect();
             // The primary label is `found here`, or else the last one. The others mark the conflicting definitions.
             let wrong = labels.iter().position(|(_, label)| label == "found here").or(labels.len().checked_sub(1));
@@ -45,7 +45,7 @@ pub(super) fn link_errors(error: &dyn Diagnostic, file: usize, places: &Places) 
 }
 
 /// Whether the error is redundant: two fields with the same name necessarily have the same camel-case name.
-fn repeats_another(message: &str) -> bool {
+fn is_redundant(message: &str) -> bool {
     let names: Vec<_> = message.split('\'').collect();
     message.starts_with("camel-case name") && names.get(1) == names.get(3)
 }

@@ -12,9 +12,9 @@ pub(super) const MAX_DEPTH: usize = 64;
 /// The maximum nesting depth of messages, which is also `protoc`'s limit.
 pub(super) const MAX_MESSAGE_DEPTH: usize = 31;
 /// The maximum length of a dotted name.
-const MAX_NAME: usize = 2048;
+const MAX_NAME_BYTES: usize = 2048;
 /// The maximum total length of all full names, which grows with the product of nesting depth and width.
-const MAX_NAMES: usize = 64 * 1024 * 1024;
+const MAX_TOTAL_NAME_BYTES: usize = 64 * 1024 * 1024;
 /// The maximum number of comparisons between a number and a reserved range.
 const MAX_RANGE_CHECKS: usize = 50_000_000;
 
@@ -81,11 +81,11 @@ impl Scan<'_> {
         while self.text.get(self.at).is_some_and(|&byte| is_name(byte)) {
             self.at += 1;
         }
-        if self.at - start <= MAX_NAME {
+        if self.at - start <= MAX_NAME_BYTES {
             return Ok(());
         }
         let place = Place { file: self.file, span: Span::from(start..self.at) };
-        Err(too_large(place, format!("a name has {} bytes, more than {MAX_NAME}", self.at - start)))
+        Err(too_large(place, format!("a name has {} bytes, more than {MAX_NAME_BYTES}", self.at - start)))
     }
 
     fn too_deep(&self, at: usize) -> Box<Finding> {
@@ -107,7 +107,7 @@ pub(super) fn check_file(descriptor: &FileDescriptorProto, file: usize) -> Resul
     let place = Place { file, span: Span::default() };
     let mut sums = Sums::default();
     let scope = descriptor.package().len();
-    descriptor.enum_type.iter().for_each(|one| sums.add_enum(one, scope));
+    descriptor.enum_type.iter().for_each(|enum_type| sums.add_enum(enum_type, scope));
     let mut pending: Vec<_> = descriptor.message_type.iter().map(|message| (message, scope, 1)).collect();
     while let Some((message, scope, depth)) = pending.pop() {
         if depth > MAX_MESSAGE_DEPTH {
@@ -120,8 +120,8 @@ pub(super) fn check_file(descriptor: &FileDescriptorProto, file: usize) -> Resul
         sums.add_message(message, inner);
         pending.extend(message.nested_type.iter().map(|nested| (nested, inner, depth + 1)));
     }
-    if sums.names > MAX_NAMES {
-        return Err(too_large(place, format!("the full names add up to more than {MAX_NAMES} bytes")));
+    if sums.names > MAX_TOTAL_NAME_BYTES {
+        return Err(too_large(place, format!("the full names add up to more than {MAX_TOTAL_NAME_BYTES} bytes")));
     }
     if sums.checks > MAX_RANGE_CHECKS {
         let what = "a message has so many fields and reserved ranges that comparing them takes more than";
@@ -143,13 +143,13 @@ impl Sums {
         self.names += scope + names.chain(oneofs).map(|name| scope + 1 + name).sum::<usize>();
         let ranges = message.reserved_range.len() + message.extension_range.len();
         self.checks = self.checks.saturating_add(message.field.len().saturating_mul(ranges));
-        message.enum_type.iter().for_each(|one| self.add_enum(one, scope));
+        message.enum_type.iter().for_each(|enum_type| self.add_enum(enum_type, scope));
     }
 
-    fn add_enum(&mut self, one: &EnumDescriptorProto, scope: usize) {
-        let names: usize = one.value.iter().map(|value| scope + 1 + value.name().len()).sum();
-        self.names += scope + 1 + one.name().len() + names;
-        self.checks = self.checks.saturating_add(one.value.len().saturating_mul(one.reserved_range.len()));
+    fn add_enum(&mut self, enum_type: &EnumDescriptorProto, scope: usize) {
+        let names: usize = enum_type.value.iter().map(|value| scope + 1 + value.name().len()).sum();
+        self.names += scope + 1 + enum_type.name().len() + names;
+        self.checks = self.checks.saturating_add(enum_type.value.len().saturating_mul(enum_type.reserved_range.len()));
     }
 }
 

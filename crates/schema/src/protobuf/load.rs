@@ -13,9 +13,9 @@ use prost_types::FileDescriptorProto;
 use prost_types::source_code_info::Location;
 use protox::file::File;
 
-use super::places::Places;
 use super::serialized::Serialized;
-use super::{errors, known, limits, validity};
+use super::spans::Spans;
+use super::{errors, limits, validity, well_known};
 use crate::span::{Place, Span};
 use crate::{Finding, Source, Strictness};
 
@@ -79,18 +79,18 @@ struct Loader<'a> {
     source: &'a Source,
     strictness: Strictness,
     findings: Vec<Finding>,
-    units: Vec<Unit>,
+    units: Vec<LoadedFile>,
     positions: BTreeMap<String, usize>,
     /// The number of missing imports for which a suggestion was searched.
     suggestions: usize,
 }
 
 /// One parsed file.
-struct Unit {
+struct LoadedFile {
     /// 0 for the schema, `n` for the reference at index `n - 1`, and `None` for a well-known import.
     file: Option<usize>,
     descriptor: FileDescriptorProto,
-    places: Places,
+    spans: Spans,
     /// For each dependency, the index of its `import` statement. They differ once an import has been dropped.
     imports: Vec<usize>,
     /// The indexes of unresolved dependencies in ascending order, which are dropped after all imports are visited.
@@ -134,7 +134,7 @@ impl Loader<'_> {
                 Some(other) if self.units[other].state == State::Open => self.circular(&stack, other, next, &import),
                 Some(_) => {}
                 None => match self.open(&import) {
-                    Opened::Unit(opened) => stack.push((opened, 0)),
+                    Opened::LoadedFile(opened) => stack.push((opened, 0)),
                     Opened::Broken => {}
                     Opened::Missing => self.missing(unit, next, &import),
                 },
@@ -151,10 +151,10 @@ impl Loader<'_> {
                 // Custom options are omitted, because they do not affect the importing file.
                 text = descriptor.text(&DescriptorPool::new()).into();
             }
-            return self.read(import, &text, Some(reference + 1)).map_or(Opened::Broken, Opened::Unit);
+            return self.read(import, &text, Some(reference + 1)).map_or(Opened::Broken, Opened::LoadedFile);
         }
-        match known::open(import) {
-            Some(file) => Opened::Unit(self.add(import, None, file.into(), Places::default())),
+        match well_known::open(import) {
+            Some(file) => Opened::LoadedFile(self.add(import, None, file.into(), Spans::default())),
             None => Opened::Missing,
         }
     }
@@ -162,12 +162,12 @@ impl Loader<'_> {
     fn read(&mut self, name: &str, text: &str, file: Option<usize>) -> Option<usize> {
         match parse(name, text, file.unwrap_or_default()) {
             Ok(mut descriptor) => {
-                let places = Places::new(&descriptor, text);
+                let spans = Spans::new(&descriptor, text);
                 descriptor.source_code_info = None;
                 if self.strictness == Strictness::Strict {
-                    self.findings.extend(validity::check(&descriptor, &places, file.unwrap_or_default()));
+                    self.findings.extend(validity::check(&descriptor, &spans, file.unwrap_or_default()));
                 }
-                let unit = self.add(name, file, descriptor, places);
+                let unit = self.add(name, file, descriptor, spans);
                 self.check_repeated_imports(unit);
                 Some(unit)
             }
@@ -178,11 +178,11 @@ impl Loader<'_> {
         }
     }
 
-    fn add(&mut self, name: &str, file: Option<usize>, descriptor: FileDescriptorProto, places: Places) -> usize {
+    fn add(&mut self, name: &str, file: Option<usize>, descriptor: FileDescriptorProto, spans: Spans) -> usize {
         let unit = self.units.len();
         self.positions.insert(name.to_owned(), unit);
         let imports = (0..descriptor.dependency.len()).collect();
-        self.units.push(Unit { file, descriptor, places, imports, missing: Vec::new(), state: State::Open });
+        self.units.push(LoadedFile { file, descriptor, spans, imports, missing: Vec::new(), state: State::Open });
         unit
     }
 
@@ -202,7 +202,7 @@ impl Loader<'_> {
 }
 
 enum Opened {
-    Unit(usize),
+    LoadedFile(usize),
     Broken,
     Missing,
 }
@@ -211,24 +211,24 @@ enum Opened {
 /// time is proportional to the number of errors times the number of elements.
 const MAX_LABELLED: usize = 20_000;
 
-fn link_errors(pool: &mut DescriptorPool, unit: &Unit) -> Vec<Finding> {
+fn link_errors(pool: &mut DescriptorPool, unit: &LoadedFile) -> Vec<Finding> {
     let file = unit.file.unwrap_or_default();
     let mut labelled = unit.descriptor.clone();
-    if unit.places.len() <= MAX_LABELLED {
+    if unit.spans.len() <= MAX_LABELLED {
         let location = |(at, path): (i32, &[i32])| Location {
             path: path.to_vec(),
             span: vec![0, at, at + 1],
             ..Default::default()
         };
-        let location = (0..).zip(unit.places.paths()).map(location).collect();
+        let location = (0..).zip(unit.spans.paths()).map(location).collect();
         labelled.source_code_info = Some(prost_types::SourceCodeInfo { location });
     }
     let Err(error) = pool.add_file_descriptor_proto(labelled) else { return Vec::new() };
     let path = error.path().map(<[i32]>::to_vec);
     let mut findings =
-        errors::link_errors(&error.with_source_code(&" ".repeat(unit.places.len() + 1)), file, &unit.places);
+        errors::link_errors(&error.with_source_code(&" ".repeat(unit.spans.len() + 1)), file, &unit.spans);
     if let (Some(path), Some(first)) = (path, findings.first_mut())
-        && let Some(span) = unit.places.around(&path)
+        && let Some(span) = unit.spans.enclosing(&path)
         && first.place.span == Span::default()
     {
         first.place.span = span;

@@ -46,8 +46,8 @@ impl Printer<'_> {
         if let Some(package) = &file.package {
             text.push_str(&format!("package {package};\n"));
         }
-        let written = file.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-        let options = self.options(&[8], written);
+        let uninterpreted = file.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+        let options = self.options(&[8], uninterpreted);
         for part in [self.imports(file), options::declarations(&options)] {
             if !part.is_empty() {
                 text.push('\n');
@@ -63,7 +63,7 @@ impl Printer<'_> {
 
     fn imports(&self, file: &FileDescriptorProto) -> String {
         let kind = |index: usize| {
-            let listed = |positions: &[i32]| positions.iter().any(|&one| usize::try_from(one) == Ok(index));
+            let listed = |positions: &[i32]| positions.iter().any(|&element| usize::try_from(element) == Ok(index));
             if listed(&file.public_dependency) {
                 "public "
             } else if listed(&file.weak_dependency) {
@@ -89,9 +89,11 @@ impl Printer<'_> {
         let groups = fields::groups(&[], &file.extension);
         let messages = file.message_type.iter().enumerate().filter(|(_, message)| !groups.contains(message.name()));
         let mut parts: Vec<_> = messages.map(|(index, message)| self.message(&path(&[4], index), message)).collect();
-        parts.extend(file.enum_type.iter().enumerate().map(|(index, one)| self.enumeration(&path(&[5], index), one)));
+        parts.extend(
+            file.enum_type.iter().enumerate().map(|(index, element)| self.enumeration(&path(&[5], index), element)),
+        );
         parts.extend(self.extensions(&[7], &file.extension, &file.message_type, &[4]));
-        parts.extend(file.service.iter().enumerate().map(|(index, one)| self.service(&path(&[6], index), one)));
+        parts.extend(file.service.iter().enumerate().map(|(index, element)| self.service(&path(&[6], index), element)));
         parts
     }
 
@@ -101,15 +103,16 @@ impl Printer<'_> {
 
     /// Prints the text between a message's braces.
     pub(super) fn message_body(&self, at: &[i32], message: &DescriptorProto) -> String {
-        let written = message.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-        let options = self.options(&under(at, 7), written);
+        let uninterpreted = message.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+        let options = self.options(&under(at, 7), uninterpreted);
         let fields = self.fields_of(at, message);
         let hidden = fields::groups(&message.field, &message.extension);
-        let is_written = |nested: &DescriptorProto| !is_map_entry(nested) && !hidden.contains(nested.name());
-        let nested = message.nested_type.iter().enumerate().filter(|(_, nested)| is_written(nested));
-        let mut types: String = nested.map(|(index, one)| self.message(&path(&under(at, 3), index), one)).collect();
+        let is_declared = |nested: &DescriptorProto| !is_map_entry(nested) && !hidden.contains(nested.name());
+        let nested = message.nested_type.iter().enumerate().filter(|(_, nested)| is_declared(nested));
+        let mut types: String =
+            nested.map(|(index, element)| self.message(&path(&under(at, 3), index), element)).collect();
         let enums = message.enum_type.iter().enumerate();
-        types.extend(enums.map(|(index, one)| self.enumeration(&path(&under(at, 4), index), one)));
+        types.extend(enums.map(|(index, element)| self.enumeration(&path(&under(at, 4), index), element)));
         let extends = self.extensions(&under(at, 6), &message.extension, &message.nested_type, &under(at, 3));
         sections(&[
             self.reserved_of_message(at, message),
@@ -123,10 +126,10 @@ impl Printer<'_> {
         ])
     }
 
-    fn enumeration(&self, at: &[i32], one: &EnumDescriptorProto) -> String {
-        let written = one.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-        let options = options::declarations(&self.options(&under(at, 3), written));
-        let mut values: Vec<_> = one.value.iter().enumerate().collect();
+    fn enumeration(&self, at: &[i32], element: &EnumDescriptorProto) -> String {
+        let uninterpreted = element.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+        let options = options::declarations(&self.options(&under(at, 3), uninterpreted));
+        let mut values: Vec<_> = element.value.iter().enumerate().collect();
         if self.normalized && !values.is_empty() {
             // The first value is the default, which sorting must not change.
             values[1..].sort_by_key(|(_, value)| value.number());
@@ -134,22 +137,22 @@ impl Printer<'_> {
         let constants: String = values
             .into_iter()
             .map(|(index, value)| {
-                let written = value.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-                let options = self.options(&under(&path(&under(at, 2), index), 3), written);
+                let uninterpreted = value.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+                let options = self.options(&under(&path(&under(at, 2), index), 3), uninterpreted);
                 format!("{} = {}{};\n", value.name(), value.number(), options::list(&options))
             })
             .collect();
         // The sections of an enum, unlike those of a message, are not separated by blank lines.
-        let body = [self.reserved_of_enum(at, one), options, constants].concat();
-        block(&format!("enum {}", one.name()), &body, "\n")
+        let body = [self.reserved_of_enum(at, element), options, constants].concat();
+        block(&format!("enum {}", element.name()), &body, "\n")
     }
 
     fn service(&self, at: &[i32], service: &ServiceDescriptorProto) -> String {
-        let written = service.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-        let options = self.options(&under(at, 3), written);
+        let uninterpreted = service.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+        let options = self.options(&under(at, 3), uninterpreted);
         let methods = service.method.iter().enumerate().map(|(index, method)| {
-            let written = method.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-            let options = self.options(&under(&path(&under(at, 2), index), 4), written);
+            let uninterpreted = method.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+            let options = self.options(&under(&path(&under(at, 2), index), 4), uninterpreted);
             let stream = |streams: bool| if streams { "stream " } else { "" };
             let head = format!(
                 "rpc {} ({}{}) returns ({}{})",
@@ -169,10 +172,10 @@ impl Printer<'_> {
     }
 
     /// The options at a path: the linked ones if available, or else the uninterpreted ones.
-    fn options(&self, at: &[i32], written: Option<&[prost_types::UninterpretedOption]>) -> Vec<OptionLine> {
+    fn options(&self, at: &[i32], uninterpreted: Option<&[prost_types::UninterpretedOption]>) -> Vec<OptionLine> {
         let mut lines = match self.linked {
             Some(file) => options::linked(file, at),
-            None => written.unwrap_or_default().iter().map(options::written).collect(),
+            None => uninterpreted.unwrap_or_default().iter().map(options::uninterpreted).collect(),
         };
         if self.without_extensions {
             lines.retain(|line| !line.name.starts_with('('));

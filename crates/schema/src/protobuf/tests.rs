@@ -2,7 +2,7 @@
 
 mod hostile;
 mod printing;
-mod reading;
+mod parsing;
 
 use std::sync::Arc;
 

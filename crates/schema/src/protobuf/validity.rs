@@ -6,29 +6,31 @@ mod options;
 
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
-use super::places::Places;
+use super::spans::Spans;
 use crate::Finding;
 use crate::span::Place;
 
 /// Validates a parsed file, and returns the findings in the order of its enums and messages.
-pub(super) fn check(descriptor: &FileDescriptorProto, places: &Places, file: usize) -> Vec<Finding> {
-    let mut check = Check { places, file, findings: Vec::new() };
+pub(super) fn check(descriptor: &FileDescriptorProto, spans: &Spans, file: usize) -> Vec<Finding> {
+    let mut check = Check { spans, file, findings: Vec::new() };
     let is_proto3 = descriptor.syntax() == "proto3";
-    for (index, one) in (0..).zip(&descriptor.enum_type) {
-        check.enumeration(&[5, index], one);
+    for (index, element) in (0..).zip(&descriptor.enum_type) {
+        check.enumeration(&[5, index], element);
     }
-    let mut pending: Vec<_> = (0..).zip(&descriptor.message_type).map(|(index, one)| (vec![4, index], one)).collect();
+    let mut pending: Vec<_> =
+        (0..).zip(&descriptor.message_type).map(|(index, element)| (vec![4, index], element)).collect();
     pending.reverse();
     while let Some((path, message)) = pending.pop() {
         check.message(&path, message, is_proto3);
-        let nested = (0..).zip(&message.nested_type).map(|(index, one)| ([&path, [3, index].as_slice()].concat(), one));
+        let nested =
+            (0..).zip(&message.nested_type).map(|(index, element)| ([&path, [3, index].as_slice()].concat(), element));
         pending.extend(nested.collect::<Vec<_>>().into_iter().rev());
     }
     check.findings
 }
 
 struct Check<'a> {
-    places: &'a Places,
+    spans: &'a Spans,
     file: usize,
     findings: Vec<Finding>,
 }
@@ -42,7 +44,7 @@ struct Range {
 
 impl Check<'_> {
     fn place(&self, path: &[i32]) -> Place {
-        Place { file: self.file, span: self.places.around(path).unwrap_or_default() }
+        Place { file: self.file, span: self.spans.enclosing(path).unwrap_or_default() }
     }
 
     fn message(&mut self, path: &[i32], message: &DescriptorProto, is_proto3: bool) {
@@ -68,16 +70,16 @@ impl Check<'_> {
         for (index, field) in (0..).zip(&message.field) {
             self.field_options(&at(2, index), field);
         }
-        for (index, one) in (0..).zip(&message.enum_type) {
-            self.enumeration(&at(4, index), one);
+        for (index, element) in (0..).zip(&message.enum_type) {
+            self.enumeration(&at(4, index), element);
         }
     }
 
-    fn enumeration(&mut self, path: &[i32], one: &EnumDescriptorProto) {
-        self.aliases(path, one);
-        let names = one.value.iter().map(prost_types::EnumValueDescriptorProto::name);
-        self.reserved_names(path, [2, 5], names, &one.reserved_name);
-        let ranges = (0..).zip(&one.reserved_range).map(|(index, range)| Range {
+    fn enumeration(&mut self, path: &[i32], element: &EnumDescriptorProto) {
+        self.aliases(path, element);
+        let names = element.value.iter().map(prost_types::EnumValueDescriptorProto::name);
+        self.reserved_names(path, [2, 5], names, &element.reserved_name);
+        let ranges = (0..).zip(&element.reserved_range).map(|(index, range)| Range {
             first: range.start(),
             last: range.end(),
             path: [path, &[4, index]].concat(),

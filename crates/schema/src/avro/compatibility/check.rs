@@ -13,9 +13,9 @@ mod reason;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Node;
-use super::fields::{Found as FieldFound, Lookup};
+use super::fields::{FieldMatch, Lookup};
 use super::location::{Location, Locations, Step};
-use super::words;
+use super::messages;
 use crate::avro::model::{FullName, NamedKind, NamedType, Symbol, Type};
 use crate::avro::text::java_alias;
 use crate::avro::{Document, Field};
@@ -30,7 +30,7 @@ const NAMES_PER_STEP: usize = 16;
 
 /// The maximum total number of path segments in all reported differences. Without this limit, a chain of records that
 /// all differ would produce output that is quadratic in its length.
-pub(super) const MAX_PLACES: usize = 1_000_000;
+pub(super) const MAX_PATH_SEGMENTS: usize = 1_000_000;
 
 pub(super) fn differences(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
     let mut checker = Checker::default();
@@ -41,20 +41,20 @@ pub(super) fn differences(reader: &Document, writer: &Document, direction: Direc
     let mut steps = 0;
     for found in checker.in_order() {
         steps += checker.locations.depth(found.at);
-        if steps > MAX_PLACES {
-            let rest = Found { problem: Problem::TooDeep, reader, writer, at: Locations::ROOT };
-            differences.push(words::difference(&rest, None, &checker.locations, direction));
+        if steps > MAX_PATH_SEGMENTS {
+            let rest = Incompatibility { problem: Problem::TooDeep, reader, writer, at: Locations::ROOT };
+            differences.push(messages::difference(&rest, None, &checker.locations, direction));
             break;
         }
         let reason = checker.reason(&found);
-        differences.push(words::difference(&found, reason.as_ref(), &checker.locations, direction));
+        differences.push(messages::difference(&found, reason.as_ref(), &checker.locations, direction));
     }
     differences
 }
 
 /// One incompatibility.
 #[derive(Clone)]
-pub(super) struct Found<'a> {
+pub(super) struct Incompatibility<'a> {
     pub(super) problem: Problem<'a>,
     pub(super) reader: Node<'a>,
     pub(super) writer: Node<'a>,
@@ -86,40 +86,40 @@ pub(super) enum Problem<'a> {
 enum Task<'a> {
     Pair(Node<'a>, Node<'a>, Location),
     EndPair(usize),
-    Report(Found<'a>),
+    Report(Incompatibility<'a>),
     /// Tries the branches of the reader's union, starting at `position`.
     Try {
-        found: Found<'a>,
+        found: Incompatibility<'a>,
         position: usize,
     },
     /// Ends the trial of one branch. `skip` is the index of the trial's `Event::Skip`.
     EndTry {
-        found: Found<'a>,
+        found: Incompatibility<'a>,
         position: usize,
         skip: usize,
     },
     /// Looks for a branch of the reader's union that reads this branch of the writer's.
-    Branch(Found<'a>),
+    Branch(Incompatibility<'a>),
     EndBranch {
-        found: Found<'a>,
+        found: Incompatibility<'a>,
         skip: usize,
     },
 }
 
 enum Event {
-    Found(usize),
+    Incompatibility(usize),
     /// The comparison of this pair starts here.
     Begin(usize),
     /// A pair that is already known to be incompatible occurs again.
-    Again(usize),
+    Revisit(usize),
     /// The events from here to this index belong to a trial, and are not reported.
     Skip(usize),
 }
 
 /// The cached comparison of a pair in which at least one type is named.
-struct Compared {
+struct PairResult {
     /// `None` while the comparison is in progress.
-    fits: Option<bool>,
+    is_compatible: Option<bool>,
     events: std::ops::Range<usize>,
 }
 
@@ -131,9 +131,9 @@ struct Checker<'a> {
     /// For each comparison or trial in progress, whether it is compatible so far.
     scopes: Vec<bool>,
     pairs: BTreeMap<(usize, usize), usize>,
-    compared: Vec<Compared>,
+    compared: Vec<PairResult>,
     events: Vec<Event>,
-    found: Vec<Found<'a>>,
+    found: Vec<Incompatibility<'a>>,
     locations: Locations,
 }
 
@@ -154,7 +154,7 @@ impl<'a> Checker<'a> {
                     let (reader, Problem::Branch(branch, _)) = (found.reader, &found.problem) else { continue };
                     let branch = *branch;
                     let skip = self.begin_trial();
-                    let found = Found { problem: Problem::Branch(branch, skip), ..found };
+                    let found = Incompatibility { problem: Problem::Branch(branch, skip), ..found };
                     self.tasks.push(Task::EndBranch { found, skip });
                     self.tasks.push(Task::Pair(reader, branch, Locations::ROOT));
                 }
@@ -168,14 +168,14 @@ impl<'a> Checker<'a> {
     }
 
     /// Discards all results, and reports only that the schemas are too large to compare.
-    fn give_up(&mut self, reader: Node<'a>, writer: Node<'a>) {
+    fn abort_too_large(&mut self, reader: Node<'a>, writer: Node<'a>) {
         let (reader, writer) = (Node::root(reader.document), Node::root(writer.document));
         self.tasks.clear();
         self.events.clear();
-        self.report(Found { problem: Problem::TooLarge, reader, writer, at: Locations::ROOT });
+        self.report(Incompatibility { problem: Problem::TooLarge, reader, writer, at: Locations::ROOT });
     }
 
-    fn report(&mut self, found: Found<'a>) {
+    fn report(&mut self, found: Incompatibility<'a>) {
         if matches!(found.problem, Problem::SeveralFields(_)) {
             // Java throws an exception here, even while it tries a branch, so this is the only result.
             self.tasks.clear();
@@ -183,14 +183,14 @@ impl<'a> Checker<'a> {
         }
         // Each incompatibility counts as a step, because trials can log many that are never reported.
         self.steps += 1;
-        self.events.push(Event::Found(self.found.len()));
+        self.events.push(Event::Incompatibility(self.found.len()));
         self.found.push(found);
-        self.does_not_fit();
+        self.mark_incompatible();
     }
 
-    fn does_not_fit(&mut self) {
-        if let Some(fits) = self.scopes.last_mut() {
-            *fits = false;
+    fn mark_incompatible(&mut self) {
+        if let Some(is_compatible) = self.scopes.last_mut() {
+            *is_compatible = false;
         }
     }
 
@@ -205,7 +205,7 @@ impl<'a> Checker<'a> {
         self.scopes.pop().unwrap_or_default()
     }
 
-    fn try_branch(&mut self, found: Found<'a>, position: usize) {
+    fn try_branch(&mut self, found: Incompatibility<'a>, position: usize) {
         let Some(branch) = found.reader.branch(position) else { return self.report(found) };
         let writer = found.writer;
         let skip = self.begin_trial();
@@ -216,22 +216,22 @@ impl<'a> Checker<'a> {
     fn pair(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
         self.steps += 1;
         if self.steps > MAX_STEPS {
-            return self.give_up(reader, writer);
+            return self.abort_too_large(reader, writer);
         }
         if reader.named().is_none() && writer.named().is_none() {
             return self.compare(reader, writer, at);
         }
         let key = (identity(reader), identity(writer));
         if let Some(&pair) = self.pairs.get(&key) {
-            if self.compared[pair].fits == Some(false) {
-                self.events.push(Event::Again(pair));
-                self.does_not_fit();
+            if self.compared[pair].is_compatible == Some(false) {
+                self.events.push(Event::Revisit(pair));
+                self.mark_incompatible();
             }
             return;
         }
         let pair = self.compared.len();
         self.pairs.insert(key, pair);
-        self.compared.push(Compared { fits: None, events: self.events.len()..self.events.len() });
+        self.compared.push(PairResult { is_compatible: None, events: self.events.len()..self.events.len() });
         self.events.push(Event::Begin(pair));
         self.scopes.push(true);
         self.tasks.push(Task::EndPair(pair));
@@ -239,12 +239,12 @@ impl<'a> Checker<'a> {
     }
 
     fn end_pair(&mut self, pair: usize) {
-        let fits = self.scopes.pop().unwrap_or_default();
+        let is_compatible = self.scopes.pop().unwrap_or_default();
         let compared = &mut self.compared[pair];
-        compared.fits = Some(fits);
+        compared.is_compatible = Some(is_compatible);
         compared.events.end = self.events.len();
-        if !fits {
-            self.does_not_fit();
+        if !is_compatible {
+            self.mark_incompatible();
         }
     }
 
@@ -255,34 +255,39 @@ impl<'a> Checker<'a> {
                 self.compare_named(types, reader, writer, at);
             }
             (Type::Array(left), Type::Array(right)) => {
-                let at = self.locations.below(at, Step::Key("items"));
+                let at = self.locations.child(at, Step::Key("items"));
                 self.tasks.push(Task::Pair(reader.inner(left), writer.inner(right), at));
             }
             (Type::Map(left), Type::Map(right)) => {
-                let at = self.locations.below(at, Step::Key("values"));
+                let at = self.locations.child(at, Step::Key("values"));
                 self.tasks.push(Task::Pair(reader.inner(left), writer.inner(right), at));
             }
             (Type::Union(_), Type::Union(_)) => {
                 for (position, branch) in writer.branches().enumerate().rev() {
-                    let at = self.locations.below(at, Step::Position(position));
-                    self.tasks.push(Task::Branch(Found { problem: Problem::Branch(branch, 0), reader, writer, at }));
+                    let at = self.locations.child(at, Step::Position(position));
+                    self.tasks.push(Task::Branch(Incompatibility {
+                        problem: Problem::Branch(branch, 0),
+                        reader,
+                        writer,
+                        at,
+                    }));
                 }
             }
             (_, Type::Union(_)) => {
                 for (position, branch) in writer.branches().enumerate().rev() {
-                    let at = self.locations.below(at, Step::Position(position));
+                    let at = self.locations.child(at, Step::Position(position));
                     self.tasks.push(Task::Pair(reader, branch, at));
                 }
             }
             (Type::Union(_), _) => {
                 let problem = Problem::Branch(writer, self.events.len());
-                let found = Found { problem, reader, writer, at };
+                let found = Incompatibility { problem, reader, writer, at };
                 self.tasks.push(Task::Try { found, position: 0 });
             }
             _ => {
                 let (left, right) = (reader.kind(), writer.kind());
                 if left != right && !left.reads(right) {
-                    self.report(Found { problem: Problem::Kinds, reader, writer, at });
+                    self.report(Incompatibility { problem: Problem::Kinds, reader, writer, at });
                 }
             }
         }
@@ -301,12 +306,12 @@ impl<'a> Checker<'a> {
                 | (NamedKind::Enum { .. }, NamedKind::Enum { .. })
                 | (NamedKind::Fixed { .. }, NamedKind::Fixed { .. })
         ) {
-            return self.report(Found { problem: Problem::Kinds, reader, writer, at });
+            return self.report(Incompatibility { problem: Problem::Kinds, reader, writer, at });
         }
         let (reader, writer) = (reader.definition(), writer.definition());
         if !is_name_accepted(left, &right.name) {
-            let at = self.locations.below(at, Step::Key("name"));
-            self.report(Found { problem: Problem::Name, reader, writer, at });
+            let at = self.locations.child(at, Step::Key("name"));
+            self.report(Incompatibility { problem: Problem::Name, reader, writer, at });
         }
         match (&left.kind, &right.kind) {
             (NamedKind::Record(_), NamedKind::Record(_)) => self.compare_fields(reader, writer, at),
@@ -315,21 +320,21 @@ impl<'a> Checker<'a> {
                 let is_default_known =
                     || default.as_ref().is_some_and(|default| symbols.iter().any(|symbol| *symbol.name == **default));
                 if !missing_symbols(symbols, written).is_empty() && !is_default_known() {
-                    let at = self.locations.below(at, Step::Key("symbols"));
-                    self.report(Found { problem: Problem::Symbols, reader, writer, at });
+                    let at = self.locations.child(at, Step::Key("symbols"));
+                    self.report(Incompatibility { problem: Problem::Symbols, reader, writer, at });
                 }
             }
             (NamedKind::Fixed { size, .. }, NamedKind::Fixed { size: written, .. }) if size != written => {
-                let at = self.locations.below(at, Step::Key("size"));
+                let at = self.locations.child(at, Step::Key("size"));
                 let problem = Problem::FixedSize { reader: *size, writer: *written };
-                self.report(Found { problem, reader, writer, at });
+                self.report(Incompatibility { problem, reader, writer, at });
             }
             _ => {}
         }
     }
 
     fn compare_fields(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
-        let at = self.locations.below(at, Step::Key("fields"));
+        let at = self.locations.child(at, Step::Key("fields"));
         let (fields, others) = (reader.fields(), writer.fields());
         self.steps += fields.declared.len() / NAMES_PER_STEP;
         let mut lookup = Lookup::new(fields, others);
@@ -339,47 +344,47 @@ impl<'a> Checker<'a> {
                 continue;
             }
             let Some((field, node)) = fields.get(position) else { break };
-            let report = |problem| Err(Found { problem, reader, writer, at });
+            let report = |problem| Err(Incompatibility { problem, reader, writer, at });
             let task = match lookup.find(position) {
-                FieldFound::One(position) => match others.get(position) {
-                    Some((_, other)) if !node.is_same_without_names(other) => Ok((node, other)),
+                FieldMatch::One(position) => match others.get(position) {
+                    Some((_, other)) if !node.is_trivially_equal(other) => Ok((node, other)),
                     _ => continue,
                 },
-                FieldFound::None if field.default.is_some() => continue,
+                FieldMatch::None if field.default.is_some() => continue,
                 // For a missing field whose type is an enum with a default, Java compares the enum with the writer's
                 // whole record, which always fails.
-                FieldFound::None if has_enum_default(node) => Ok((node, writer)),
-                FieldFound::None => report(Problem::MissingDefault(field)),
-                FieldFound::Several => report(Problem::SeveralFields(field)),
+                FieldMatch::None if has_enum_default(node) => Ok((node, writer)),
+                FieldMatch::None => report(Problem::MissingDefault(field)),
+                FieldMatch::Several => report(Problem::SeveralFields(field)),
             };
-            let at = self.locations.below(at, Step::Position(position));
+            let at = self.locations.child(at, Step::Position(position));
             self.tasks.push(match task {
-                Ok((node, other)) => Task::Pair(node, other, self.locations.below(at, Step::Key("type"))),
-                Err(found) => Task::Report(Found { at, ..found }),
+                Ok((node, other)) => Task::Pair(node, other, self.locations.child(at, Step::Key("type"))),
+                Err(found) => Task::Report(Incompatibility { at, ..found }),
             });
         }
         self.tasks[first..].reverse();
     }
 
     /// Returns the incompatibilities in Java's order, without duplicates.
-    fn in_order(&self) -> Vec<Found<'a>> {
-        let mut is_told = vec![false; self.found.len()];
+    fn in_order(&self) -> Vec<Incompatibility<'a>> {
+        let mut is_reported = vec![false; self.found.len()];
         let mut is_expanded = vec![false; self.compared.len()];
         let mut found = Vec::new();
         let mut ranges: Vec<_> = std::iter::once(0..self.events.len()).collect();
         while let Some(mut range) = ranges.pop() {
             let Some(position) = range.next() else { continue };
             match self.events[position] {
-                Event::Found(index) if !std::mem::replace(&mut is_told[index], true) => {
+                Event::Incompatibility(index) if !std::mem::replace(&mut is_reported[index], true) => {
                     found.push(self.found[index].clone());
                 }
                 Event::Begin(pair) => is_expanded[pair] = true,
                 Event::Skip(to) => range.start = to,
-                Event::Again(pair) if !std::mem::replace(&mut is_expanded[pair], true) => {
+                Event::Revisit(pair) if !std::mem::replace(&mut is_expanded[pair], true) => {
                     ranges.push(range);
                     range = self.compared[pair].events.clone();
                 }
-                Event::Found(_) | Event::Again(_) => {}
+                Event::Incompatibility(_) | Event::Revisit(_) => {}
             }
             ranges.push(range);
         }

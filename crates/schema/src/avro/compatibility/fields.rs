@@ -4,7 +4,7 @@
 //! writer's next field first, and each document caches the spans of every field's name, type and default. Checking
 //! against hundreds of versions then mostly compares bytes, without visiting the JSON trees.
 
-use super::{Node, is_without_names};
+use super::{Node, has_no_named_type};
 use crate::Span;
 use crate::avro::model::{Field, NamedKind, NamedType, Schemas, Type, TypeId};
 use crate::avro::name::hash;
@@ -12,15 +12,15 @@ use crate::json::Json;
 
 /// The source spans of a record's fields in declaration order, and an index by name.
 #[derive(Clone, Debug, Default)]
-pub(in crate::avro) struct Record {
-    marks: Box<[Mark]>,
+pub(in crate::avro) struct FieldIndex {
+    spans: Box<[FieldSpans]>,
     /// The hash of each field's name with the field's position, sorted by hash and then by name.
     by_name: Box<[(u64, u32)]>,
 }
 
 /// The source spans of one field.
 #[derive(Clone, Copy, Debug, Default)]
-struct Mark {
+struct FieldSpans {
     name: Span,
     schema: Span,
     /// Empty if the field has no default.
@@ -29,7 +29,7 @@ struct Mark {
     is_plain: bool,
 }
 
-impl Record {
+impl FieldIndex {
     /// Builds an index for every named type. The index of an enum or a fixed is empty.
     pub(in crate::avro) fn all(schemas: &Schemas) -> Vec<Self> {
         schemas.iter().map(|(id, named)| Self::of(schemas, id, named)).collect()
@@ -38,12 +38,12 @@ impl Record {
     fn of(schemas: &Schemas, id: TypeId, named: &NamedType) -> Self {
         let NamedKind::Record(fields) = &named.kind else { return Self::default() };
         let items = items(schemas.definition(id));
-        let marks = fields.iter().zip(items).map(|(field, json)| Mark::of(field, json)).collect();
+        let spans = fields.iter().zip(items).map(|(field, json)| FieldSpans::of(field, json)).collect();
         let names = fields.iter().map(|field| hash(field.name.as_bytes()));
         let mut by_name: Box<[(u64, u32)]> = names.zip(0..).collect();
         let name = |position: u32| &*fields[position as usize].name;
         by_name.sort_unstable_by(|left, right| left.0.cmp(&right.0).then_with(|| name(left.1).cmp(name(right.1))));
-        Self { marks, by_name }
+        Self { spans, by_name }
     }
 
     /// The position of the field called `name`. `fields` must be the fields that this index was built from.
@@ -57,10 +57,10 @@ impl Record {
     }
 }
 
-impl Mark {
+impl FieldSpans {
     fn of(field: &Field, json: &Json) -> Self {
         let span = |key: &str| json.get(key).map(|json| json.span).unwrap_or_default();
-        let is_plain = field.aliases.is_empty() && is_without_names(&field.schema);
+        let is_plain = field.aliases.is_empty() && has_no_named_type(&field.schema);
         Self { name: span("name"), schema: span("type"), default: span("default"), is_plain }
     }
 }
@@ -95,9 +95,9 @@ impl<'a> Fields<'a> {
         Some((field, node))
     }
 
-    fn record(&self) -> Option<&'a Record> {
+    fn field_index(&self) -> Option<&'a FieldIndex> {
         match self.node.schema {
-            Type::Named(id) => Some(self.node.document.schemas().record(*id)),
+            Type::Named(id) => Some(self.node.document.schemas().field_index(*id)),
             _ => None,
         }
     }
@@ -107,7 +107,7 @@ impl<'a> Fields<'a> {
 pub(super) struct Lookup<'a> {
     reader: Fields<'a>,
     writer: Fields<'a>,
-    marks: [&'a [Mark]; 2],
+    spans: [&'a [FieldSpans]; 2],
     /// The source texts of the reader and the writer. `None` if either is IDL, whose spans do not contain JSON.
     texts: Option<[&'a str; 2]>,
     next: usize,
@@ -115,7 +115,7 @@ pub(super) struct Lookup<'a> {
 
 /// The writer's fields that match one field of the reader.
 #[derive(Clone, Copy)]
-pub(super) enum Found {
+pub(super) enum FieldMatch {
     /// No field matches the name or an alias.
     None,
     /// The field at this position.
@@ -126,37 +126,39 @@ pub(super) enum Found {
 
 impl<'a> Lookup<'a> {
     pub(super) fn new(reader: Fields<'a>, writer: Fields<'a>) -> Self {
-        let marks = [reader, writer].map(|side| side.record().map_or(&[][..], |record| &record.marks));
+        let spans = [reader, writer].map(|side| side.field_index().map_or(&[][..], |index| &index.spans));
         let text = |side: Fields<'a>| side.node.document.json_text(side.node.file);
         let texts = text(reader).zip(text(writer)).map(|(left, right)| [left, right]);
-        Self { reader, writer, marks, texts, next: 0 }
+        Self { reader, writer, spans, texts, next: 0 }
     }
 
     /// The fast path: if the writer's next field has the same name and type byte for byte, returns its position and
     /// whether its default is also identical. `None` is inconclusive, and the caller must use `find`.
     pub(super) fn same(&mut self, position: usize) -> Option<(usize, bool)> {
-        let (mark, other) = (self.marks[0].get(position)?, self.marks[1].get(self.next)?);
+        let (field_spans, other) = (self.spans[0].get(position)?, self.spans[1].get(self.next)?);
         let [left, right] = self.texts?;
-        let is_same = |mark: Span, other: Span| left.as_bytes()[mark.range()] == right.as_bytes()[other.range()];
-        if !mark.is_plain || !is_same(mark.name, other.name) || !is_same(mark.schema, other.schema) {
+        let is_same =
+            |field_spans: Span, other: Span| left.as_bytes()[field_spans.range()] == right.as_bytes()[other.range()];
+        if !field_spans.is_plain || !is_same(field_spans.name, other.name) || !is_same(field_spans.schema, other.schema)
+        {
             return None;
         }
         self.next += 1;
-        Some((self.next - 1, is_same(mark.default, other.default)))
+        Some((self.next - 1, is_same(field_spans.default, other.default)))
     }
 
     /// Matches the reader's field at `position` by name and aliases.
-    pub(super) fn find(&mut self, position: usize) -> Found {
-        let Some(reader) = self.reader.declared.get(position) else { return Found::None };
+    pub(super) fn find(&mut self, position: usize) -> FieldMatch {
+        let Some(reader) = self.reader.declared.get(position) else { return FieldMatch::None };
         let mut found = self.position(&reader.name);
         for alias in &reader.aliases {
             match (found, self.position(alias)) {
-                (Some(_), Some(_)) => return Found::Several,
+                (Some(_), Some(_)) => return FieldMatch::Several,
                 (None, one) => found = one,
                 (Some(_), None) => {}
             }
         }
-        found.map_or(Found::None, Found::One)
+        found.map_or(FieldMatch::None, FieldMatch::One)
     }
 
     fn position(&mut self, name: &str) -> Option<usize> {
@@ -165,7 +167,7 @@ impl<'a> Lookup<'a> {
             self.next += 1;
             return Some(self.next - 1);
         }
-        let position = self.writer.record()?.position(fields, name)?;
+        let position = self.writer.field_index()?.position(fields, name)?;
         self.next = position + 1;
         Some(position)
     }

@@ -3,21 +3,21 @@
 //! The walk visits both schemas together, following the fields and branches that schema resolution would select. It
 //! skips incompatible types, which `check` reports.
 
-mod likeness;
+mod similarity;
 
 use std::collections::BTreeSet;
 
-use super::check::{MAX_PLACES, is_alias};
-use super::fields::{Found, Lookup};
+use super::check::{MAX_PATH_SEGMENTS, is_alias};
+use super::fields::{FieldMatch, Lookup};
 use super::location::{Location, Locations, Step};
-use super::words::shown;
+use super::messages::display_name;
 use super::{Kind, Node, rules};
 use crate::avro::model::{FixedLogical, Logical, NamedKind, Symbol, Type, TypeId};
 use crate::avro::{Document, Field, NamedType};
 use crate::compatibility::{Difference, Direction, Rule};
 use crate::json::Json;
 use crate::span::Place;
-use likeness::Likeness;
+use similarity::FieldSignature;
 
 /// The maximum number of type pairs to visit.
 const MAX_STEPS: usize = 100_000;
@@ -29,13 +29,15 @@ const MAX_UNREAD: usize = 64;
 const MAX_MISSING: usize = 1_000;
 
 /// A field with its position and its type.
-type Written<'a> = (usize, &'a Field, Node<'a>);
+type IndexedField<'a> = (usize, &'a Field, Node<'a>);
 
 pub(super) fn differences(reader: &Document, writer: &Document, direction: Direction) -> Vec<Difference> {
     let mut walk = Walk::new(direction);
     walk.work.push((Node::root(reader), Node::root(writer), Locations::ROOT));
     for _ in 0..MAX_STEPS {
-        let Some((reader, writer, at)) = walk.work.pop().filter(|_| walk.told < MAX_PLACES) else { break };
+        let Some((reader, writer, at)) = walk.work.pop().filter(|_| walk.path_segments < MAX_PATH_SEGMENTS) else {
+            break;
+        };
         walk.visit(reader, writer, at);
     }
     walk.found
@@ -48,7 +50,7 @@ struct Walk<'a> {
     locations: Locations,
     found: Vec<Difference>,
     /// The total number of path segments in the hazards found so far.
-    told: usize,
+    path_segments: usize,
 }
 
 /// The message and source locations of a hazard.
@@ -67,18 +69,18 @@ impl<'a> Walk<'a> {
             visited: BTreeSet::new(),
             locations: Locations::default(),
             found: Vec::new(),
-            told: 0,
+            path_segments: 0,
         }
     }
 
     fn visit(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
         match (reader.schema, writer.schema) {
             (Type::Array(left), Type::Array(right)) => {
-                let at = self.locations.below(at, Step::Key("items"));
+                let at = self.locations.child(at, Step::Key("items"));
                 self.work.push((reader.inner(left), writer.inner(right), at));
             }
             (Type::Map(left), Type::Map(right)) => {
-                let at = self.locations.below(at, Step::Key("values"));
+                let at = self.locations.child(at, Step::Key("values"));
                 self.work.push((reader.inner(left), writer.inner(right), at));
             }
             (Type::Union(_), _) | (_, Type::Union(_)) => self.union(reader, writer, at),
@@ -94,9 +96,9 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn tell(&mut self, rule: &'static Rule, at: Location, hazard: Hazard) {
-        self.told += self.locations.depth(at);
-        let path = self.locations.show(at);
+    fn report(&mut self, rule: &'static Rule, at: Location, hazard: Hazard) {
+        self.path_segments += self.locations.depth(at);
+        let path = self.locations.path(at);
         self.found.push(Difference {
             rule,
             effect: rule.effect,
@@ -125,7 +127,7 @@ impl<'a> Walk<'a> {
             }
         }
         for (position, other, branch) in pairs.into_iter().rev() {
-            let at = if left.len() == 1 { at } else { self.locations.below(at, Step::Position(position)) };
+            let at = if left.len() == 1 { at } else { self.locations.child(at, Step::Position(position)) };
             self.work.push((other, branch, at));
         }
     }
@@ -136,7 +138,7 @@ impl<'a> Walk<'a> {
         match (&left.kind, &right.kind) {
             (NamedKind::Record(_), NamedKind::Record(_)) => self.fields(reader, writer, at),
             (NamedKind::Enum { symbols, .. }, NamedKind::Enum { symbols: written, default }) => {
-                let at = self.locations.below(at, Step::Key("symbols"));
+                let at = self.locations.child(at, Step::Key("symbols"));
                 // Only symbols that the newer schema adds are a hazard, so one direction is enough.
                 if default.is_none() && self.direction == Direction::Backward {
                     self.new_symbols((symbols, written), reader, writer, at);
@@ -152,18 +154,18 @@ impl<'a> Walk<'a> {
         if left.name == right.name || left.name.name != right.name.name || is_alias(left, &right.name) {
             return;
         }
-        let at = self.locations.below(at, Step::Key("name"));
-        let [new, old] = self.direction.by_age(&left.name, &right.name);
+        let at = self.locations.child(at, Step::Key("name"));
+        let [new, old] = self.direction.new_and_old(&left.name, &right.name);
         let what = format!("`{new}` was `{old}`, and is taken for it because only the namespace differs");
         let help = Some(match self.direction {
             Direction::Backward => format!("keep the name `{old}`, or add `\"aliases\": [\"{old}\"]`"),
             Direction::Forward => format!("keep the name `{old}`"),
         });
-        self.tell(&rules::NAMESPACE_CHANGED, at, Hazard { what, help, reader: left.place, writer: right.place });
+        self.report(&rules::NAMESPACE_CHANGED, at, Hazard { what, help, reader: left.place, writer: right.place });
     }
 
     fn fields(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
-        let at = self.locations.below(at, Step::Key("fields"));
+        let at = self.locations.child(at, Step::Key("fields"));
         let (fields, others) = (reader.fields(), writer.fields());
         let mut lookup = Lookup::new(fields, others);
         let mut is_read = vec![false; others.declared.len()];
@@ -177,31 +179,32 @@ impl<'a> Walk<'a> {
                     continue;
                 }
             }
-            let found = same.map_or_else(|| lookup.find(position), |(other, _)| Found::One(other));
+            let found = same.map_or_else(|| lookup.find(position), |(other, _)| FieldMatch::One(other));
             let Some((field, node)) = fields.get(position) else { break };
             match found {
-                Found::One(other) => {
+                FieldMatch::One(other) => {
                     is_read[other] = true;
                     let Some((written, branch)) = others.get(other) else { continue };
-                    let is_same = same.is_some() || node.is_same_without_names(branch);
+                    let is_same = same.is_some() || node.is_trivially_equal(branch);
                     if is_same && have_same_default(field, written) {
                         continue;
                     }
-                    let at = self.locations.below(at, Step::Position(position));
+                    let at = self.locations.child(at, Step::Position(position));
                     self.defaults((field, node), (written, branch), at);
                     if !is_same {
-                        let at = self.locations.below(at, Step::Key("type"));
+                        let at = self.locations.child(at, Step::Key("type"));
                         self.work.push((node, branch, at));
                     }
                 }
-                Found::None if field.default.is_some() => missing.push((position, field, node)),
-                Found::None | Found::Several => {}
+                FieldMatch::None if field.default.is_some() => missing.push((position, field, node)),
+                FieldMatch::None | FieldMatch::Several => {}
             }
         }
         self.work[first..].reverse();
         let unread = is_read.iter().enumerate().filter(|(_, is_read)| !**is_read).take(MAX_UNREAD);
         let unread = unread.filter_map(|(other, _)| others.get(other).map(|(field, node)| (other, field, node)));
-        let unread: Vec<(Likeness, Written<'a>)> = unread.map(|written| (Likeness::of(written.1), written)).collect();
+        let unread: Vec<(FieldSignature, IndexedField<'a>)> =
+            unread.map(|written| (FieldSignature::of(written.1), written)).collect();
         for field in missing.into_iter().take(MAX_MISSING) {
             self.renamed(field, &unread, at);
         }
@@ -209,22 +212,27 @@ impl<'a> Walk<'a> {
 
     /// Reports a likely rename: a new field with a default replaces a removed field that has the same type, and the
     /// same position or a similar name.
-    fn renamed(&mut self, (position, field, node): Written<'a>, unread: &[(Likeness, Written<'a>)], at: Location) {
-        let likeness = Likeness::of(field);
-        let is_old = |(old, (other, _, was)): &&(Likeness, Written<'a>)| {
-            likeness.may_have_the_type_of(old)
-                && (*other == position || likeness.has_a_name_like(old))
-                && node.says_the_same(*was)
+    fn renamed(
+        &mut self,
+        (position, field, node): IndexedField<'a>,
+        unread: &[(FieldSignature, IndexedField<'a>)],
+        at: Location,
+    ) {
+        let signature = FieldSignature::of(field);
+        let is_old = |(old, (other, _, was)): &&(FieldSignature, IndexedField<'a>)| {
+            signature.may_have_same_type(old)
+                && (*other == position || signature.has_similar_name(old))
+                && node.has_same_json(*was)
         };
         // Schema resolution uses only the reader's aliases, so an old reader loses the value even if the new field has
         // an alias.
-        let has_alias = |(_, (_, written, _)): &&(Likeness, Written<'a>)| {
+        let has_alias = |(_, (_, written, _)): &&(FieldSignature, IndexedField<'a>)| {
             self.direction == Direction::Forward && written.aliases.iter().any(|alias| **alias == *field.name)
         };
         let aliased = unread.iter().find(has_alias);
         let Some((_, (_, old, _))) = aliased.or_else(|| unread.iter().find(is_old)) else { return };
-        let at = self.locations.below(at, Step::Position(position));
-        let [new, was] = self.direction.by_age(&field.name, &old.name);
+        let at = self.locations.child(at, Step::Position(position));
+        let [new, was] = self.direction.new_and_old(&field.name, &old.name);
         let (what, help) = if aliased.is_some() {
             (
                 format!("field `{was}` is renamed to `{new}`, so the old schema reads its default from new data"),
@@ -239,7 +247,7 @@ impl<'a> Walk<'a> {
             )
         };
         let help = Some(help);
-        self.tell(&rules::FIELD_RENAMED, at, Hazard { what, help, reader: field.place, writer: old.place });
+        self.report(&rules::FIELD_RENAMED, at, Hazard { what, help, reader: field.place, writer: old.place });
     }
 
     fn defaults(&mut self, left: (&'a Field, Node<'a>), right: (&'a Field, Node<'a>), at: Location) {
@@ -249,21 +257,21 @@ impl<'a> Walk<'a> {
             Place { file: node.file, span }
         };
         if !new.same(old) {
-            let [now, before] = self.direction.by_age(new, old);
+            let [now, before] = self.direction.new_and_old(new, old);
             let what = format!("the default of field `{}` is `{now}` and was `{before}`", left.0.name);
             let help = Some(format!("keep `{before}`, unless no stored record lacks the field"));
             let (reader, writer) = (place(left, new), place(right, old));
-            self.tell(&rules::DEFAULT_CHANGED, at, Hazard { what, help, reader, writer });
+            self.report(&rules::DEFAULT_CHANGED, at, Hazard { what, help, reader, writer });
         }
         let first = |node: Node<'a>| node.branch(0);
         if let (Some(now), Some(before)) = (first(left.1), first(right.1)) {
             let are_same_size = left.1.branches().len() == right.1.branches().len();
             if !is_same_branch(now, before) && are_same_size {
-                let [new, old] = self.direction.by_age(shown(now), shown(before));
+                let [new, old] = self.direction.new_and_old(display_name(now), display_name(before));
                 let what = format!("the union starts with {new} and started with {old}");
                 let help = Some(format!("keep {old} first: the default is a value of that type"));
                 let (reader, writer) = (now.place(), before.place());
-                self.tell(&rules::UNION_FIRST_BRANCH_CHANGED, at, Hazard { what, help, reader, writer });
+                self.report(&rules::UNION_FIRST_BRANCH_CHANGED, at, Hazard { what, help, reader, writer });
             }
         }
     }
@@ -280,12 +288,15 @@ impl<'a> Walk<'a> {
         let Some(first) = new.next() else { return };
         let more = new.count();
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        let what =
-            format!("enum {} has the new symbol `{}`{more}, and no default before it", shown(reader), first.name);
+        let what = format!(
+            "enum {} has the new symbol `{}`{more}, and no default before it",
+            display_name(reader),
+            first.name
+        );
         let help =
             Some("deploy the readers before any producer writes the symbol, and give the enum a `default`".to_owned());
         let (reader, writer) = (first.place, writer.attribute("symbols"));
-        self.tell(&rules::ENUM_SYMBOL_WITHOUT_DEFAULT, at, Hazard { what, help, reader, writer });
+        self.report(&rules::ENUM_SYMBOL_WITHOUT_DEFAULT, at, Hazard { what, help, reader, writer });
     }
 
     fn order(&mut self, (symbols, written): (&'a [Symbol], &'a [Symbol]), reader: Node<'a>, at: Location) {
@@ -295,10 +306,10 @@ impl<'a> Walk<'a> {
         let now = symbols.iter().filter(|symbol| right.contains(&*symbol.name));
         let before = written.iter().filter(|symbol| left.contains(&*symbol.name));
         let Some((now, before)) = now.zip(before).find(|(now, before)| now.name != before.name) else { return };
-        let [new, old] = self.direction.by_age(&now.name, &before.name);
-        let what = format!("enum {} has `{new}` where `{old}` was", shown(reader));
+        let [new, old] = self.direction.new_and_old(&now.name, &before.name);
+        let what = format!("enum {} has `{new}` where `{old}` was", display_name(reader));
         let help = Some("leave the symbols in their order and add new ones at the end".to_owned());
-        self.tell(&rules::ENUM_SYMBOLS_REORDERED, at, Hazard { what, help, reader: now.place, writer: before.place });
+        self.report(&rules::ENUM_SYMBOLS_REORDERED, at, Hazard { what, help, reader: now.place, writer: before.place });
     }
 
     fn promotion(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
@@ -307,10 +318,10 @@ impl<'a> Walk<'a> {
             (Kind::String, Kind::Bytes) => &rules::BYTES_READ_AS_STRING,
             _ => return,
         };
-        let what = format!("{} is read as {}", shown(writer), shown(reader));
-        let [_, old] = self.direction.by_age(shown(reader), shown(writer));
+        let what = format!("{} is read as {}", display_name(writer), display_name(reader));
+        let [_, old] = self.direction.new_and_old(display_name(reader), display_name(writer));
         let help = Some(format!("keep {old}"));
-        self.tell(rule, at, Hazard { what, help, reader: reader.place(), writer: writer.place() });
+        self.report(rule, at, Hazard { what, help, reader: reader.place(), writer: writer.place() });
     }
 
     fn logical(&mut self, reader: Node<'a>, writer: Node<'a>, at: Location) {
@@ -321,12 +332,12 @@ impl<'a> Walk<'a> {
         let place = |node: Node<'_>| node.place();
         if let (Some(new), Some(old)) = decimals {
             if new != old {
-                let shown = |(precision, scale)| format!("decimal({precision}, {scale})");
-                let [now, before] = self.direction.by_age(shown(new), shown(old));
+                let display_name = |(precision, scale)| format!("decimal({precision}, {scale})");
+                let [now, before] = self.direction.new_and_old(display_name(new), display_name(old));
                 let what = format!("the value is {now} and was {before}");
                 let help = Some(format!("keep {before}"));
                 let (reader, writer) = (place(reader), place(writer));
-                self.tell(&rules::DECIMAL_CHANGED, at, Hazard { what, help, reader, writer });
+                self.report(&rules::DECIMAL_CHANGED, at, Hazard { what, help, reader, writer });
             }
             return;
         }
@@ -335,12 +346,13 @@ impl<'a> Walk<'a> {
         if new == old {
             return;
         }
-        let shown = |node: Node<'_>, name: Option<&str>| name.map_or_else(|| shown(node), |name| format!("`{name}`"));
-        let [now, before] = self.direction.by_age(shown(reader, new), shown(writer, old));
+        let display_name =
+            |node: Node<'_>, name: Option<&str>| name.map_or_else(|| display_name(node), |name| format!("`{name}`"));
+        let [now, before] = self.direction.new_and_old(display_name(reader, new), display_name(writer, old));
         let what = format!("the value is {now} and was {before}");
         let help = Some(format!("keep {before}"));
         let (reader, writer) = (place(reader), place(writer));
-        self.tell(&rules::LOGICAL_TYPE_CHANGED, at, Hazard { what, help, reader, writer });
+        self.report(&rules::LOGICAL_TYPE_CHANGED, at, Hazard { what, help, reader, writer });
     }
 }
 

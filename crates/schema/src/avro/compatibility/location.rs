@@ -25,7 +25,7 @@ impl Locations {
     /// The path of the whole schema.
     pub(super) const ROOT: Location = Location(0);
 
-    pub(super) fn below(&mut self, location: Location, step: Step) -> Location {
+    pub(super) fn child(&mut self, location: Location, step: Step) -> Location {
         self.depths.push(self.depth(location) + 1);
         self.steps.push((location, step));
         Location(self.steps.len())
@@ -37,7 +37,7 @@ impl Locations {
     }
 
     /// Formats a path, such as `/fields/1/type`.
-    pub(super) fn show(&self, location: Location) -> String {
+    pub(super) fn path(&self, location: Location) -> String {
         let mut steps = Vec::new();
         let mut at = location;
         while at != Self::ROOT {

@@ -9,10 +9,10 @@ fn document(text: &str) -> Document {
 }
 
 /// The rule and path of each difference that has this effect, in order.
-fn told(reader: &str, writer: &str, effect: Effect) -> Vec<String> {
+fn rule_paths(reader: &str, writer: &str, effect: Effect) -> Vec<String> {
     let differences = differences(reader, writer);
-    let told = differences.iter().filter(|difference| difference.effect == effect);
-    told.map(|difference| format!("{} {}", difference.rule.name, difference.path)).collect()
+    let rule_paths = differences.iter().filter(|difference| difference.effect == effect);
+    rule_paths.map(|difference| format!("{} {}", difference.rule.name, difference.path)).collect()
 }
 
 fn differences(reader: &str, writer: &str) -> Vec<Difference> {
@@ -24,10 +24,10 @@ fn record(name: &str, fields: &str) -> String {
 }
 
 #[test]
-fn a_field_without_default_is_missing() {
+fn a_new_field_without_a_default_is_breaking() {
     let reader = record("R", r#"{"name":"a","type":"int"},{"name":"b","type":"int"}"#);
     let writer = record("R", r#"{"name":"a","type":"int"}"#);
-    assert_eq!(told(&reader, &writer, Effect::Breaking), ["READER_FIELD_MISSING_DEFAULT_VALUE /fields/1"]);
+    assert_eq!(rule_paths(&reader, &writer, Effect::Breaking), ["READER_FIELD_MISSING_DEFAULT_VALUE /fields/1"]);
     assert_eq!(
         differences(&reader, &writer)[0].message,
         "{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', description:'The field 'b' at path '/fields/1' in the new \
@@ -37,7 +37,7 @@ fn a_field_without_default_is_missing() {
 }
 
 #[test]
-fn references_are_compared_by_what_they_mean() {
+fn type_references_are_compared_by_their_definitions() {
     let reader = record(
         "R",
         r#"{"name":"a","type":{"type":"record","name":"X","fields":[{"name":"n","type":"string"}]}},{"name":"b","type":"X"}"#,
@@ -46,15 +46,15 @@ fn references_are_compared_by_what_they_mean() {
         "R",
         r#"{"name":"b","type":{"type":"record","name":"X","fields":[{"name":"n","type":"int"}]}},{"name":"a","type":"X"}"#,
     );
-    assert_eq!(told(&reader, &writer, Effect::Breaking), ["TYPE_MISMATCH /fields/0/type/fields/0/type"]);
+    assert_eq!(rule_paths(&reader, &writer, Effect::Breaking), ["TYPE_MISMATCH /fields/0/type/fields/0/type"]);
 }
 
 #[test]
-fn a_uuid_as_text_is_not_a_uuid_as_bytes() {
+fn string_and_fixed_uuids_are_incompatible() {
     let text = r#"{"type":"string","logicalType":"uuid"}"#;
     let bytes = r#"{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}"#;
-    assert_eq!(told(bytes, text, Effect::Breaking), ["TYPE_MISMATCH /"]);
-    assert_eq!(told(text, bytes, Effect::Breaking), ["TYPE_MISMATCH /"]);
+    assert_eq!(rule_paths(bytes, text, Effect::Breaking), ["TYPE_MISMATCH /"]);
+    assert_eq!(rule_paths(text, bytes, Effect::Breaking), ["TYPE_MISMATCH /"]);
 }
 
 #[test]
@@ -62,13 +62,13 @@ fn names_are_matched_by_alias_and_without_namespace() {
     let reader = r#"{"type":"record","name":"new.New","aliases":["old.Old"],"fields":[]}"#;
     let writer = r#"{"type":"record","name":"old.Old","fields":[]}"#;
     assert!(differences(reader, writer).is_empty());
-    assert_eq!(told(writer, reader, Effect::Breaking), ["NAME_MISMATCH /name"]);
+    assert_eq!(rule_paths(writer, reader, Effect::Breaking), ["NAME_MISMATCH /name"]);
     let moved = r#"{"type":"record","name":"other.Old","fields":[]}"#;
-    assert_eq!(told(moved, writer, Effect::Risky), ["NAMESPACE_CHANGED /name"]);
+    assert_eq!(rule_paths(moved, writer, Effect::Risky), ["NAMESPACE_CHANGED /name"]);
 }
 
 #[test]
-fn a_percent_sign_in_a_name_is_only_a_percent_sign() {
+fn percent_signs_in_names_reach_the_message_verbatim() {
     let lenient = |text: &str| Document::parse(&Source::new(Format::Avro, text), Strictness::Lenient).document.unwrap();
     let reader = lenient(&record("R", r#"{"name":"100%s%d","type":"int"}"#));
     let differences = compare(&reader, &lenient(&record("R", "")), Policy::Strict).unwrap();
@@ -87,7 +87,7 @@ fn roles_change_with_the_direction() {
 }
 
 #[test]
-fn places_are_in_the_texts_of_reader_and_writer() {
+fn differences_have_spans_in_both_schemas() {
     let reader = record("R", r#"{"name":"a","type":["null", "int"]}"#);
     let writer = record("R", r#"{"name":"a","type":["null", "string"]}"#);
     let found = differences(&reader, &writer).remove(0);
@@ -98,7 +98,7 @@ fn places_are_in_the_texts_of_reader_and_writer() {
 
 /// Java accepts each of these pairs, but each has one hazard.
 #[test]
-fn hazards_are_told() {
+fn hazards_are_reported() {
     let decimal = |scale: u8| format!(r#"{{"type":"bytes","logicalType":"decimal","precision":9,"scale":{scale}}}"#);
     let cases = [
         (decimal(2), decimal(3), "DECIMAL_CHANGED /"),
@@ -141,14 +141,14 @@ fn hazards_are_told() {
         (r#""string""#.to_owned(), r#""bytes""#.to_owned(), "BYTES_READ_AS_STRING /"),
     ];
     for (reader, writer, expected) in cases {
-        assert_eq!(told(&reader, &writer, Effect::Breaking), [""; 0], "{reader} {writer}");
-        assert_eq!(told(&reader, &writer, Effect::Risky), [expected], "{reader} {writer}");
+        assert_eq!(rule_paths(&reader, &writer, Effect::Breaking), [""; 0], "{reader} {writer}");
+        assert_eq!(rule_paths(&reader, &writer, Effect::Risky), [expected], "{reader} {writer}");
         assert!(differences(&reader, &reader).is_empty(), "{reader}");
     }
 }
 
 #[test]
-fn a_chain_of_records_is_compared_without_a_stack() {
+fn a_long_chain_of_records_does_not_overflow_the_stack() {
     let chain = |last: &str| {
         let records = (0..5_000).map(|index| {
             let next = if index == 4_999 { last.to_owned() } else { format!("R{}", index + 1) };
@@ -165,7 +165,7 @@ fn a_chain_of_records_is_compared_without_a_stack() {
 }
 
 #[test]
-fn records_that_all_hold_each_other_are_compared_in_time() {
+fn mutually_recursive_records_are_compared_in_bounded_time() {
     let text = |kind: &str| {
         let names: Vec<String> = (0..12).map(|index| format!("\"R{index}\"")).collect();
         let all = names.join(",");
@@ -178,19 +178,19 @@ fn records_that_all_hold_each_other_are_compared_in_time() {
 }
 
 #[test]
-fn what_is_too_large_to_compare_is_said() {
+fn exceeding_the_step_limit_is_reported() {
     let text = |kind: &str| {
         let records = (0..400).map(|index| {
             format!(r#"{{"type":"record","name":"R{index}","fields":[{{"name":"{kind}","type":"int"}}]}}"#)
         });
         format!("[{}]", records.collect::<Vec<_>>().join(","))
     };
-    assert_eq!(told(&text("a"), &text("b"), Effect::Breaking), ["TOO_LARGE_TO_COMPARE /"]);
+    assert_eq!(rule_paths(&text("a"), &text("b"), Effect::Breaking), ["TOO_LARGE_TO_COMPARE /"]);
 }
 
 /// Every branch of one union is tried against every branch of the other, and those trials count towards the limit.
 #[test]
-fn unions_of_large_types_are_given_up_at_a_limit() {
+fn unions_of_large_types_stop_at_the_step_limit() {
     let members = |kind: &str, side: &str| {
         (0..400)
             .map(move |n| match kind {
@@ -212,10 +212,10 @@ fn unions_of_large_types_are_given_up_at_a_limit() {
 }
 
 /// Builds a schema from a fragment.
-type Written = fn(&str) -> String;
+type Template = fn(&str) -> String;
 
 #[test]
-fn the_reason_is_what_changed_in_the_branch() {
+fn a_change_inside_a_union_branch_is_reported_as_the_reason() {
     let address = |fields: &str| record("lab.Address", fields);
     let (city, zip) = (r#"{"name":"city","type":"string"}"#, r#"{"name":"zip","type":"string"}"#);
     let (old, new) = (address(city), address(&format!("{city},{zip}")));
@@ -223,7 +223,7 @@ fn the_reason_is_what_changed_in_the_branch() {
     let optional = |schema: &str| format!(r#"["null",{schema}]"#);
     let array = |schema: &str| format!(r#"{{"type":"array","items":{schema}}}"#);
     let map = |schema: &str| format!(r#"{{"type":"map","values":{schema}}}"#);
-    let cases: [(Written, &str, &str, &str); 4] = [
+    let cases: [(Template, &str, &str, &str); 4] = [
         (str::to_owned, &new, &old, missing),
         (
             |fixed| fixed.to_owned(),
@@ -261,14 +261,14 @@ fn the_reason_is_what_changed_in_the_branch() {
         for wrap in wrapped {
             let found = differences(&wrap(&new), &wrap(&old));
             let breaking: Vec<_> = found.iter().filter(|found| found.effect == Effect::Breaking).collect();
-            let told: Vec<_> = breaking.iter().map(|found| (found.rule.name, found.what.as_str())).collect();
-            assert_eq!(told, [("MISSING_UNION_BRANCH", expected)], "{}", wrap(&new));
+            let rule_paths: Vec<_> = breaking.iter().map(|found| (found.rule.name, found.what.as_str())).collect();
+            assert_eq!(rule_paths, [("MISSING_UNION_BRANCH", expected)], "{}", wrap(&new));
         }
     }
 }
 
 #[test]
-fn the_reason_is_told_of_the_new_schema_in_both_directions() {
+fn a_forward_reason_describes_the_new_schema() {
     use crate::compatibility::{Direction, differences};
     let text = |symbols: &str| format!(r#"["null",{{"type":"enum","name":"K","symbols":[{symbols}]}}]"#);
     let (old, new) = (document(&text(r#""A""#)), document(&text(r#""A","B""#)));
@@ -278,7 +278,7 @@ fn the_reason_is_told_of_the_new_schema_in_both_directions() {
 }
 
 #[test]
-fn several_reasons_are_counted_and_a_branch_that_is_gone_is_gone() {
+fn further_reasons_are_counted_and_a_removed_branch_has_no_reason() {
     let field = |name: &str| format!(r#"{{"name":"{name}","type":"int"}}"#);
     let text = |fields: &[&str]| {
         let fields: Vec<_> = fields.iter().map(|name| field(name)).collect();
@@ -291,7 +291,7 @@ fn several_reasons_are_counted_and_a_branch_that_is_gone_is_gone() {
 }
 
 #[test]
-fn a_chain_of_unions_has_its_reason_at_the_end() {
+fn nested_unions_report_the_innermost_reason() {
     let chain = |last: &str| {
         let records = (0..500).map(|index| {
             let next = if index == 499 { last.to_owned() } else { format!(r#"["null","R{}"]"#, index + 1) };

@@ -32,7 +32,7 @@ fn prints_attributes_in_the_order_of_java() {
 }
 
 #[test]
-fn the_schema_of_a_reference_stays_a_name_and_what_it_holds_is_written_out() {
+fn a_referenced_root_stays_a_name_and_its_nested_types_are_inlined() {
     let order = r#"{"type":"record","name":"shop.Order","fields":[{"name":"l","type":{"type":"enum","name":"L","symbols":["A"]}}]}"#;
     let text = r#"{"type":"record","name":"shop.Use","fields":[{"name":"a","type":"Order"},{"name":"b","type":"L"}]}"#;
     let document = document(text, &[order]);
@@ -62,7 +62,7 @@ fn a_bare_name_is_a_schema() {
 }
 
 #[test]
-fn the_normalised_text_is_sorted() {
+fn the_normalized_form_is_sorted() {
     let text = r#"{"type":"record","name":"R","doc":"","z":{"b":1,"a":2},"aliases":["b.B","A"],"fields":[
         {"name":"x","type":{"scale":2,"k":1,"type":"bytes","precision":9,"logicalType":"decimal"},"b":1,"a":2,"doc":""},
         {"name":"y","type":"double","default":1,"order":"ascending","aliases":["q","p"]}]}"#;
@@ -74,7 +74,7 @@ fn the_normalised_text_is_sorted() {
 }
 
 #[test]
-fn a_stored_schema_may_have_what_a_new_one_may_not() {
+fn stored_schemas_are_validated_more_leniently_than_new_ones() {
     for text in [
         r#"{"type":"record","name":"R","namespace":"a-b","fields":[]}"#,
         r#"{"type":"record","name":"R","fields":[{"name":"x","type":["null","string"],"default":7}]}"#,
@@ -88,14 +88,14 @@ fn a_stored_schema_may_have_what_a_new_one_may_not() {
 }
 
 #[test]
-fn a_mistake_in_a_reference_is_told_with_its_file() {
+fn an_error_in_a_reference_points_at_that_file() {
     let parsed = Document::parse(&source("\"int\"", &["\"string\"", "{"]), Strictness::Lenient);
     assert!(parsed.document.is_none());
     assert_eq!(parsed.findings[0].place.file, 2);
 }
 
 #[test]
-fn a_default_that_needs_too_many_comparisons_is_refused_with_the_limit() {
+fn a_default_that_exceeds_the_step_limit_is_rejected() {
     let branch = |n: usize| format!(r#"{{"type":"record","name":"R{n}","fields":[{{"name":"x","type":"int"}}]}}"#);
     let branches: Vec<String> = (0..1_000).map(branch).collect();
     let values = vec!["{}"; 1_000].join(",");
@@ -114,7 +114,7 @@ fn a_default_that_needs_too_many_comparisons_is_refused_with_the_limit() {
 
 /// Java's parser keeps the last value of a duplicate key, at the position of the first.
 #[test]
-fn a_key_given_twice_counts_as_the_last_at_the_place_of_the_first() {
+fn a_duplicate_key_keeps_its_first_position_and_last_value() {
     let text = r#"{"fields":[],"type":"record","b":1,"name":"A","b":2,"fields":[{"name":"x","type":
         {"type":"record","name":"B","fields":[{"name":"y","type":{"type":"fixed","name":"F","size":1}}]}}]}"#;
     let parsed = Document::parse(&Source::new(Format::Avro, text), Strictness::Strict);

@@ -1,25 +1,26 @@
 //! Parses annotations (`@name(value)`), documentation comments and JSON values.
 
-use super::cursor::{Cursor, Stop};
+use super::cursor::{Cursor, SyntaxError};
 use super::token::{Kind, Token};
 use super::{documentation, literal, member, string};
 use crate::Finding;
 use crate::json::{Json, JsonKind, Member};
 
 /// The attributes that no annotation on a type may set, because IDL has dedicated syntax for them.
-pub(super) const OF_TYPES: &[&str] =
+pub(super) const RESERVED_ON_TYPES: &[&str] =
     &["doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "type", "aliases"];
 /// The reserved attributes of named types, which may have `@namespace` and `@aliases`.
-pub(super) const OF_DEFINITIONS: &[&str] = &["doc", "fields", "items", "name", "size", "symbols", "values", "type"];
+pub(super) const RESERVED_ON_DEFINITIONS: &[&str] =
+    &["doc", "fields", "items", "name", "size", "symbols", "values", "type"];
 /// The reserved attributes of enums, which also include `default`.
-pub(super) const OF_ENUMS: &[&str] =
+pub(super) const RESERVED_ON_ENUMS: &[&str] =
     &["default", "doc", "fields", "items", "name", "size", "symbols", "values", "type"];
 /// The reserved attributes of fields.
-pub(super) const OF_FIELDS: &[&str] = &["default", "doc", "name", "type"];
+pub(super) const RESERVED_ON_FIELDS: &[&str] = &["default", "doc", "name", "type"];
 
 impl Cursor<'_> {
     /// Parses a sequence of annotations. If a name is repeated, the last value wins.
-    pub(super) fn annotations(&mut self) -> Result<Vec<Member>, Stop> {
+    pub(super) fn annotations(&mut self) -> Result<Vec<Member>, SyntaxError> {
         let mut found: Vec<Member> = Vec::new();
         while self.eat("@") {
             let (key, key_span) = self.name("the name of an annotation")?;
@@ -46,10 +47,10 @@ impl Cursor<'_> {
 
     /// Removes and reports the annotations with reserved names.
     pub(super) fn without_reserved(&mut self, annotations: Vec<Member>, reserved: &[&str]) -> Vec<Member> {
-        let mut kept = Vec::with_capacity(annotations.len());
+        let mut allowed = Vec::with_capacity(annotations.len());
         for annotation in annotations {
             if !reserved.contains(&&*annotation.key) {
-                kept.push(annotation);
+                allowed.push(annotation);
                 continue;
             }
             let key = &annotation.key;
@@ -69,7 +70,7 @@ impl Cursor<'_> {
                 _ => finding.help("remove it"),
             });
         }
-        kept
+        allowed
     }
 
     /// The `doc` attribute from the documentation comment before a token.
@@ -79,7 +80,7 @@ impl Cursor<'_> {
     }
 
     /// Parses a JSON value, with Java's syntax for strings and numbers.
-    pub(super) fn value(&mut self) -> Result<Json, Stop> {
+    pub(super) fn value(&mut self) -> Result<Json, SyntaxError> {
         let start = self.next.span;
         let kind = match (self.next.kind, self.next.text) {
             (Kind::Symbol, "{") => self.nested(Self::members)?,
@@ -88,7 +89,9 @@ impl Cursor<'_> {
             (Kind::Integer, _) => return self.integer("a number"),
             (Kind::Float, text) => {
                 let Some(kind) = literal::float(text) else {
-                    return Err(self.stop(start, "number format that Avro IDL does not support".to_owned()).into());
+                    return Err(self
+                        .syntax_error(start, "number format that Avro IDL does not support".to_owned())
+                        .into());
                 };
                 self.bump();
                 kind
@@ -102,7 +105,7 @@ impl Cursor<'_> {
         Ok(Json { span: self.span_from(start.start), kind })
     }
 
-    fn members(&mut self) -> Result<JsonKind, Stop> {
+    fn members(&mut self) -> Result<JsonKind, SyntaxError> {
         self.bump();
         let mut members = Vec::new();
         while !self.eat("}") {
@@ -116,7 +119,7 @@ impl Cursor<'_> {
         Ok(JsonKind::Object(members))
     }
 
-    fn items(&mut self) -> Result<JsonKind, Stop> {
+    fn items(&mut self) -> Result<JsonKind, SyntaxError> {
         self.bump();
         let mut items = Vec::new();
         while !self.eat("]") {

@@ -1,8 +1,8 @@
 //! Parses IDL files and their named types.
 
-use super::annotation::{OF_DEFINITIONS, OF_ENUMS, OF_FIELDS};
-use super::cursor::{Cursor, Stop};
-use super::schema::joined;
+use super::annotation::{RESERVED_ON_DEFINITIONS, RESERVED_ON_ENUMS, RESERVED_ON_FIELDS};
+use super::cursor::{Cursor, SyntaxError};
+use super::schema::merge_annotations;
 use super::token::Kind;
 use super::{Contents, Imported, member, object, string};
 use crate::avro::name::dotted_name_problem;
@@ -10,7 +10,7 @@ use crate::json::{Json, JsonKind, Member};
 use crate::{Finding, Span};
 
 /// The names that Java's IDL parser rejects for named types.
-const TAKEN: &[&str] = &[
+const RESERVED_NAMES: &[&str] = &[
     "boolean",
     "int",
     "long",
@@ -26,10 +26,11 @@ const TAKEN: &[&str] = &[
     "uuid",
 ];
 
-const STARTS: &[&str] = &["record", "error", "enum", "fixed", "import", "protocol", "namespace", "schema"];
+const DECLARATION_KEYWORDS: &[&str] =
+    &["record", "error", "enum", "fixed", "import", "protocol", "namespace", "schema"];
 
 impl Cursor<'_> {
-    pub(super) fn file(&mut self) -> Result<Contents, Stop> {
+    pub(super) fn file(&mut self) -> Result<Contents, SyntaxError> {
         let mut contents = Contents { items: Vec::new(), main: None, namespace: None };
         if self.is_word("namespace") {
             self.bump();
@@ -56,7 +57,7 @@ impl Cursor<'_> {
                 break;
             }
             if !self.is_definition() {
-                return Err(self.expected("`record`, `enum`, `fixed`, `error` or `import`", STARTS));
+                return Err(self.expected("`record`, `enum`, `fixed`, `error` or `import`", DECLARATION_KEYWORDS));
             }
             let doc = self.doc(&start);
             contents.items.push(self.definition(start.span.start, doc, annotations)?);
@@ -64,7 +65,7 @@ impl Cursor<'_> {
         if self.next.kind != Kind::End {
             return Err(self.expected("the end of the text after the protocol", &[]));
         }
-        self.report_unplaced();
+        self.report_dangling_docs();
         Ok(contents)
     }
 
@@ -72,7 +73,7 @@ impl Cursor<'_> {
         self.next.kind == Kind::Word && matches!(self.next.text, "record" | "error" | "enum" | "fixed")
     }
 
-    pub(super) fn import(&mut self) -> Result<(), Stop> {
+    pub(super) fn import(&mut self) -> Result<(), SyntaxError> {
         self.bump();
         if !["idl", "schema", "protocol"].iter().any(|kind| self.is_word(kind)) {
             return Err(self.expected("`idl`, `schema` or `protocol` after `import`", &["idl", "schema", "protocol"]));
@@ -91,13 +92,13 @@ impl Cursor<'_> {
         start: u32,
         doc: Option<Member>,
         annotations: Vec<Member>,
-    ) -> Result<Json, Stop> {
+    ) -> Result<Json, SyntaxError> {
         let keyword = self.bump();
-        let reserved = if keyword.text == "enum" { OF_ENUMS } else { OF_DEFINITIONS };
+        let reserved = if keyword.text == "enum" { RESERVED_ON_ENUMS } else { RESERVED_ON_DEFINITIONS };
         let annotations = self.without_reserved(annotations, reserved);
         self.check_namespace(&annotations);
         let (name, span) = self.name(&format!("the name of the {}", keyword.text))?;
-        self.check_not_taken(&name, span);
+        self.check_not_reserved(&name, span);
         let mut members = vec![member("type", string(keyword.text, keyword.span)), member("name", string(name, span))];
         members.extend(doc);
         match keyword.text {
@@ -119,13 +120,13 @@ impl Cursor<'_> {
                 members.push(member("fields", Json { span, kind: JsonKind::Array(fields) }));
             }
         }
-        Ok(object(self.span_from(start), joined(members, annotations)))
+        Ok(object(self.span_from(start), merge_annotations(members, annotations)))
     }
 
     /// Java rejects a reserved name even if it has a namespace, although the equivalent JSON would be valid.
-    fn check_not_taken(&mut self, name: &str, span: Span) {
+    fn check_not_reserved(&mut self, name: &str, span: Span) {
         let simple = name.rsplit_once('.').map_or(name, |(_, simple)| simple);
-        if !TAKEN.contains(&simple) {
+        if !RESERVED_NAMES.contains(&simple) {
             return;
         }
         let message = format!("type `{name}` has the name of a built-in Avro IDL type");
@@ -162,7 +163,7 @@ impl Cursor<'_> {
         );
     }
 
-    fn enumeration(&mut self, members: &mut Vec<Member>) -> Result<(), Stop> {
+    fn enumeration(&mut self, members: &mut Vec<Member>) -> Result<(), SyntaxError> {
         let open = self.symbol("{", "before the symbols")?.span;
         let mut symbols = Vec::new();
         while !self.is_symbol("}") {
@@ -185,14 +186,14 @@ impl Cursor<'_> {
     }
 
     /// Parses a field declaration: a type followed by one or more field names.
-    fn fields(&mut self, fields: &mut Vec<Json>) -> Result<(), Stop> {
+    fn fields(&mut self, fields: &mut Vec<Json>) -> Result<(), SyntaxError> {
         let doc = self.doc(&self.next);
         let schema = self.full_type()?;
         loop {
             let start = self.next;
             let own_doc = self.doc(&start).or_else(|| doc.clone());
             let annotations = self.annotations()?;
-            let annotations = self.without_reserved(annotations, OF_FIELDS);
+            let annotations = self.without_reserved(annotations, RESERVED_ON_FIELDS);
             let (name, span) = self.name("the name of the field")?;
             let default = if self.eat("=") { Some(self.value()?) } else { None };
             let schema = schema.clone().with_default(default.as_ref());

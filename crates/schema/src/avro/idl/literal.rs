@@ -39,8 +39,8 @@ fn escape(rest: &str) -> Option<(u16, usize)> {
             Some((u16::from_str_radix(digits, 16).ok()?, 5))
         }
         b'0'..=b'7' => {
-            let most = if rest.starts_with(['0', '1', '2', '3']) { 3 } else { 2 };
-            let length = rest.bytes().take(most).take_while(|digit| (b'0'..=b'7').contains(digit)).count();
+            let max_digits = if rest.starts_with(['0', '1', '2', '3']) { 3 } else { 2 };
+            let length = rest.bytes().take(max_digits).take_while(|digit| (b'0'..=b'7').contains(digit)).count();
             Some((u16::from_str_radix(&rest[..length], 8).ok()?, length))
         }
         _ => None,

@@ -1,13 +1,13 @@
 //! Parses protocols. Only their types are kept, because a registry does not store messages.
 
-use super::cursor::{Cursor, Stop};
+use super::cursor::{Cursor, SyntaxError};
 use super::token::Kind;
 use super::{Contents, advice};
 use crate::Span;
 use crate::json::{Json, Member};
 
 impl Cursor<'_> {
-    pub(super) fn protocol(&mut self, annotations: &[Member], contents: &mut Contents) -> Result<(), Stop> {
+    pub(super) fn protocol(&mut self, annotations: &[Member], contents: &mut Contents) -> Result<(), SyntaxError> {
         self.bump();
         let (name, span) = self.name("the name of the protocol")?;
         self.check_namespace(annotations);
@@ -47,7 +47,7 @@ impl Cursor<'_> {
     }
 
     /// Parses a message, and returns only the span of its name.
-    fn message(&mut self) -> Result<Span, Stop> {
+    fn message(&mut self) -> Result<Span, SyntaxError> {
         if self.next.kind != Kind::Word {
             return Err(self.expected("a type, a message, an import or `}`", &[]));
         }

@@ -1,7 +1,7 @@
 //! Parses type expressions.
 
-use super::annotation::OF_TYPES;
-use super::cursor::{Cursor, Stop};
+use super::annotation::RESERVED_ON_TYPES;
+use super::cursor::{Cursor, SyntaxError};
 use super::token::Kind;
 use super::{advice, member, object, string};
 use crate::json::{Json, JsonKind, Member, Text};
@@ -9,12 +9,12 @@ use crate::{Finding, Span};
 
 /// A type, and whether it has the nullable suffix `?`.
 #[derive(Clone)]
-pub(super) struct Used {
+pub(super) struct TypeExpression {
     json: Json,
     is_nullable: bool,
 }
 
-impl Used {
+impl TypeExpression {
     /// Expands `T?` to a union. `null` comes first, unless the default is not null.
     pub(super) fn with_default(self, default: Option<&Json>) -> Json {
         if !self.is_nullable {
@@ -30,21 +30,21 @@ impl Used {
 
 impl Cursor<'_> {
     /// Parses a type with its annotations.
-    pub(super) fn full_type(&mut self) -> Result<Used, Stop> {
+    pub(super) fn full_type(&mut self) -> Result<TypeExpression, SyntaxError> {
         self.nested(|cursor| {
             let annotations = cursor.annotations()?;
-            let annotations = cursor.without_reserved(annotations, OF_TYPES);
+            let annotations = cursor.without_reserved(annotations, RESERVED_ON_TYPES);
             cursor.plain_type(annotations)
         })
     }
 
-    pub(super) fn plain_type(&mut self, annotations: Vec<Member>) -> Result<Used, Stop> {
+    pub(super) fn plain_type(&mut self, annotations: Vec<Member>) -> Result<TypeExpression, SyntaxError> {
         let start = self.next.span.start;
         if self.next.kind != Kind::Word {
             return Err(self.expected("a type", &[]));
         }
         let token = self.bump();
-        let used = |json| Used { json, is_nullable: false };
+        let used = |json| TypeExpression { json, is_nullable: false };
         match token.text {
             "array" | "map" if self.is_symbol("<") => {
                 self.bump();
@@ -52,7 +52,7 @@ impl Cursor<'_> {
                 self.symbol(">", &format!("after the type in the {}", token.text))?;
                 let key = if token.text == "array" { "items" } else { "values" };
                 let members = vec![member("type", string(token.text, token.span)), member(key, inner)];
-                Ok(used(object(self.span_from(start), joined(members, annotations))))
+                Ok(used(object(self.span_from(start), merge_annotations(members, annotations))))
             }
             "array" | "map" => Err(self.expected(&format!("`<` after `{}`", token.text), &[])),
             "union" => {
@@ -73,13 +73,13 @@ impl Cursor<'_> {
                     }
                     None => self.reference(token.text, token.span, &annotations),
                 };
-                Ok(Used { json, is_nullable: self.eat("?") })
+                Ok(TypeExpression { json, is_nullable: self.eat("?") })
             }
         }
     }
 
     /// The attributes of a primitive or logical type keyword. Returns `None` for any other word.
-    fn primitive(&mut self, word: &str, span: Span) -> Result<Option<Vec<Member>>, Stop> {
+    fn primitive(&mut self, word: &str, span: Span) -> Result<Option<Vec<Member>>, SyntaxError> {
         let (base, logical) = match word {
             "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string" | "null" => (word, None),
             "date" => ("int", Some("date")),
@@ -95,7 +95,7 @@ impl Cursor<'_> {
         Ok(Some(members))
     }
 
-    fn decimal(&mut self, span: Span) -> Result<Vec<Member>, Stop> {
+    fn decimal(&mut self, span: Span) -> Result<Vec<Member>, SyntaxError> {
         self.symbol("(", "and the precision after `decimal`")?;
         let precision = self.integer("the precision, an integer")?;
         let scale = if self.eat(",") { Some(self.integer("the scale, an integer")?) } else { None };
@@ -128,11 +128,11 @@ impl Cursor<'_> {
     fn report_contradictions(&mut self, word: &str, members: &[Member], annotations: &[Member]) {
         for annotation in annotations {
             let Some(known) = members.iter().find(|known| known.key == annotation.key) else { continue };
-            let (said, stands_for) = (annotation.value.to_string(), known.value.to_string());
-            if said == stands_for {
+            let (given, implied) = (annotation.value.to_string(), known.value.to_string());
+            if given == implied {
                 continue;
             }
-            let message = format!("`{word}` has the `{}` {stands_for}, not {said}", annotation.key);
+            let message = format!("`{word}` has the `{}` {implied}, not {given}", annotation.key);
             self.findings.push(
                 Finding::error("schema::idl-annotation", self.place(annotation.key_span), message)
                     .label("this annotation")
@@ -157,7 +157,7 @@ impl Cursor<'_> {
     }
 }
 
-pub(super) fn joined(mut members: Vec<Member>, annotations: Vec<Member>) -> Vec<Member> {
+pub(super) fn merge_annotations(mut members: Vec<Member>, annotations: Vec<Member>) -> Vec<Member> {
     for annotation in annotations {
         match members.iter_mut().find(|known| known.key == annotation.key) {
             Some(known) => *known = annotation,
@@ -173,7 +173,7 @@ pub(super) fn joined(mut members: Vec<Member>, annotations: Vec<Member>) -> Vec<
 }
 
 fn with_annotations(members: Vec<Member>, annotations: Vec<Member>, span: Span) -> Json {
-    let mut members = joined(members, annotations);
+    let mut members = merge_annotations(members, annotations);
     if members.len() > 1 { object(span, members) } else { members.remove(0).value }
 }
 

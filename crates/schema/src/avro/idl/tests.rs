@@ -18,7 +18,7 @@ fn canonical(text: &str) -> String {
 }
 
 /// Renders each finding with the source text that it points at.
-fn told(text: &str) -> String {
+fn render_findings(text: &str) -> String {
     let (_, findings) = parse(text);
     let line = |finding: &Finding| {
         let help = finding.help.as_deref().unwrap_or_default();
@@ -29,7 +29,7 @@ fn told(text: &str) -> String {
 }
 
 #[test]
-fn a_file_without_a_main_schema_stands_for_its_last_type() {
+fn the_last_type_is_the_default_main_schema() {
     let text = "namespace shop;\n/** An order.\n * Placed. */\nrecord Order { Kind? kind; union { int, null } n = 0x1F; }\n\
         enum Kind { A, `enum` } = A;\n@aliases([\"P\"]) record Pair { Order left, right; decimal(9, 2) total; date? on = 5; }";
     insta::assert_snapshot!(canonical(text));
@@ -37,13 +37,13 @@ fn a_file_without_a_main_schema_stands_for_its_last_type() {
 
 #[test]
 fn spans_of_findings_are_in_the_idl_text() {
-    insta::assert_snapshot!(told(
+    insta::assert_snapshot!(render_findings(
         "record A { int a = \"x\"; Strng b; @order(\"ignore\") @doc(\"d\") long c; long a; @x(1) A? d; }"
     ));
 }
 
 #[test]
-fn what_is_no_idl_is_told_with_what_was_expected() {
+fn syntax_errors_name_the_expected_token() {
     let texts = [
         "recrod A {}",
         "record A { int a }",
@@ -57,27 +57,27 @@ fn what_is_no_idl_is_told_with_what_was_expected() {
         "import avsc \"x\";",
         "",
     ];
-    let all: String = texts.into_iter().map(|text| format!("{text}\n  {}", told(text))).collect();
+    let all: String = texts.into_iter().map(|text| format!("{text}\n  {}", render_findings(text))).collect();
     insta::assert_snapshot!(all);
 }
 
 #[test]
-fn a_type_cannot_take_a_word_of_the_language_nor_another_logical_type() {
-    insta::assert_snapshot!(told(
+fn reserved_names_and_conflicting_logical_types_are_rejected() {
+    insta::assert_snapshot!(render_findings(
         "record a.`date` {} record A { @logicalType(\"mine\") date a; @precision(3) @scale(2) decimal(4, 2) b; }"
     ));
 }
 
 #[test]
-fn messages_and_unplaced_documentation_are_advice() {
+fn protocol_messages_are_ignored_with_advice() {
     let text =
         "@namespace(\"a.b\") protocol P { error E { string why; } E f(string x = \"1\") throws E; void g() oneway; }";
-    insta::assert_snapshot!(told(text));
+    insta::assert_snapshot!(render_findings(text));
     assert!(canonical(text).contains("\"namespace\":\"a.b\""));
 }
 
 #[test]
-fn a_registry_takes_no_idl() {
+fn idl_is_rejected_unless_its_notation_is_given() {
     let source = Source::new(Format::Avro, "record A { int a; }");
     assert!(Document::parse(&source, Strictness::Lenient).document.is_none());
 }
@@ -85,9 +85,9 @@ fn a_registry_takes_no_idl() {
 #[test]
 fn nesting_has_a_limit() {
     let text = format!("record A {{ {}int{} a; }}", "array<".repeat(100_000), ">".repeat(100_000));
-    assert!(told(&text).contains("nested deeper than 64 levels"));
+    assert!(render_findings(&text).contains("nested deeper than 64 levels"));
     let text = format!("record A {{ int a = {}; }}", "[".repeat(100_000));
-    assert!(told(&text).contains("nested deeper than 64 levels"));
+    assert!(render_findings(&text).contains("nested deeper than 64 levels"));
 }
 
 #[test]
@@ -99,13 +99,13 @@ fn imports_are_found() {
 
 proptest! {
     #[test]
-    fn no_text_panics(text in "\\PC{0,80}") {
+    fn arbitrary_input_never_panics(text in "\\PC{0,80}") {
         let (document, findings) = parse(&text);
         prop_assert_eq!(document.is_none(), findings.iter().any(|finding| finding.severity == crate::Severity::Error));
     }
 
     #[test]
-    fn no_tokens_panic(words in prop::collection::vec(
+    fn arbitrary_tokens_never_panic(words in prop::collection::vec(
         prop::sample::select(vec![
             "record", "enum", "A", "B", "{", "}", "(", ")", "<", ">", "?", ";", ",", "=", "@", "\"x\"", "\"\\", "1", "-0x", ".5e",
             "array", "map", "union", "int", "protocol", "decimal", "fixed", "/**", "*/", "//\n", "`a`", "`", "\\u1", "namespace",

@@ -24,7 +24,7 @@ pub(super) enum Kind {
     Symbol,
     End,
     /// Invalid input, with a description.
-    Broken(&'static str),
+    Invalid(&'static str),
 }
 
 /// Returns the first token at or after `at`. Documentation comments that are superseded by a later one are added to
@@ -46,7 +46,7 @@ pub(super) fn next<'t>(text: &'t str, mut at: usize, ignored: &mut Vec<Span>) ->
             '/' if rest.starts_with("//") => at += rest.find(['\n', '\r']).unwrap_or(rest.len()),
             '/' if rest.starts_with("/*") => {
                 let Some(end) = rest[2..].find("*/") else {
-                    return token(Kind::Broken("an unterminated comment"), 2);
+                    return token(Kind::Invalid("an unterminated comment"), 2);
                 };
                 let length = end + 4;
                 if rest.starts_with("/**") && length > 4 {
@@ -67,7 +67,7 @@ fn string<'t>(rest: &'t str, token: impl Fn(Kind, usize) -> Token<'t>) -> Token<
         match bytes.get(at) {
             Some(b'"') => return token(Kind::String, at + 1),
             Some(b'\\') if bytes.get(at + 1).is_some_and(u8::is_ascii) => at += 2,
-            None | Some(b'\n' | b'\r') => return token(Kind::Broken("an unterminated string"), 1),
+            None | Some(b'\n' | b'\r') => return token(Kind::Invalid("an unterminated string"), 1),
             Some(_) => at += 1,
         }
     }
@@ -85,7 +85,7 @@ fn other<'t>(rest: &'t str, first: char, token: impl Fn(Kind, usize) -> Token<'t
         return token(Kind::Symbol, 1);
     }
     let why = if first == '`' { "a backquote that encloses no name" } else { "an unexpected character" };
-    token(Kind::Broken(why), first.len_utf8())
+    token(Kind::Invalid(why), first.len_utf8())
 }
 
 /// The length of the leading identifier: parts joined by dots or dashes, each optionally in backticks.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Parser, Refusal, Scope};
+use super::{JavaRejects, Parser, Scope};
 use crate::avro::name::{dotted_name_problem, simple_name_problem};
 use crate::json::{Json, JsonKind, Text};
 use crate::{Finding, Severity};
@@ -39,7 +39,7 @@ impl Parser<'_> {
 
     /// Reads an integer from 0 to 2^31 - 1.
     pub(super) fn size(&mut self, value: &Json, what: &str, scope: Scope<'_>) -> Option<u32> {
-        let size = whole_number(value).filter(|size| i32::try_from(*size).is_ok());
+        let size = as_u32(value).filter(|size| i32::try_from(*size).is_ok());
         if size.is_none() {
             self.wrong_kind(value, what, "an integer from 0 to 2147483647", scope);
         }
@@ -48,7 +48,7 @@ impl Parser<'_> {
 
     /// Reads `doc`. As in Java, a value that is not a string is ignored.
     pub(super) fn doc(&mut self, owner: &Json, scope: Scope<'_>) -> Option<Text> {
-        let doc = given(owner, "doc")?;
+        let doc = optional(owner, "doc")?;
         if doc.as_str().is_none() {
             let finding = wrong_kind(doc, "the `doc`", "a string", scope);
             self.report(Finding { severity: Severity::Warning, ..finding.help("write it in quotes, or remove it") });
@@ -58,18 +58,18 @@ impl Parser<'_> {
 
     /// Reads and validates the `aliases` of a named type.
     pub(super) fn aliases<'j>(&mut self, owner: &'j Json, scope: Scope<'_>) -> Vec<&'j str> {
-        self.alias_list(owner, Refusal::IfChecked, scope)
+        self.alias_list(owner, JavaRejects::IfValidating, scope)
     }
 
     /// Reads the `aliases` of a field, whose syntax Java does not validate.
     pub(super) fn field_aliases<'j>(&mut self, owner: &'j Json, scope: Scope<'_>) -> Vec<&'j str> {
-        self.alias_list(owner, Refusal::Never, scope)
+        self.alias_list(owner, JavaRejects::Never, scope)
     }
 
-    fn alias_list<'j>(&mut self, owner: &'j Json, refusal: Refusal, scope: Scope<'_>) -> Vec<&'j str> {
+    fn alias_list<'j>(&mut self, owner: &'j Json, java_rejects: JavaRejects, scope: Scope<'_>) -> Vec<&'j str> {
         let Some(aliases) = owner.get("aliases") else { return Vec::new() };
         let items = self.list(aliases, "the list of `aliases`", scope);
-        let grammar = Grammar { problem: dotted_name_problem, refusal };
+        let grammar = Grammar { problem: dotted_name_problem, java_rejects };
         let mut seen = BTreeSet::new();
         let names = items.iter().filter_map(|alias| self.name(alias, "alias", grammar, scope).map(|name| &**name));
         names.filter(|name| seen.insert(*name)).collect()
@@ -77,12 +77,12 @@ impl Parser<'_> {
 
     /// Reads and validates a simple name.
     pub(super) fn simple_name<'j>(&mut self, json: &'j Json, what: &str, scope: Scope<'_>) -> Option<&'j Text> {
-        self.name(json, what, Grammar { problem: simple_name_problem, refusal: Refusal::IfChecked }, scope)
+        self.name(json, what, Grammar { problem: simple_name_problem, java_rejects: JavaRejects::IfValidating }, scope)
     }
 
     /// Reads and validates a name that may contain dots.
     pub(super) fn dotted_name<'j>(&mut self, json: &'j Json, what: &str, scope: Scope<'_>) -> Option<&'j Text> {
-        self.name(json, what, Grammar { problem: dotted_name_problem, refusal: Refusal::IfChecked }, scope)
+        self.name(json, what, Grammar { problem: dotted_name_problem, java_rejects: JavaRejects::IfValidating }, scope)
     }
 
     fn name<'j>(&mut self, json: &'j Json, what: &str, grammar: Grammar, scope: Scope<'_>) -> Option<&'j Text> {
@@ -99,8 +99,9 @@ impl Parser<'_> {
             .label("not a name")
             .note("Avro allows names of the form `[A-Za-z_][A-Za-z0-9_]*`, so that every language can use them.");
             // Java validates only the part of an alias after the last dot.
-            let is_unseen = what == "alias" && name.rsplit('.').next().and_then(simple_name_problem).is_none();
-            self.report_if(if is_unseen { Refusal::Never } else { grammar.refusal }, finding);
+            let is_unchecked_by_java =
+                what == "alias" && name.rsplit('.').next().and_then(simple_name_problem).is_none();
+            self.report_if(if is_unchecked_by_java { JavaRejects::Never } else { grammar.java_rejects }, finding);
         }
         Some(name)
     }
@@ -111,7 +112,7 @@ impl Parser<'_> {
 }
 
 /// Reads an optional attribute. Like Java, this treats `null` as absent.
-pub(super) fn given<'j>(owner: &'j Json, key: &str) -> Option<&'j Json> {
+pub(super) fn optional<'j>(owner: &'j Json, key: &str) -> Option<&'j Json> {
     owner.get(key).filter(|value| value.kind != JsonKind::Null)
 }
 
@@ -119,7 +120,7 @@ pub(super) fn given<'j>(owner: &'j Json, key: &str) -> Option<&'j Json> {
 #[derive(Clone, Copy)]
 struct Grammar {
     problem: fn(&str) -> Option<String>,
-    refusal: Refusal,
+    java_rejects: JavaRejects,
 }
 
 /// The finding for a value with the wrong JSON type.
@@ -133,7 +134,7 @@ pub(super) fn wrong_kind(value: &Json, what: &str, expected: &str, scope: Scope<
 }
 
 /// The value, if it is an integer that fits in a `u32`.
-pub(super) fn whole_number(value: &Json) -> Option<u32> {
+pub(super) fn as_u32(value: &Json) -> Option<u32> {
     match &value.kind {
         JsonKind::Number(text) => text.parse().ok(),
         _ => None,

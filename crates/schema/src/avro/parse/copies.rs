@@ -19,22 +19,22 @@ use crate::json::Json;
 pub(super) enum Copies {
     /// As one type. The parser records whether any definition differs.
     #[default]
-    One,
+    Merged,
     /// As separate types, which are compared after all types are defined.
-    Apart,
+    Separate,
 }
 
 impl Parser<'_> {
     /// Merges equivalent copies into one type, and reports ambiguous names.
-    pub(super) fn unite_copies(&mut self, roots: &mut [Option<Type>]) {
+    pub(super) fn merge_copies(&mut self, roots: &mut [Option<Type>]) {
         let classes = classes(&self.types, &self.definitions);
-        let mut kept: BTreeMap<usize, TypeId> = BTreeMap::new();
+        let mut new_ids: BTreeMap<usize, TypeId> = BTreeMap::new();
         for (index, class) in classes.iter().enumerate() {
             if *class == index {
-                kept.insert(index, TypeId(u32::try_from(kept.len()).unwrap_or(u32::MAX)));
+                new_ids.insert(index, TypeId(u32::try_from(new_ids.len()).unwrap_or(u32::MAX)));
             }
         }
-        let renumber = |id: &mut TypeId| *id = kept[&classes[id.0 as usize]];
+        let renumber = |id: &mut TypeId| *id = new_ids[&classes[id.0 as usize]];
         let mut index = 0..;
         self.definitions.retain(|_| index.next().is_some_and(|index| classes[index] == index));
         let mut index = 0..;
@@ -52,19 +52,20 @@ impl Parser<'_> {
         for named in &self.types {
             by_name.entry(&named.name).or_default().push(named.place);
         }
-        let unclear = self.borrowed.iter().filter_map(|(name, place)| match by_name.get(name)?.as_slice() {
-            [first, second, ..] => Some(unclear(name, *place, *first, *second)),
-            _ => None,
-        });
-        let mut findings: Vec<Finding> = unclear.collect();
+        let ambiguous_name =
+            self.external_uses.iter().filter_map(|(name, place)| match by_name.get(name)?.as_slice() {
+                [first, second, ..] => Some(ambiguous_name(name, *place, *first, *second)),
+                _ => None,
+            });
+        let mut findings: Vec<Finding> = ambiguous_name.collect();
         if findings.is_empty() {
-            findings.extend(roots.iter().flatten().filter_map(|root| self.two_in_one(root)));
+            findings.extend(roots.iter().flatten().filter_map(|root| self.name_collision(root)));
         }
         self.findings.extend(findings);
     }
 
     /// Reports a schema from which two different types with the same name are reachable.
-    fn two_in_one(&self, root: &Type) -> Option<Finding> {
+    fn name_collision(&self, root: &Type) -> Option<Finding> {
         let mut names: BTreeMap<&FullName, TypeId> = BTreeMap::new();
         let mut seen = BTreeSet::new();
         let mut work = Vec::new();
@@ -78,15 +79,15 @@ impl Parser<'_> {
             if let Some(other) = names.insert(&named.name, id) {
                 let top = &self.types[top.0 as usize];
                 let places = [other, id].map(|id| self.types[id.0 as usize].place);
-                return Some(two_in_one(top, &named.name, places));
+                return Some(name_collision(top, &named.name, places));
             }
-            work.extend(parts(named));
+            work.extend(referenced_types(named));
         }
         None
     }
 }
 
-fn unclear(name: &FullName, place: Place, first: Place, second: Place) -> Finding {
+fn ambiguous_name(name: &FullName, place: Place, first: Place, second: Place) -> Finding {
     Finding::error("schema::duplicate-type", place, format!("`{name}` has two different definitions"))
         .label("this file uses the name and does not define it")
         .also(first, "defined here")
@@ -95,7 +96,7 @@ fn unclear(name: &FullName, place: Place, first: Place, second: Place) -> Findin
         .help("copy the intended definition into this file, or rename one of the two types")
 }
 
-fn two_in_one(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) -> Finding {
+fn name_collision(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) -> Finding {
     Finding::error("schema::duplicate-type", root.place, format!("`{}` holds two types named `{name}`", root.name))
         .label("this schema is registered with all its types in one document")
         .also(first, "defined here")
@@ -120,7 +121,7 @@ fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
         let mut firsts: BTreeMap<(usize, Vec<usize>), usize> = BTreeMap::new();
         let mut refined = classes.clone();
         for index in &copies {
-            let inner = parts(&types[*index]).into_iter().map(|id| classes[id.0 as usize]).collect();
+            let inner = referenced_types(&types[*index]).into_iter().map(|id| classes[id.0 as usize]).collect();
             refined[*index] = *firsts.entry((classes[*index], inner)).or_insert(*index);
         }
         if refined == classes {
@@ -131,7 +132,7 @@ fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
 }
 
 /// The named types that a type references, in field order.
-fn parts(named: &NamedType) -> Vec<TypeId> {
+fn referenced_types(named: &NamedType) -> Vec<TypeId> {
     let mut found = Vec::new();
     if let NamedKind::Record(fields) = &named.kind {
         for field in fields {

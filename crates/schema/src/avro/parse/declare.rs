@@ -56,8 +56,8 @@ impl<'a> Parser<'a> {
         let Ok(index) = u32::try_from(self.types.len()) else { return };
         let id = TypeId(index);
         self.names.entry(name.clone()).or_insert(id);
-        if self.copies == Copies::Apart {
-            self.own.insert((scope.file, name.clone()), id);
+        if self.copies == Copies::Separate {
+            self.local_definitions.insert((scope.file, name.clone()), id);
         }
         self.defined_at.insert((scope.file, json.span), id);
         self.definitions.push(json);
@@ -73,19 +73,19 @@ impl<'a> Parser<'a> {
     /// Looks up a name for a file: in all files or, with `Copies::Separate`, only in that file.
     pub(super) fn definition_for(&self, name: &FullName, file: usize) -> Option<TypeId> {
         match self.copies {
-            Copies::One => self.names.get(name).copied(),
-            Copies::Apart => self.own.get(&(file, name.clone())).copied(),
+            Copies::Merged => self.names.get(name).copied(),
+            Copies::Separate => self.local_definitions.get(&(file, name.clone())).copied(),
         }
     }
 
     fn check_second_definition(&mut self, json: &Json, first: TypeId, scope: Scope<'_>) {
         let known = &self.types[first.0 as usize];
-        let may_repeat = known.place.file != scope.file || self.demand.is_registry();
+        let may_repeat = known.place.file != scope.file || self.validation.is_registry();
         if may_repeat && self.definitions[first.0 as usize].same(json) {
             return;
         }
-        if may_repeat && !self.demand.is_registry() {
-            self.has_stages = true;
+        if may_repeat && !self.validation.is_registry() {
+            self.has_conflicting_copies = true;
             return;
         }
         let place = scope.place(name_json(json).map_or(json.span, |written| written.span));
@@ -93,7 +93,7 @@ impl<'a> Parser<'a> {
             Finding::error("schema::duplicate-type", place, format!("type `{}` is defined twice", known.name))
                 .label("defined again here")
                 .also(known.place, "defined first here")
-                .note(if self.demand.is_registry() {
+                .note(if self.validation.is_registry() {
                     "A full name must identify one type in a schema and all its references."
                 } else {
                     "A full name must identify one type in a schema file."

@@ -6,14 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Demand, Refusal};
+use super::{JavaRejects, Validation};
 use crate::avro::model::{Field, NamedKind, Place, Schemas, Symbol, Type, TypeId};
 use crate::json::{Json, JsonKind, Member, java_double};
 use crate::{Finding, Span};
 
 /// The part of a default that does not match its type, and what was expected.
 #[derive(Clone)]
-struct Misfit {
+struct Mismatch {
     span: Span,
     found: &'static str,
     expected: String,
@@ -22,11 +22,11 @@ struct Misfit {
 /// The maximum number of value-to-type comparisons for all defaults of a schema. Real schemas need a few hundred.
 const MAX_STEPS: usize = 1_000_000;
 
-pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Finding>) {
+pub(super) fn check(schemas: &Schemas, validation: Validation, findings: &mut Vec<Finding>) {
     let mut checker = Checker {
         schemas,
-        texts: Texts::Fit,
-        answers: BTreeMap::new(),
+        string_check: StringCheck::Strict,
+        cache: BTreeMap::new(),
         records: BTreeMap::new(),
         enums: BTreeMap::new(),
         steps: 0,
@@ -34,7 +34,7 @@ pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Findin
     for (_, named) in schemas.iter() {
         if let NamedKind::Record(fields) = &named.kind {
             for field in fields {
-                findings.extend(check_field(&mut checker, field, demand));
+                findings.extend(check_field(&mut checker, field, validation));
                 if checker.steps > MAX_STEPS {
                     return;
                 }
@@ -43,48 +43,49 @@ pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Findin
     }
 }
 
-fn check_field<'a>(checker: &mut Checker<'a>, field: &'a Field, demand: Demand) -> Option<Finding> {
+fn check_field<'a>(checker: &mut Checker<'a>, field: &'a Field, validation: Validation) -> Option<Finding> {
     let default = field.default.as_ref()?;
-    let misfit = checker.fits(default, &field.schema, Texts::Fit).err()?;
+    let mismatch = checker.check_default(default, &field.schema, StringCheck::Strict).err()?;
     if checker.steps > MAX_STEPS {
-        return Some(demand.judge(Refusal::IfChecked, too_large(field)));
+        return Some(validation.adjust_severity(JavaRejects::IfValidating, too_large(field)));
     }
-    let is_taken =
-        demand.is_registry() && (checker.fits(default, &field.schema, Texts::Any).is_ok() || is_number_as_text(field));
-    let refusal = if is_taken { Refusal::Never } else { Refusal::IfChecked };
-    let place = Place { file: field.place.file, span: misfit.span };
+    let java_accepts = validation.is_registry()
+        && (checker.check_default(default, &field.schema, StringCheck::Any).is_ok()
+            || has_numeric_string_default(field));
+    let java_rejects = if java_accepts { JavaRejects::Never } else { JavaRejects::IfValidating };
+    let place = Place { file: field.place.file, span: mismatch.span };
     let message = format!("default of field `{}` does not fit its type", field.name);
     let finding = Finding::error("schema::default", place, message)
-        .label(format!("{} here; expected {}", misfit.found, misfit.expected))
+        .label(format!("{} here; expected {}", mismatch.found, mismatch.expected))
         .also(field.place, "the field")
         .note("A reader uses the default when the data lacks the field, so it must be a value of the field's type.");
-    let is_unreadable = !is_taken && is_text_for_number(field);
-    Some(if is_unreadable { finding } else { demand.judge(refusal, finding) })
+    let is_unreadable = !java_accepts && has_string_default_for_float(field);
+    Some(if is_unreadable { finding } else { validation.adjust_severity(java_rejects, finding) })
 }
 
 /// Whether the default of a float or double is a numeric string, which Java converts.
-fn is_number_as_text(field: &Field) -> bool {
+fn has_numeric_string_default(field: &Field) -> bool {
     let text = field.default.as_ref().and_then(Json::as_str);
-    is_text_for_number(field) && text.is_some_and(|text| java_double(text).is_some())
+    has_string_default_for_float(field) && text.is_some_and(|text| java_double(text).is_some())
 }
 
 /// Whether the default of a float or double is a string. Java rejects a non-numeric one even without validation.
-fn is_text_for_number(field: &Field) -> bool {
+fn has_string_default_for_float(field: &Field) -> bool {
     let is_text = field.default.as_ref().is_some_and(|default| default.as_str().is_some());
     is_text && matches!(field.schema, Type::Float | Type::Double)
 }
 
 /// Which strings are accepted as values of an enum, a fixed or `bytes`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Texts {
+enum StringCheck {
     /// Only strings that can be encoded as the type.
-    Fit,
+    Strict,
     /// Every string, as in Java's parser.
     Any,
 }
 
 /// An index of a record's fields.
-struct Record<'a> {
+struct RecordIndex<'a> {
     by_name: BTreeMap<&'a str, usize>,
     /// The positions of the fields without a default.
     required: Vec<usize>,
@@ -92,25 +93,30 @@ struct Record<'a> {
 
 struct Checker<'a> {
     schemas: &'a Schemas,
-    texts: Texts,
+    string_check: StringCheck,
     /// Memoized results for parts of the current default.
-    answers: BTreeMap<(Span, TypeId), Result<(), Misfit>>,
-    records: BTreeMap<TypeId, Record<'a>>,
+    cache: BTreeMap<(Span, TypeId), Result<(), Mismatch>>,
+    records: BTreeMap<TypeId, RecordIndex<'a>>,
     enums: BTreeMap<TypeId, BTreeSet<&'a str>>,
     steps: usize,
 }
 
 impl<'a> Checker<'a> {
-    fn fits(&mut self, default: &'a Json, schema: &'a Type, texts: Texts) -> Result<(), Misfit> {
-        self.texts = texts;
-        self.answers.clear();
+    fn check_default(
+        &mut self,
+        default: &'a Json,
+        schema: &'a Type,
+        string_check: StringCheck,
+    ) -> Result<(), Mismatch> {
+        self.string_check = string_check;
+        self.cache.clear();
         self.check(default, schema)
     }
 
-    fn check(&mut self, value: &'a Json, schema: &Type) -> Result<(), Misfit> {
+    fn check(&mut self, value: &'a Json, schema: &Type) -> Result<(), Mismatch> {
         self.steps += 1;
         if self.steps > MAX_STEPS {
-            return Err(misfit(value, String::new()));
+            return Err(mismatch(value, String::new()));
         }
         let expected = match (schema, &value.kind) {
             (Type::Null, JsonKind::Null)
@@ -119,7 +125,9 @@ impl<'a> Checker<'a> {
             | (Type::String, JsonKind::String(_)) => return Ok(()),
             (Type::Int, JsonKind::Number(text)) if text.parse::<i32>().is_ok() => return Ok(()),
             (Type::Long, JsonKind::Number(text)) if text.parse::<i64>().is_ok() => return Ok(()),
-            (Type::Bytes, JsonKind::String(text)) if self.texts == Texts::Any || is_bytes(text) => return Ok(()),
+            (Type::Bytes, JsonKind::String(text)) if self.string_check == StringCheck::Any || is_bytes(text) => {
+                return Ok(());
+            }
             (Type::Array(item), JsonKind::Array(values)) => {
                 return values.iter().try_for_each(|value| self.check(value, item));
             }
@@ -131,31 +139,33 @@ impl<'a> Checker<'a> {
             (Type::Logical(logical), _) => return self.check(value, &base_type(logical.base_name())),
             (other, _) => expectation(other),
         };
-        Err(misfit(value, expected))
+        Err(mismatch(value, expected))
     }
 
-    fn check_union(&mut self, value: &'a Json, branches: &[Type]) -> Result<(), Misfit> {
+    fn check_union(&mut self, value: &'a Json, branches: &[Type]) -> Result<(), Mismatch> {
         if branches.iter().any(|branch| self.check(value, branch).is_ok()) {
             return Ok(());
         }
         let expected: Vec<_> = branches.iter().map(|branch| self.describe(branch)).collect();
-        Err(misfit(value, expected.join(" or ")))
+        Err(mismatch(value, expected.join(" or ")))
     }
 
-    fn check_named(&mut self, value: &'a Json, id: TypeId) -> Result<(), Misfit> {
-        if let Some(answer) = self.answers.get(&(value.span, id)) {
-            return answer.clone();
+    fn check_named(&mut self, value: &'a Json, id: TypeId) -> Result<(), Mismatch> {
+        if let Some(result) = self.cache.get(&(value.span, id)) {
+            return result.clone();
         }
-        let answer = self.check_definition(value, id);
-        self.answers.insert((value.span, id), answer.clone());
-        answer
+        let result = self.check_definition(value, id);
+        self.cache.insert((value.span, id), result.clone());
+        result
     }
 
-    fn check_definition(&mut self, value: &'a Json, id: TypeId) -> Result<(), Misfit> {
+    fn check_definition(&mut self, value: &'a Json, id: TypeId) -> Result<(), Mismatch> {
         let schemas = self.schemas;
         match (&schemas.get(id).kind, &value.kind) {
             (NamedKind::Record(fields), JsonKind::Object(members)) => self.check_members((value, members), id, fields),
-            (NamedKind::Enum { .. } | NamedKind::Fixed { .. }, JsonKind::String(_)) if self.texts == Texts::Any => {
+            (NamedKind::Enum { .. } | NamedKind::Fixed { .. }, JsonKind::String(_))
+                if self.string_check == StringCheck::Any =>
+            {
                 Ok(())
             }
             (NamedKind::Enum { symbols, .. }, JsonKind::String(text)) if self.is_symbol(id, symbols, text) => Ok(()),
@@ -164,7 +174,7 @@ impl<'a> Checker<'a> {
             {
                 Ok(())
             }
-            _ => Err(misfit(value, self.describe(&Type::Named(id)))),
+            _ => Err(mismatch(value, self.describe(&Type::Named(id)))),
         }
     }
 
@@ -174,8 +184,8 @@ impl<'a> Checker<'a> {
         (value, members): (&'a Json, &'a [Member]),
         id: TypeId,
         fields: &'a [Field],
-    ) -> Result<(), Misfit> {
-        let record = self.records.entry(id).or_insert_with(|| Record::new(fields));
+    ) -> Result<(), Mismatch> {
+        let record = self.records.entry(id).or_insert_with(|| RecordIndex::new(fields));
         let position = |member: &'a Member| Some((*record.by_name.get(&*member.key)?, &member.value));
         let mut present: Vec<(usize, &Json)> = members.iter().filter_map(position).collect();
         present.sort_by_key(|(position, _)| *position);
@@ -188,7 +198,7 @@ impl<'a> Checker<'a> {
             self.check(member, &fields[position].schema)?;
         }
         match missing {
-            Some(missing) => Err(misfit(value, format!("an object with the field `{}`", fields[missing].name))),
+            Some(missing) => Err(mismatch(value, format!("an object with the field `{}`", fields[missing].name))),
             None => Ok(()),
         }
     }
@@ -209,7 +219,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-impl<'a> Record<'a> {
+impl<'a> RecordIndex<'a> {
     fn new(fields: &'a [Field]) -> Self {
         let by_name = fields.iter().enumerate().map(|(position, field)| (&*field.name, position)).collect();
         let required = fields.iter().enumerate().filter(|(_, field)| field.default.is_none());
@@ -237,8 +247,8 @@ fn too_large(field: &Field) -> Finding {
         .help("give a shorter default, or a union with fewer branches")
 }
 
-fn misfit(value: &Json, expected: String) -> Misfit {
-    Misfit { span: value.span, found: value.describe(), expected }
+fn mismatch(value: &Json, expected: String) -> Mismatch {
+    Mismatch { span: value.span, found: value.describe(), expected }
 }
 
 /// Whether a string encodes bytes, which Avro maps to the code points 0 to 255.

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::attribute::given;
+use super::attribute::optional;
 use super::declare::full_name;
-use super::{Parser, Refusal, Scope};
+use super::{JavaRejects, Parser, Scope};
 use crate::avro::model::{Field, FullName, NamedKind, Symbol, Type};
 use crate::avro::name::{PRIMITIVES, hash};
 use crate::json::{Json, JsonKind};
@@ -37,7 +37,7 @@ impl Parser<'_> {
                 let primitive = self.reference(name, kind, scope);
                 self.logical(json, primitive, scope)
             }
-            None if self.demand.is_registry() => {
+            None if self.validation.is_registry() => {
                 self.wrong_kind(kind, "the `type` of a type", "a string", scope);
                 Type::Null
             }
@@ -63,7 +63,7 @@ impl Parser<'_> {
             self.dotted_name(name, what, scope);
             self.check_not_primitive(json, name, scope);
         }
-        if let Some(namespace) = given(json, "namespace").filter(|namespace| namespace.as_str() != Some("")) {
+        if let Some(namespace) = optional(json, "namespace").filter(|namespace| namespace.as_str() != Some("")) {
             self.namespace(namespace, scope);
         }
         let name = full_name(json, scope);
@@ -90,7 +90,7 @@ impl Parser<'_> {
             self.dotted_name(json, "namespace", scope);
         } else {
             let what = "the name of this namespace";
-            self.report_if(Refusal::Never, super::attribute::wrong_kind(json, what, "a string", scope));
+            self.report_if(JavaRejects::Never, super::attribute::wrong_kind(json, what, "a string", scope));
         }
     }
 
@@ -108,7 +108,7 @@ impl Parser<'_> {
         if is_full_name {
             self.report(finding);
         } else {
-            self.report_if(Refusal::Never, finding);
+            self.report_if(JavaRejects::Never, finding);
         }
     }
 
@@ -191,10 +191,10 @@ impl Parser<'_> {
             Some(symbols) => self.symbols(symbols, scope),
             None => Vec::new(),
         };
-        let default = given(json, "default").and_then(|default| {
+        let default = optional(json, "default").and_then(|default| {
             let Some(text) = default.as_str() else {
                 let finding = super::attribute::wrong_kind(default, "the default of an enum", "a string", scope);
-                self.report_if(Refusal::Never, finding);
+                self.report_if(JavaRejects::Never, finding);
                 return None;
             };
             self.check_enum_default(default, text, &symbols, scope);
@@ -211,7 +211,7 @@ impl Parser<'_> {
             let finding = Finding::error("schema::no-value", scope.place(json.span), "enum without symbols")
                 .label("no symbol here")
                 .note("The type has no values, so no record that contains it can be written.");
-            self.report_if(Refusal::Never, finding);
+            self.report_if(JavaRejects::Never, finding);
         }
         let written = names.iter().map(|(name, span)| (&***name, *span)).collect();
         self.check_distinct(written, "schema::duplicate-symbol", "symbol", scope);
@@ -219,7 +219,8 @@ impl Parser<'_> {
     }
 
     fn check_enum_default(&mut self, json: &Json, text: &str, symbols: &[Symbol], scope: Scope<'_>) {
-        if (symbols.is_empty() && !self.demand.is_registry()) || symbols.iter().any(|symbol| &*symbol.name == text) {
+        if (symbols.is_empty() && !self.validation.is_registry()) || symbols.iter().any(|symbol| &*symbol.name == text)
+        {
             return;
         }
         let finding = Finding::error(
@@ -229,9 +230,9 @@ impl Parser<'_> {
         )
         .label("not a symbol")
         .note("A reader uses the default in place of an unknown symbol.");
-        let near = crate::near::nearest(text, symbols.iter().map(|symbol| &*symbol.name));
-        self.report(match near {
-            Some(near) => finding.help(format!("did you mean `{near}`?")),
+        let suggestion = crate::suggest::nearest(text, symbols.iter().map(|symbol| &*symbol.name));
+        self.report(match suggestion {
+            Some(suggestion) => finding.help(format!("did you mean `{suggestion}`?")),
             None => finding,
         });
     }

@@ -6,26 +6,26 @@
 
 use std::collections::BTreeSet;
 
-use super::{Demand, Refusal};
+use super::{JavaRejects, Validation};
 use crate::Finding;
 use crate::avro::model::{Field, NamedKind, Schemas, Type, TypeId};
 
-pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Finding>) {
-    let mut settling = Settling {
+pub(super) fn check(schemas: &Schemas, validation: Validation, findings: &mut Vec<Finding>) {
+    let mut finiteness = FinitenessCheck {
         schemas,
         is_finite: vec![false; schemas.types.len()],
         next_field: vec![0; schemas.types.len()],
         waiting: vec![Vec::new(); schemas.types.len()],
     };
     for (id, _) in schemas.iter() {
-        settling.settle(id);
+        finiteness.propagate(id);
     }
     let mut cycles = Vec::new();
-    settling.report_cycles(&mut cycles);
-    findings.extend(cycles.into_iter().map(|finding| demand.judge(Refusal::Never, finding)));
+    finiteness.report_cycles(&mut cycles);
+    findings.extend(cycles.into_iter().map(|finding| validation.adjust_severity(JavaRejects::Never, finding)));
 }
 
-struct Settling<'a> {
+struct FinitenessCheck<'a> {
     schemas: &'a Schemas,
     is_finite: Vec<bool>,
     /// For each record, the first field that is not yet known to be finite.
@@ -34,8 +34,8 @@ struct Settling<'a> {
     waiting: Vec<Vec<TypeId>>,
 }
 
-impl<'a> Settling<'a> {
-    fn settle(&mut self, id: TypeId) {
+impl<'a> FinitenessCheck<'a> {
+    fn propagate(&mut self, id: TypeId) {
         let mut work = vec![id];
         while let Some(id) = work.pop() {
             let index = id.0 as usize;
@@ -49,9 +49,9 @@ impl<'a> Settling<'a> {
     /// Returns whether all fields of the record are finite. If not, registers the record with the types that block it.
     fn advance(&mut self, id: TypeId) -> bool {
         while let Some(field) = self.blocked_field(id) {
-            let lacking = lacking(&field.schema, &self.is_finite);
-            if !lacking.is_empty() {
-                for other in lacking {
+            let blockers = blockers(&field.schema, &self.is_finite);
+            if !blockers.is_empty() {
+                for other in blockers {
                     self.waiting[other.0 as usize].push(id);
                 }
                 return false;
@@ -77,7 +77,7 @@ impl<'a> Settling<'a> {
             while let Some(id) = next.filter(|id| visited.insert(*id)) {
                 walk.push(id);
                 next =
-                    self.blocked_field(id).and_then(|field| lacking(&field.schema, &self.is_finite).first().copied());
+                    self.blocked_field(id).and_then(|field| blockers(&field.schema, &self.is_finite).first().copied());
             }
             if let Some(entry) = walk.iter().position(|id| Some(*id) == next) {
                 findings.extend(self.cycle_finding(&walk[entry..]));
@@ -86,7 +86,7 @@ impl<'a> Settling<'a> {
     }
 
     fn cycle_finding(&self, cycle: &[TypeId]) -> Option<Finding> {
-        const SHOWN: usize = 8;
+        const MAX_LABELS: usize = 8;
         let step = |position: usize| {
             let record = self.schemas.get(cycle[position]);
             let next = self.schemas.get(cycle[(position + 1) % cycle.len()]);
@@ -100,17 +100,17 @@ impl<'a> Settling<'a> {
             .label(label)
             .note("Every value would be infinitely large, so none can be written.")
             .help("make the field optional, `[\"null\", ...]`, or an array");
-        let others = (1..cycle.len().min(SHOWN)).filter_map(step);
+        let others = (1..cycle.len().min(MAX_LABELS)).filter_map(step);
         Some(others.fold(finding, |finding, (place, label)| finding.also(place, label)))
     }
 }
 
 /// The named types that keep a type from being finite. Empty if the type is finite.
-fn lacking(schema: &Type, is_finite: &[bool]) -> Vec<TypeId> {
+fn blockers(schema: &Type, is_finite: &[bool]) -> Vec<TypeId> {
     match schema {
         Type::Named(id) if !is_finite[id.0 as usize] => vec![*id],
         Type::Union(branches) => {
-            let branches: Vec<_> = branches.iter().map(|branch| lacking(branch, is_finite)).collect();
+            let branches: Vec<_> = branches.iter().map(|branch| blockers(branch, is_finite)).collect();
             if branches.iter().any(Vec::is_empty) { Vec::new() } else { branches.concat() }
         }
         _ => Vec::new(),

@@ -24,20 +24,20 @@ impl Parser<'_> {
     /// Reports the attributes of a type that parsers drop, once per attribute name and file.
     pub(super) fn report_ignored(&mut self, json: &Json, kind: &Json, scope: Scope<'_>) {
         let JsonKind::Object(members) = &json.kind else { return };
-        if self.demand.is_registry() {
+        if self.validation.is_registry() {
             return;
         }
         let used = used_by(kind);
         let is_kept = |key: &str| used.is_some_and(|used| used.contains(&key) || !is_reserved(key));
         for member in members.iter().filter(|member| member.key != "type" && !is_kept(&member.key)) {
             if self.ignored.insert((scope.file, member.key.clone())) {
-                self.findings.push(left_out(member, kind, scope));
+                self.findings.push(ignored_attribute(member, kind, scope));
             }
         }
     }
 }
 
-fn left_out(member: &Member, kind: &Json, scope: Scope<'_>) -> Finding {
+fn ignored_attribute(member: &Member, kind: &Json, scope: Scope<'_>) -> Finding {
     let key = &member.key;
     let message = match kind.as_str() {
         Some(kind) => format!("`{key}` has no effect beside the type `{kind}`"),

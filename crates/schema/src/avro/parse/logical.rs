@@ -2,8 +2,8 @@
 //!
 //! An invalid logical type is ignored, as the specification requires, but is also reported.
 
-use super::attribute::{given, whole_number, wrong_kind};
-use super::{Parser, Refusal, Scope};
+use super::attribute::{as_u32, optional, wrong_kind};
+use super::{JavaRejects, Parser, Scope};
 use crate::avro::model::{FixedLogical, Logical, Type};
 use crate::json::Json;
 use crate::{Finding, Severity};
@@ -63,11 +63,11 @@ impl Parser<'_> {
         match name {
             "decimal" => {
                 let (precision, scale) = self.decimal(json, written, scope)?;
-                let most = most_digits(size);
-                if precision <= most {
+                let limit = max_precision(size);
+                if precision <= limit {
                     return Some(FixedLogical::Decimal { precision, scale });
                 }
-                self.ignored(written, format!("{precision} digits do not fit {size} bytes; {most} do"), scope);
+                self.ignored(written, format!("{precision} digits do not fit {size} bytes; {limit} do"), scope);
             }
             "duration" if size == 12 => return Some(FixedLogical::Duration),
             "duration" => self.ignored(written, format!("a duration has 12 bytes, not {size}"), scope),
@@ -79,21 +79,21 @@ impl Parser<'_> {
     }
 
     fn logical_name<'j>(&mut self, json: &'j Json, scope: Scope<'_>) -> Option<(&'j Json, &'j str)> {
-        let written = given(json, "logicalType")?;
+        let written = optional(json, "logicalType")?;
         if written.as_str().is_none() {
-            self.report_if(Refusal::Never, wrong_kind(written, "the `logicalType`", "a string", scope));
+            self.report_if(JavaRejects::Never, wrong_kind(written, "the `logicalType`", "a string", scope));
         }
         Some((written, written.as_str()?))
     }
 
     fn decimal(&mut self, json: &Json, written: &Json, scope: Scope<'_>) -> Option<(u32, u32)> {
         let precision = json.get("precision");
-        let Some(digits) = precision.and_then(whole_number).filter(|digits| *digits > 0) else {
+        let Some(digits) = precision.and_then(as_u32).filter(|digits| *digits > 0) else {
             self.ignored(precision.unwrap_or(written), "a decimal needs a `precision` of at least 1", scope);
             return None;
         };
         let scale = json.get("scale");
-        let places = scale.map_or(Some(0), whole_number);
+        let places = scale.map_or(Some(0), as_u32);
         let Some(places) = places.filter(|places| *places <= digits) else {
             let problem = format!("the `scale` of a decimal must be from 0 to its precision, {digits}");
             self.ignored(scale.unwrap_or(written), problem, scope);
@@ -120,20 +120,20 @@ impl Parser<'_> {
                 scope,
             );
         }
-        let near = crate::near::nearest(name, KNOWN);
-        let severity = if near.is_some() { Severity::Warning } else { Severity::Advice };
+        let suggestion = crate::suggest::nearest(name, KNOWN);
+        let severity = if suggestion.is_some() { Severity::Warning } else { Severity::Advice };
         let message = format!("unknown logical type `{name}`");
         let finding = Finding::new(severity, "schema::ignored-logical-type", scope.place(at.span), message)
             .label("ignored: the type is used without it");
-        self.report(match near {
-            Some(near) => finding.help(format!("did you mean `{near}`?")),
+        self.report(match suggestion {
+            Some(suggestion) => finding.help(format!("did you mean `{suggestion}`?")),
             None => finding,
         });
     }
 }
 
 /// The maximum precision of a decimal in a two's complement integer of `size` bytes.
-fn most_digits(size: u32) -> u32 {
+fn max_precision(size: u32) -> u32 {
     const LOG10_OF_2: u64 = 301_029_995_663;
     let bits = (u64::from(size) * 8).saturating_sub(1);
     u32::try_from(bits * LOG10_OF_2 / 1_000_000_000_000).unwrap_or(u32::MAX)

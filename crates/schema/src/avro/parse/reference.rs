@@ -1,11 +1,11 @@
 //! Resolves references to types by name.
 
-use super::{Demand, Parser, Scope};
+use super::{Parser, Scope, Validation};
 use crate::Finding;
 use crate::avro::model::{FullName, Place, Type, TypeId};
 use crate::avro::name::PRIMITIVES;
 use crate::json::Json;
-use crate::near::nearest;
+use crate::suggest::nearest;
 
 /// The maximum number of unknown names that get a suggestion. Each search compares against every known name.
 const MAX_SUGGESTIONS: usize = 20;
@@ -21,7 +21,7 @@ impl Parser<'_> {
             return Type::Named(id);
         }
         if let Some(id) = self.names.get(&name).copied() {
-            self.borrowed.push((name, scope.place(json.span)));
+            self.external_uses.push((name, scope.place(json.span)));
             return Type::Named(id);
         }
         if let Some(id) = self.without_namespace(&name, written, scope.place(json.span)) {
@@ -29,7 +29,7 @@ impl Parser<'_> {
         }
         let finding =
             Finding::error("schema::unknown-type", scope.place(json.span), format!("unknown type `{written}`")).label(
-                if self.demand.is_registry() {
+                if self.validation.is_registry() {
                     format!("neither the schema nor its references define `{name}`")
                 } else {
                     format!("no schema file defines `{name}`")
@@ -37,7 +37,7 @@ impl Parser<'_> {
             );
         let finding = match self.hint(written, &name) {
             Some(hint) => finding.help(hint),
-            None if self.demand.is_registry() => {
+            None if self.validation.is_registry() => {
                 finding.help("add the schema that defines it to the references, or correct the name")
             }
             None => finding.help("list the file that defines it under `schemas`, or correct the name"),
@@ -50,13 +50,13 @@ impl Parser<'_> {
     /// the definition must end before the reference, but earlier versions may have registered schemas in which it does
     /// not.
     fn without_namespace(&self, name: &FullName, written: &str, at: Place) -> Option<TypeId> {
-        if !self.demand.is_registry() || written.contains('.') || self.is_idl[at.file] {
+        if !self.validation.is_registry() || written.contains('.') || self.is_idl[at.file] {
             return None;
         }
         let id = self.names.get(&FullName { namespace: None, name: name.name.clone() }).copied()?;
         let file = self.types[id.0 as usize].place.file;
         let has_ended = file != at.file || self.definitions[id.0 as usize].span.end <= at.span.start;
-        (has_ended || self.demand == Demand::Stored).then_some(id)
+        (has_ended || self.validation == Validation::Stored).then_some(id)
     }
 
     fn hint(&mut self, written: &str, name: &FullName) -> Option<String> {
@@ -77,8 +77,9 @@ impl Parser<'_> {
             });
         }
         let known = self.names.keys().map(ToString::to_string);
-        let near = nearest(written, PRIMITIVES).map(str::to_owned).or_else(|| nearest(&name.to_string(), known))?;
-        Some(format!("did you mean `{near}`?"))
+        let suggestion =
+            nearest(written, PRIMITIVES).map(str::to_owned).or_else(|| nearest(&name.to_string(), known))?;
+        Some(format!("did you mean `{suggestion}`?"))
     }
 }
 

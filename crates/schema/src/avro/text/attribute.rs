@@ -55,12 +55,12 @@ impl<'a> Writer<'a> {
                 aliases.sort_by_key(|alias| java_alias(alias, namespace));
             }
             let written = |alias: &FullName| match self.style {
-                Style::Compared => alias.to_string(),
+                Style::Equivalence => alias.to_string(),
                 _ => qualified(alias, namespace),
             };
             let aliases: Vec<String> = aliases.into_iter().map(written).collect();
             self.out.push_str(",\"aliases\":");
-            self.texts(aliases.iter().map(String::as_str));
+            self.string_array(aliases.iter().map(String::as_str));
         }
         self.out.push('}');
     }
@@ -82,7 +82,7 @@ impl<'a> Writer<'a> {
                 aliases.sort_unstable();
             }
             self.out.push_str(",\"aliases\":");
-            self.texts(aliases.into_iter());
+            self.string_array(aliases.into_iter());
         }
         self.properties(json, is_reserved_in_fields);
         self.out.push('}');
@@ -91,7 +91,7 @@ impl<'a> Writer<'a> {
     fn default(&mut self, default: &Json, schema: &'a Type) {
         match (self.style, &default.kind, schema) {
             (Style::Normalized, ..) => self.sorted_default(default, schema),
-            (Style::Plain | Style::Compared, JsonKind::String(text), Type::Float | Type::Double) => {
+            (Style::Plain | Style::Equivalence, JsonKind::String(text), Type::Float | Type::Double) => {
                 match java_double(text) {
                     Some(number) => write_double(&mut self.out, number),
                     None => write_quoted(&mut self.out, text),
@@ -104,9 +104,9 @@ impl<'a> Writer<'a> {
     /// Writes a JSON value, with the key order and number format of the style.
     fn value(&mut self, json: &Json) {
         match self.style {
-            Style::Standalone => write_with(&mut self.out, json, Keys::Kept, String::push_str),
-            Style::Plain => write_jackson(&mut self.out, json, Keys::Kept),
-            Style::Normalized | Style::Compared => write_jackson(&mut self.out, json, Keys::Sorted),
+            Style::Standalone => write_with(&mut self.out, json, Keys::SourceOrder, String::push_str),
+            Style::Plain => write_jackson(&mut self.out, json, Keys::SourceOrder),
+            Style::Normalized | Style::Equivalence => write_jackson(&mut self.out, json, Keys::Sorted),
         }
     }
 
@@ -156,7 +156,7 @@ impl<'a> Writer<'a> {
             Type::Map(value) => Some(value),
             Type::Named(id) => match &self.schemas.get(*id).kind {
                 NamedKind::Record(fields) => {
-                    let position = self.schemas.record(*id).position(fields, key)?;
+                    let position = self.schemas.field_index(*id).position(fields, key)?;
                     Some(&fields[position].schema)
                 }
                 _ => None,

@@ -33,7 +33,7 @@ fn attributes_are_kept_at_every_depth() {
 }
 
 #[test]
-fn attributes_come_with_types_of_other_files() {
+fn inlined_types_from_other_files_keep_their_attributes() {
     let line = r#"{"type":"record","name":"lab.Line","fields":[{"name":"a","type":"int","pii":true}],"owner":"shop"}"#;
     let idl = "namespace lab; @owner(\"me\") record Order { Line @pii(true) line; array<@k(1) string> @order(\"ignore\") tags; }";
     assert_eq!(
@@ -54,26 +54,30 @@ fn attributes_of_ten_megabytes_are_kept() {
 }
 
 #[test]
-fn an_attribute_that_no_parser_keeps_is_told() {
-    let told = |text: &str| -> Vec<String> {
+fn attributes_that_parsers_drop_are_reported() {
+    let messages = |text: &str| -> Vec<String> {
         let parsed = parse(&[File { name: "r.avsc", text }]);
         parsed.findings.iter().map(|finding| format!("{}: {}", finding.code, finding.message)).collect()
     };
     let field = |schema: &str| format!(r#"{{"type":"record","name":"R","fields":[{{"name":"a","type":{schema}}}]}}"#);
     assert_eq!(
-        told(&field(r#"{"type":"string","size":36}"#)),
+        messages(&field(r#"{"type":"string","size":36}"#)),
         ["schema::ignored-attribute: `size` has no effect beside the type `string`"]
     );
     assert_eq!(
-        told(r#"{"type":"record","name":"R","fields":[],"items":"x"}"#),
+        messages(r#"{"type":"record","name":"R","fields":[],"items":"x"}"#),
         ["schema::ignored-attribute: `items` has no effect beside the type `record`"]
     );
     let twice = r#"["null",{"type":"int","name":"x"},{"type":"long","name":"y"}]"#;
-    assert_eq!(told(&field(twice)).len(), 1, "once for each name");
-    assert_eq!(told(&field(r#"{"type":"string","length":36}"#)), [""; 0]);
+    assert_eq!(messages(&field(twice)).len(), 1, "once for each name");
+    assert_eq!(messages(&field(r#"{"type":"string","length":36}"#)), [""; 0]);
     // An attribute that Avro does interpret must have a valid value.
     let order = r#"{"type":"record","name":"R","fields":[{"name":"a","type":"int","order":"customer"}]}"#;
-    assert!(told(order)[0].starts_with("schema::attribute-type: the `order` of a field must be"), "{:?}", told(order));
+    assert!(
+        messages(order)[0].starts_with("schema::attribute-type: the `order` of a field must be"),
+        "{:?}",
+        messages(order)
+    );
 }
 
 fn document(text: &str, references: &[&str]) -> Document {
@@ -90,7 +94,7 @@ fn record(rest: &str) -> String {
 }
 
 #[test]
-fn schemas_that_avro_takes_for_equal_are_equivalent() {
+fn schemas_that_are_equal_in_avro_are_equivalent() {
     let decimal =
         |attributes: &str| record(&format!(r#""fields":[{{"name":"x","type":{{"type":"bytes",{attributes}}}}}]"#));
     let cases = [
@@ -117,7 +121,7 @@ fn schemas_that_avro_takes_for_equal_are_equivalent() {
 }
 
 #[test]
-fn schemas_that_differ_for_avro_or_in_their_texts_are_not_equivalent() {
+fn schemas_with_different_names_or_attributes_are_not_equivalent() {
     let field = |rest: &str| record(&format!(r#""fields":[{{"name":"x","type":"double"{rest}}}]"#));
     let all = [
         field(""),
@@ -141,7 +145,7 @@ fn schemas_that_differ_for_avro_or_in_their_texts_are_not_equivalent() {
 }
 
 #[test]
-fn a_type_may_come_from_a_reference_or_stand_in_the_text() {
+fn a_referenced_type_is_equivalent_to_an_inlined_one() {
     let line = r#"{"type":"record","name":"a.Line","fields":[],"owner":"me"}"#;
     let parts = document(&record(r#""fields":[{"name":"x","type":"Line"}]"#), &[line]);
     let whole = record(&format!(r#""fields":[{{"name":"x","type":{line}}}]"#));

@@ -2,8 +2,8 @@
 
 use super::{JsonError, JsonFault, Read, Reader};
 use crate::json::Text;
+use crate::json::interned::intern;
 use crate::json::scan::plain_length;
-use crate::json::words::common_word;
 
 impl Reader<'_> {
     pub(super) fn string(&mut self) -> Read<Text> {
@@ -14,8 +14,8 @@ impl Reader<'_> {
         if rest.get(length) == Some(&b'"') {
             let start = self.at;
             self.at += length + 1;
-            let word = common_word(&rest[..length]);
-            return Ok(word.map_or_else(|| Text::part(self.whole, start..start + length), Text::word));
+            let word = intern(&rest[..length]);
+            return Ok(word.map_or_else(|| Text::slice(self.whole, start..start + length), Text::word));
         }
         // An escaped key can equal an unescaped key that has a different `key_bit`.
         self.may_repeat_keys = true;

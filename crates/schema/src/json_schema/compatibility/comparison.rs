@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::diff;
-use super::finding::{Findings, Found, Outcome, Places, Wanted};
+use super::finding::{Change, Findings, Outcome, Places, Wanted};
 use super::model::{Key, Kind, Part, Schema};
 use super::pattern::Patterns;
-use super::rule::own;
+use super::rule::extra;
 use super::value;
 use crate::compatibility::{Effect, Policy};
 use crate::json::Json;
@@ -41,17 +41,17 @@ const MAX_REPEATED: usize = 64;
 #[derive(Clone, Copy, Debug)]
 struct Active {
     /// The value of `Comparison::instance_depth` when this comparison began.
-    descents: usize,
+    instance_depth: usize,
     /// Whether a nested comparison relied on the assumed result of this one.
-    is_used: bool,
+    is_assumed: bool,
 }
 
 /// The cached result of a finished comparison.
 #[derive(Debug)]
-struct Done {
+struct Finished {
     outcome: Rc<Outcome>,
     /// Whether the outcome has been reduced to its effect and its cause.
-    is_brief: bool,
+    is_summary: bool,
 }
 
 /// The comparison of two documents.
@@ -64,12 +64,12 @@ pub(super) struct Comparison<'a> {
     /// The message of the limit that was exceeded, and where that happened.
     exceeded: Option<(String, Places)>,
     /// The assumed effect of each recursive pair. A pair without an entry is assumed to be safe.
-    known: BTreeMap<Pair, Effect>,
+    assumed: BTreeMap<Pair, Effect>,
     /// The pairs that are being compared.
     active: BTreeMap<Pair, Active>,
     /// The current depth in the instance. It grows, for example, from an object to one of its properties.
-    descents: usize,
-    done: BTreeMap<Pair, Done>,
+    instance_depth: usize,
+    done: BTreeMap<Pair, Finished>,
     is_unstable: bool,
     schemas: BTreeMap<Key, Rc<Schema<'a>>>,
     /// A cache of the values of each `enum` and `const`.
@@ -77,7 +77,7 @@ pub(super) struct Comparison<'a> {
     pub(super) identical: BTreeSet<(usize, usize)>,
     pub(super) patterns: Patterns,
     /// The work spent on deciding whether schemas are disjoint.
-    pub(super) looks: usize,
+    pub(super) overlap_steps: usize,
 }
 
 impl<'a> Comparison<'a> {
@@ -88,21 +88,21 @@ impl<'a> Comparison<'a> {
             steps: 0,
             depth: 0,
             exceeded: None,
-            known: BTreeMap::new(),
+            assumed: BTreeMap::new(),
             active: BTreeMap::new(),
-            descents: 0,
+            instance_depth: 0,
             done: BTreeMap::new(),
             is_unstable: false,
             schemas: BTreeMap::new(),
             values: BTreeMap::new(),
             identical: BTreeSet::new(),
             patterns: Patterns::default(),
-            looks: 0,
+            overlap_steps: 0,
         }
     }
 
     /// Every difference between two documents.
-    pub(super) fn run(mut self, writer: Node<'a>, reader: Node<'a>) -> Vec<Found> {
+    pub(super) fn run(mut self, writer: Node<'a>, reader: Node<'a>) -> Vec<Change> {
         let (from, to) = (Part::whole(writer), Part::whole(reader));
         let mut outcome = self.compare(from, to);
         while self.is_unstable && self.exceeded.is_none() {
@@ -114,12 +114,12 @@ impl<'a> Comparison<'a> {
         if writer.draft() != reader.draft() {
             let what =
                 format!("the writer's schema is written in {} and the reader's in {}", writer.draft(), reader.draft());
-            out.add(own::SCHEMA_VERSION_CHANGED, "/$schema", places_of("$schema", writer, reader), what);
+            out.add(extra::SCHEMA_VERSION_CHANGED, "/$schema", places_of("$schema", writer, reader), what);
         }
-        out.absorb("", &outcome);
+        out.merge("", &outcome);
         if let Some((limit, places)) = self.exceeded.take() {
             let whole = Places::new(writer.place(), reader.place());
-            out.add(own::COMPARISON_TOO_COMPLEX, "", places.or(whole), limit);
+            out.add(extra::COMPARISON_TOO_COMPLEX, "", places.or(whole), limit);
         }
         out.finish().found
     }
@@ -179,13 +179,13 @@ impl<'a> Comparison<'a> {
         if self.are_copies(writer, reader) {
             return Rc::new(Outcome::nothing(Effect::Safe));
         }
-        let (writer, reader) = (writer.settled(), reader.settled());
+        let (writer, reader) = (writer.resolved(), reader.resolved());
         let pair = (writer.key(), reader.key());
         let places = Places::new(writer.place(), reader.place());
-        if let Some(done) = self.done.get(&pair).filter(|done| !done.is_brief) {
+        if let Some(done) = self.done.get(&pair).filter(|done| !done.is_summary) {
             let done = done.outcome.clone();
-            let may_go_on = self.spend(1 + done.found.len(), places);
-            return if may_go_on { done } else { exhausted() };
+            let within_budget = self.spend(1 + done.found.len(), places);
+            return if within_budget { done } else { exhausted() };
         }
         if let Some(active) = self.active.get(&pair).copied() {
             return Rc::new(self.assume(pair, active, [writer, reader]));
@@ -196,12 +196,12 @@ impl<'a> Comparison<'a> {
         if !self.spend(1, places) {
             return exhausted();
         }
-        self.active.insert(pair, Active { descents: self.descents, is_used: false });
+        self.active.insert(pair, Active { instance_depth: self.instance_depth, is_assumed: false });
         self.depth += 1;
         let outcome = diff::compare(self, writer, reader);
         self.depth -= 1;
         self.spend(outcome.found.len() / DIFFERENCES_PER_STEP, places);
-        self.settle(pair, outcome)
+        self.finish_pair(pair, outcome)
     }
 
     /// Like [`Self::compare`], but keeps only the cause of an incompatible pair and discards its other differences.
@@ -209,30 +209,30 @@ impl<'a> Comparison<'a> {
         if self.is_exceeded() {
             return exhausted();
         }
-        let (writer, reader) = (writer.settled(), reader.settled());
+        let (writer, reader) = (writer.resolved(), reader.resolved());
         let pair = (writer.key(), reader.key());
-        if let Some(done) = self.done.get(&pair).filter(|done| done.is_brief) {
+        if let Some(done) = self.done.get(&pair).filter(|done| done.is_summary) {
             let done = done.outcome.clone();
-            let may_go_on = self.spend(1, Places::new(writer.place(), reader.place()));
-            return if may_go_on { done } else { exhausted() };
+            let within_budget = self.spend(1, Places::new(writer.place(), reader.place()));
+            return if within_budget { done } else { exhausted() };
         }
         let outcome = self.compare(writer, reader);
         let Some(done) = self.done.get_mut(&pair).filter(|_| !outcome.is_compatible()) else { return outcome };
-        *done = Done { outcome: Rc::new(outcome.in_brief()), is_brief: true };
+        *done = Finished { outcome: Rc::new(outcome.summary()), is_summary: true };
         done.outcome.clone()
     }
 
     /// Like [`Self::compare`], for subschemas that apply to a child of the instance, such as a property.
     pub(super) fn compare_inside(&mut self, writer: Part<'a>, reader: Part<'a>) -> Rc<Outcome> {
-        self.descents += 1;
+        self.instance_depth += 1;
         let outcome = self.compare(writer, reader);
-        self.descents -= 1;
+        self.instance_depth -= 1;
         outcome
     }
 
     /// The assumed outcome of a pair that recurs during its own comparison.
     fn assume(&mut self, pair: Pair, active: Active, [writer, reader]: [Part<'a>; 2]) -> Outcome {
-        if active.descents == self.descents && !self.are_identical(writer.node, reader.node) {
+        if active.instance_depth == self.instance_depth && !self.are_identical(writer.node, reader.node) {
             // The cycle never descends into the instance, so the schema is defined only in terms of itself.
             let mut out = self.findings();
             let what = "a schema refers to itself in a circle that does not lead into the value";
@@ -240,22 +240,22 @@ impl<'a> Comparison<'a> {
                 `properties` or `items`";
             let places = Places::new(writer.place(), reader.place());
             out.add_with_help(
-                own::REFERENCE_NOT_RESOLVED,
+                extra::REFERENCE_NOT_RESOLVED,
                 String::new(),
                 places,
                 [what, help, help].map(str::to_owned),
             );
             return out.finish();
         }
-        self.active.insert(pair, Active { is_used: true, ..active });
-        Outcome::nothing(self.known.get(&pair).copied().unwrap_or(Effect::Safe))
+        self.active.insert(pair, Active { is_assumed: true, ..active });
+        Outcome::nothing(self.assumed.get(&pair).copied().unwrap_or(Effect::Safe))
     }
 
-    fn settle(&mut self, pair: Pair, outcome: Outcome) -> Rc<Outcome> {
-        let was_used = self.active.remove(&pair).is_some_and(|active| active.is_used);
-        let known = self.known.get(&pair).copied().unwrap_or(Effect::Safe);
-        if was_used && outcome.effect > known {
-            self.known.insert(pair, outcome.effect);
+    fn finish_pair(&mut self, pair: Pair, outcome: Outcome) -> Rc<Outcome> {
+        let was_assumed = self.active.remove(&pair).is_some_and(|active| active.is_assumed);
+        let assumed = self.assumed.get(&pair).copied().unwrap_or(Effect::Safe);
+        if was_assumed && outcome.effect > assumed {
+            self.assumed.insert(pair, outcome.effect);
             self.is_unstable = true;
         }
         let outcome = Rc::new(outcome);
@@ -263,7 +263,7 @@ impl<'a> Comparison<'a> {
         if again.found.len() > MAX_REPEATED {
             Rc::make_mut(&mut again).found.retain(|found| found.effect > Effect::Safe);
         }
-        self.done.insert(pair, Done { outcome: again, is_brief: false });
+        self.done.insert(pair, Finished { outcome: again, is_summary: false });
         outcome
     }
 }

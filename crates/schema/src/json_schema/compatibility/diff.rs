@@ -1,7 +1,7 @@
 //! Compares each kind of schema, and reports differences in Confluent's order.
 
 mod annotation;
-mod any;
+mod dispatch;
 mod array;
 mod bound;
 mod combined;
@@ -15,7 +15,7 @@ mod object;
 mod pattern_properties;
 mod property;
 mod required;
-mod rest;
+mod additional;
 mod string;
 
-pub(super) use any::compare;
+pub(super) use dispatch::compare;

@@ -8,15 +8,15 @@ use crate::span::Place;
 
 /// One difference, at a path that is relative to the schemas that were compared.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct Change {
     pub(super) effect: Effect,
     pub(super) path: String,
-    pub(super) body: Rc<Body>,
+    pub(super) details: Rc<Details>,
 }
 
 /// The parts of a difference that do not depend on its path.
 #[derive(Clone, Debug)]
-pub(super) struct Body {
+pub(super) struct Details {
     pub(super) rule: &'static Rule,
     pub(super) what: String,
     /// The help for the backward and for the forward direction.
@@ -34,7 +34,7 @@ pub(super) struct Places {
 /// The result of comparing two schemas.
 #[derive(Clone, Debug)]
 pub(super) struct Outcome {
-    pub(super) found: Vec<Found>,
+    pub(super) found: Vec<Change>,
     /// The worst effect, including that of differences which are reported elsewhere.
     pub(super) effect: Effect,
 }
@@ -80,16 +80,16 @@ impl Outcome {
     }
 
     /// The first difference with the worst effect, which explains the enclosing difference.
-    pub(super) fn cause(&self) -> Option<&Body> {
-        self.first_of_the_worst().map(|found| &*found.body)
+    pub(super) fn cause(&self) -> Option<&Details> {
+        self.first_worst().map(|found| &*found.details)
     }
 
     /// A copy of the outcome that contains only its cause.
-    pub(super) fn in_brief(&self) -> Self {
-        Self { found: self.first_of_the_worst().cloned().into_iter().collect(), effect: self.effect }
+    pub(super) fn summary(&self) -> Self {
+        Self { found: self.first_worst().cloned().into_iter().collect(), effect: self.effect }
     }
 
-    fn first_of_the_worst(&self) -> Option<&Found> {
+    fn first_worst(&self) -> Option<&Change> {
         self.found.iter().find(|found| found.effect == self.effect)
     }
 }
@@ -110,43 +110,43 @@ impl Findings {
         places: Places,
         what: impl Into<String>,
     ) {
-        let body = Body { rule, what: what.into(), help: None, places };
-        self.push(path.into(), body);
+        let details = Details { rule, what: what.into(), help: None, places };
+        self.push(path.into(), details);
     }
 
     /// Adds a difference with specific help. `texts` holds the description, the backward help and the forward help.
     pub(super) fn add_with_help(&mut self, rule: &'static Rule, path: String, places: Places, texts: [String; 3]) {
         let [what, backward, forward] = texts;
-        self.push(path, Body { rule, what, help: Some([backward, forward]), places });
+        self.push(path, Details { rule, what, help: Some([backward, forward]), places });
     }
 
     /// Adds a difference that takes its description, help and locations from a nested difference.
-    pub(super) fn add_because(&mut self, rule: &'static Rule, cause: &Body, places: Places, others: &str) {
+    pub(super) fn add_with_cause(&mut self, rule: &'static Rule, cause: &Details, places: Places, others: &str) {
         let fix = || [Direction::Backward, Direction::Forward].map(|direction| cause.rule.fix(direction).to_owned());
         let help = cause.help.clone().unwrap_or_else(fix);
         let what = format!("{}{others}", cause.what);
-        self.push(String::new(), Body { rule, what, help: Some(help), places: cause.places.or(places) });
+        self.push(String::new(), Details { rule, what, help: Some(help), places: cause.places.or(places) });
     }
 
-    fn push(&mut self, path: String, body: Body) {
-        let effect = rule::effect(body.rule, self.policy);
+    fn push(&mut self, path: String, details: Details) {
+        let effect = rule::effect(details.rule, self.policy);
         if effect == Effect::Safe && self.wanted == Wanted::Hazards {
             return;
         }
         self.outcome.effect = self.outcome.effect.max(effect);
-        self.outcome.found.push(Found { effect, path, body: Rc::new(body) });
+        self.outcome.found.push(Change { effect, path, details: Rc::new(details) });
     }
 
     /// Adds the differences of a nested comparison at `path`.
-    pub(super) fn absorb(&mut self, path: &str, outcome: &Outcome) {
+    pub(super) fn merge(&mut self, path: &str, outcome: &Outcome) {
         self.outcome.effect = self.outcome.effect.max(outcome.effect);
         self.outcome.found.extend(outcome.found.iter().map(|found| found.below(path)));
     }
 
     /// Adds the differences of a nested comparison at `path` as safe, because the policy allows them.
-    pub(super) fn absorb_forgiven(&mut self, path: &str, outcome: &Outcome) {
-        let forgiven = outcome.found.iter().map(|found| Found { effect: Effect::Safe, ..found.below(path) });
-        self.outcome.found.extend(forgiven);
+    pub(super) fn merge_as_safe(&mut self, path: &str, outcome: &Outcome) {
+        let allowed = outcome.found.iter().map(|found| Change { effect: Effect::Safe, ..found.below(path) });
+        self.outcome.found.extend(allowed);
     }
 
     pub(super) fn finish(self) -> Outcome {
@@ -154,13 +154,13 @@ impl Findings {
     }
 }
 
-impl Found {
+impl Change {
     fn below(&self, path: &str) -> Self {
         Self { path: format!("{path}{}", self.path), ..self.clone() }
     }
 
     pub(super) fn into_difference(self, direction: Direction) -> Difference {
-        let Body { rule, what, help, places } = Rc::unwrap_or_clone(self.body);
+        let Details { rule, what, help, places } = Rc::unwrap_or_clone(self.details);
         let path = if self.path.is_empty() { "#/".to_owned() } else { format!("#{}", self.path) };
         let help = help.map(|[backward, forward]| match direction {
             Direction::Backward => backward,

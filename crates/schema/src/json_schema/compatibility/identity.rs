@@ -10,7 +10,7 @@ use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Document, Node};
 
 /// The keywords that do not constrain instances: identifiers, annotations and containers for definitions.
-const SILENT: &[&str] = &[
+const NON_CONSTRAINING: &[&str] = &[
     "$id",
     "id",
     "$schema",
@@ -50,7 +50,7 @@ const SCHEMAS: &[&str] = &[
 ];
 
 /// The number of visited JSON values that cost one step.
-const SEEN_PER_STEP: usize = 64;
+const VALUES_PER_STEP: usize = 64;
 
 /// The number of bytes of literal data that count as one visited value.
 const BYTES_PER_VALUE: usize = 64;
@@ -70,14 +70,14 @@ impl<'a> Comparison<'a> {
     /// Whether two schemas are equal apart from annotations, following their references.
     pub(super) fn are_identical(&mut self, left: Node<'a>, right: Node<'a>) -> bool {
         let mut assumed = Vec::new();
-        let mut waiting = vec![(left, right)];
-        while let Some((left, right)) = waiting.pop() {
+        let mut pending = vec![(left, right)];
+        while let Some((left, right)) = pending.pop() {
             let pair = (address(left), address(right));
             if !self.identical.insert(pair) {
                 continue;
             }
             assumed.push(pair);
-            if !self.spend(1, Places::new(left.place(), right.place())) || !queue(left, right, &mut waiting) {
+            if !self.spend(1, Places::new(left.place(), right.place())) || !queue(left, right, &mut pending) {
                 for pair in assumed {
                     self.identical.remove(&pair);
                 }
@@ -93,26 +93,26 @@ impl<'a> Comparison<'a> {
     /// not reported. Such schemas have no differences. `false` is inconclusive.
     pub(super) fn are_copies(&mut self, writer: Part<'a>, reader: Part<'a>) -> bool {
         writer.aspect == reader.aspect
-            && self.are_copied((writer.node, writer.node.json()), (reader.node, reader.node.json()))
+            && self.are_nested_copies((writer.node, writer.node.json()), (reader.node, reader.node.json()))
     }
 
     /// Like [`Self::are_copies`], for JSON values inside two nodes.
-    pub(super) fn are_copied(&mut self, (from, left): Site<'a>, (to, right): Site<'a>) -> bool {
-        let mut look = Look { wanted: self.wanted(), seen: 0 };
-        let are_copies = from.draft() == to.draft() && look.schema(left, right);
-        self.spend(look.seen / SEEN_PER_STEP, Places::new(from.place_of(left), to.place_of(right)));
+    pub(super) fn are_nested_copies(&mut self, (from, left): Subtree<'a>, (to, right): Subtree<'a>) -> bool {
+        let mut comparison = JsonComparison { wanted: self.wanted(), seen: 0 };
+        let are_copies = from.draft() == to.draft() && comparison.schema(left, right);
+        self.spend(comparison.seen / VALUES_PER_STEP, Places::new(from.place_of(left), to.place_of(right)));
         are_copies
     }
 }
 
 /// Compares the JSON of two schemas without resolving references.
-struct Look {
+struct JsonComparison {
     wanted: Wanted,
     /// The number of values visited.
     seen: usize,
 }
 
-impl Look {
+impl JsonComparison {
     fn schema(&mut self, left: &Json, right: &Json) -> bool {
         self.seen += 1;
         self.members(left, right, Self::keyword)
@@ -133,16 +133,16 @@ impl Look {
                 self.parts(name, &left.value, &right.value)
             }
             (from, to) if from == to => !REFERENCES.contains(&name),
-            _ => self.is_forgiven(name),
+            _ => self.is_ignored(name),
         }
     }
 
     fn parts(&mut self, name: &str, left: &Json, right: &Json) -> bool {
-        if name == "definitions" || name == "$defs" || self.is_forgiven(name) {
+        if name == "definitions" || name == "$defs" || self.is_ignored(name) {
             return true;
         }
         if SCHEMAS_BY_NAME.contains(&name) {
-            return self.members(left, right, |look, left, right| look.schema(&left.value, &right.value));
+            return self.members(left, right, |comparison, left, right| comparison.schema(&left.value, &right.value));
         }
         match (&left.kind, &right.kind) {
             (JsonKind::Array(lefts), JsonKind::Array(rights))
@@ -162,8 +162,8 @@ impl Look {
 
     /// Whether a change to the keyword can be ignored: it is no constraint, and safe differences are not wanted.
     /// `$schema` is never ignored, because it can change the meaning of other keywords.
-    fn is_forgiven(&self, name: &str) -> bool {
-        self.wanted == Wanted::Hazards && name != "$schema" && SILENT.contains(&name)
+    fn is_ignored(&self, name: &str) -> bool {
+        self.wanted == Wanted::Hazards && name != "$schema" && NON_CONSTRAINING.contains(&name)
     }
 }
 
@@ -172,38 +172,43 @@ fn address(node: Node<'_>) -> usize {
 }
 
 /// Compares the keywords of two schemas and queues their subschemas. Returns whether they may still be equal.
-fn queue<'a>(left: Node<'a>, right: Node<'a>, waiting: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
+fn queue<'a>(left: Node<'a>, right: Node<'a>, pending: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
     let (JsonKind::Object(_), JsonKind::Object(_)) = (&left.json().kind, &right.json().kind) else {
         return left.json().kind == right.json().kind;
     };
     if left.draft() != right.draft() {
         return false;
     }
-    let (from, to) = (loud(left), loud(right));
+    let (from, to) = (constraining_keywords(left), constraining_keywords(right));
     from.len() == to.len()
         && from.into_iter().all(|(keyword, json)| {
-            to.get(keyword).is_some_and(|other| queue_keyword(keyword, (left, json), (right, other), waiting))
+            to.get(keyword).is_some_and(|other| queue_keyword(keyword, (left, json), (right, other), pending))
         })
 }
 
-fn loud<'a>(node: Node<'a>) -> BTreeMap<&'a str, &'a Json> {
+fn constraining_keywords<'a>(node: Node<'a>) -> BTreeMap<&'a str, &'a Json> {
     let members: &'a [Member] = match &node.json().kind {
         JsonKind::Object(members) => members,
         _ => &[],
     };
-    let keyword = |member: &&'a Member| !SILENT.contains(&&*member.key);
+    let keyword = |member: &&'a Member| !NON_CONSTRAINING.contains(&&*member.key);
     members.iter().filter(keyword).map(|member| (&*member.key, &member.value)).collect()
 }
 
-type Site<'a> = (Node<'a>, &'a Json);
+type Subtree<'a> = (Node<'a>, &'a Json);
 
-fn queue_keyword<'a>(keyword: &str, left: Site<'a>, right: Site<'a>, waiting: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
+fn queue_keyword<'a>(
+    keyword: &str,
+    left: Subtree<'a>,
+    right: Subtree<'a>,
+    pending: &mut Vec<(Node<'a>, Node<'a>)>,
+) -> bool {
     let ((from, left), (to, right)) = (left, right);
     if REFERENCES.contains(&keyword) {
         let target = |node: Node<'a>, json: &'a Json| json.as_str().and_then(|reference| node.resolve(reference));
         return match (target(from, left), target(to, right)) {
             (Some(left), Some(right)) => {
-                waiting.push((left, right));
+                pending.push((left, right));
                 true
             }
             _ => left.same(right),
@@ -214,26 +219,26 @@ fn queue_keyword<'a>(keyword: &str, left: Site<'a>, right: Site<'a>, waiting: &m
             lefts.len() == rights.len()
                 && lefts.iter().all(|member| {
                     let other = to.part_member(right, &member.key);
-                    other.is_some_and(|other| queue_value((from, &member.value), (to, &other.value), waiting))
+                    other.is_some_and(|other| queue_value((from, &member.value), (to, &other.value), pending))
                 })
         }
         (JsonKind::Array(lefts), JsonKind::Array(rights))
             if LISTS_OF_SCHEMAS.contains(&keyword) || keyword == "items" =>
         {
-            waiting.extend(lefts.iter().zip(rights).map(|(left, right)| (from.child(left), to.child(right))));
+            pending.extend(lefts.iter().zip(rights).map(|(left, right)| (from.child(left), to.child(right))));
             lefts.len() == rights.len()
         }
-        _ if SCHEMAS.contains(&keyword) => queue_value((from, left), (to, right), waiting),
+        _ if SCHEMAS.contains(&keyword) => queue_value((from, left), (to, right), pending),
         _ => value::key(left) == value::key(right),
     }
 }
 
 /// Queues two subschemas. Lists of names, as in `dependencies`, are compared immediately.
-fn queue_value<'a>(left: Site<'a>, right: Site<'a>, waiting: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
+fn queue_value<'a>(left: Subtree<'a>, right: Subtree<'a>, pending: &mut Vec<(Node<'a>, Node<'a>)>) -> bool {
     let ((from, left), (to, right)) = (left, right);
     if left.as_array().is_some() || right.as_array().is_some() {
         return value::key(left) == value::key(right);
     }
-    waiting.push((from.child(left), to.child(right)));
+    pending.push((from.child(left), to.child(right)));
     true
 }

@@ -6,7 +6,7 @@
 //! schema without building it.
 
 mod array;
-mod families;
+mod instance_type;
 mod object;
 
 use crate::json::{Json, JsonKind};
@@ -14,7 +14,7 @@ use crate::json_schema::{Draft, Node};
 use crate::span::Place;
 
 pub(super) use array::Array;
-pub(super) use families::Primitive;
+pub(super) use instance_type::Primitive;
 pub(super) use object::{Declared, Object, Rest};
 
 /// The maximum length of a reference chain. A longer chain is treated as unresolved.
@@ -44,7 +44,7 @@ pub(super) enum Aspect {
     /// The keywords for a type that `type` names.
     Typed(Primitive),
     /// The keywords for a type that `type` does not name, so that instances of other types are also valid.
-    Sniffed(Primitive),
+    Inferred(Primitive),
 }
 
 /// How many subschemas must accept an instance.
@@ -56,7 +56,7 @@ pub(super) enum Criterion {
 }
 
 impl Criterion {
-    pub(super) const EVERY: [Self; 3] = [Self::All, Self::Any, Self::One];
+    pub(super) const ALL: [Self; 3] = [Self::All, Self::Any, Self::One];
 
     pub(super) const fn keyword(self) -> &'static str {
         match self {
@@ -135,7 +135,7 @@ impl<'a> Part<'a> {
     }
 
     /// Follows references for as long as the part consists only of a reference.
-    pub(super) fn settled(self) -> Self {
+    pub(super) fn resolved(self) -> Self {
         let mut part = self;
         for _ in 0..MAX_REFERENCES {
             match part.target() {
@@ -183,7 +183,7 @@ impl<'a> Part<'a> {
                 target.map_or(loaded(false, Kind::Unknown), |target| Step::Another(Self::whole(target)))
             }
             Aspect::Typed(primitive) => loaded(true, primitive.kind(node)),
-            Aspect::Sniffed(primitive) => loaded(false, primitive.kind(node)),
+            Aspect::Inferred(primitive) => loaded(false, primitive.kind(node)),
             other => loaded(false, keyword_kind(node, other)),
         }
     }
@@ -198,7 +198,7 @@ impl<'a> Part<'a> {
             Aspect::Negation => "not",
             Aspect::Condition => "if",
             Aspect::Types | Aspect::Typed(_) => "type",
-            Aspect::Whole | Aspect::Sniffed(_) => return self.node.place(),
+            Aspect::Whole | Aspect::Inferred(_) => return self.node.place(),
         };
         keyword_place(self.node, keyword).unwrap_or(self.node.place())
     }
@@ -249,7 +249,7 @@ fn aspects(node: Node<'_>) -> Vec<Aspect> {
     let is_filled = |keyword| node.get(keyword).and_then(Json::as_array).is_some_and(|items| !items.is_empty());
     let is_combined = |criterion: &Criterion| is_filled(criterion.keyword());
     found.extend(is_list("enum").then_some(Aspect::Enumeration));
-    found.extend(Criterion::EVERY.into_iter().filter(is_combined).map(Aspect::Combination));
+    found.extend(Criterion::ALL.into_iter().filter(is_combined).map(Aspect::Combination));
     found.extend(node.get("not").map(|_| Aspect::Negation));
     found.extend(node.get("const").filter(|_| draft >= Draft::Draft6).map(|_| Aspect::Constant));
     let is_conditional = node.get("if").is_some() && (node.get("then").or(node.get("else"))).is_some();
@@ -257,7 +257,7 @@ fn aspects(node: Node<'_>) -> Vec<Aspect> {
     match node.get("type") {
         Some(json) if json.as_array().is_some() => found.push(Aspect::Types),
         Some(json) => found.push(Aspect::Typed(json.as_str().map_or(Primitive::Unknown, Primitive::named))),
-        None => found.extend(families::used(node).map(Aspect::Sniffed)),
+        None => found.extend(instance_type::used(node).map(Aspect::Inferred)),
     }
     found
 }
@@ -272,7 +272,7 @@ fn keyword_kind(node: Node<'_>, aspect: Aspect) -> Kind<'_> {
             let mut parts: Vec<_> =
                 list(criterion.keyword()).iter().map(|json| Part::whole(node.child(json))).collect();
             if criterion != Criterion::One {
-                without_repetitions(&mut parts);
+                remove_duplicates(&mut parts);
             }
             Kind::Combined(Combined { criterion, parts, keyword: Some(criterion.keyword()) })
         }
@@ -289,7 +289,7 @@ fn keyword_kind(node: Node<'_>, aspect: Aspect) -> Kind<'_> {
 }
 
 /// Removes duplicate subschemas, which have no effect in `allOf` and `anyOf`.
-fn without_repetitions(parts: &mut Vec<Part<'_>>) {
+fn remove_duplicates(parts: &mut Vec<Part<'_>>) {
     let mut seen = std::collections::BTreeSet::new();
     parts.retain(|part| seen.insert(part.node.json().to_string()));
 }
@@ -314,7 +314,7 @@ impl<'a> Schema<'a> {
             Kind::Object(_) => "an object".into(),
             Kind::Array(_) => "an array".into(),
             Kind::Enum(values) => format!("an `enum` of {} value{}", values.len(), plural(values.len())),
-            Kind::Const(value) => format!("the constant {}", super::value::shown(value)),
+            Kind::Const(value) => format!("the constant {}", super::value::display(value)),
             Kind::Not(_) => "a `not`".into(),
             Kind::Conditional => "an `if` with `then` or `else`".into(),
             Kind::Combined(combined) => combined.describe(),

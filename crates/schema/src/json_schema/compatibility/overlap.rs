@@ -18,7 +18,7 @@ const MAX_DEPTH: usize = 8;
 const MAX_PAIRWISE: usize = 128;
 
 /// The budget for inspecting schemas in one comparison. Once it is spent, schemas are assumed to overlap.
-const MAX_LOOKS: usize = 200_000;
+const MAX_OVERLAP_STEPS: usize = 200_000;
 
 /// A bit set of instance types. Integers count as numbers.
 type Types = u8;
@@ -29,7 +29,7 @@ const NUMBER: Types = 4;
 const STRING: Types = 8;
 const BOOLEAN: Types = 16;
 const NULL: Types = 32;
-const EVERY: Types = 63;
+const ALL_TYPES: Types = 63;
 
 impl<'a> Comparison<'a> {
     /// Whether every instance satisfies at most one of the schemas.
@@ -46,17 +46,17 @@ impl<'a> Comparison<'a> {
         if parts.len() > MAX_PAIRWISE {
             return false;
         }
-        let traits: Vec<_> = parts.iter().map(|part| self.traits(*part, MAX_DEPTH)).collect();
+        let constraints: Vec<_> = parts.iter().map(|part| self.constraints(*part, MAX_DEPTH)).collect();
         (0..parts.len()).all(|right| {
-            (0..right).all(|left| types[left] & types[right] == 0 || traits[left].excludes(&traits[right]))
+            (0..right).all(|left| types[left] & types[right] == 0 || constraints[left].excludes(&constraints[right]))
         })
     }
 
     /// The instance types that a schema may accept.
     fn types(&mut self, part: Part<'a>, depth: usize) -> Types {
-        self.looks += 1;
-        if self.looks > MAX_LOOKS {
-            return EVERY;
+        self.overlap_steps += 1;
+        if self.overlap_steps > MAX_OVERLAP_STEPS {
+            return ALL_TYPES;
         }
         let schema = self.load(part);
         match &schema.kind {
@@ -71,58 +71,62 @@ impl<'a> Comparison<'a> {
                 Kind::String => STRING,
                 Kind::Boolean => BOOLEAN,
                 Kind::Null => NULL,
-                _ => EVERY,
+                _ => ALL_TYPES,
             },
-            _ => EVERY,
+            _ => ALL_TYPES,
         }
     }
 
     fn combined_types(&mut self, combined: &Combined<'a>, depth: usize) -> Types {
         let types = combined.parts.iter().map(|part| self.types(*part, depth));
         match combined.criterion {
-            Criterion::All => types.fold(EVERY, |all, types| all & types),
+            Criterion::All => types.fold(ALL_TYPES, |all, types| all & types),
             Criterion::Any | Criterion::One => types.fold(0, |all, types| all | types),
         }
     }
 
     /// Collects the constraints that every valid instance satisfies.
-    fn traits(&mut self, part: Part<'a>, depth: usize) -> Traits {
+    fn constraints(&mut self, part: Part<'a>, depth: usize) -> Constraints {
         let schema = self.load(part);
-        let mut traits = Traits { types: self.types(part, depth), ..Traits::default() };
-        self.add_traits(&schema, &mut traits, depth);
-        traits
+        let mut constraints = Constraints { types: self.types(part, depth), ..Constraints::default() };
+        self.add_constraints(&schema, &mut constraints, depth);
+        constraints
     }
 
-    fn add_traits(&mut self, schema: &Rc<Schema<'a>>, traits: &mut Traits, depth: usize) {
+    fn add_constraints(&mut self, schema: &Rc<Schema<'a>>, constraints: &mut Constraints, depth: usize) {
         match &schema.kind {
-            Kind::Object(object) => self.add_constants(object, traits, depth),
-            Kind::Enum(_) | Kind::Const(_) => traits.values = self.listed(schema),
-            Kind::Combined(combined) if combined.criterion == Criterion::All && depth > 0 && self.looks < MAX_LOOKS => {
-                self.looks += 1;
+            Kind::Object(object) => self.add_constants(object, constraints, depth),
+            Kind::Enum(_) | Kind::Const(_) => constraints.values = self.listed(schema),
+            Kind::Combined(combined)
+                if combined.criterion == Criterion::All && depth > 0 && self.overlap_steps < MAX_OVERLAP_STEPS =>
+            {
+                self.overlap_steps += 1;
                 for part in &combined.parts {
                     let schema = self.load(*part);
-                    self.add_traits(&schema, traits, depth - 1);
+                    self.add_constraints(&schema, constraints, depth - 1);
                 }
             }
             _ => {}
         }
     }
 
-    fn add_constants(&mut self, object: &Object<'a>, traits: &mut Traits, depth: usize) {
-        traits.required.extend(object.required.keys().map(|name| (*name).to_owned()));
+    fn add_constants(&mut self, object: &Object<'a>, constraints: &mut Constraints, depth: usize) {
+        constraints.required.extend(object.required.keys().map(|name| (*name).to_owned()));
         for (name, declared) in object.properties.iter() {
             if let Some(values) = self.only_values(declared.part, depth) {
-                traits.constants.insert(name.to_owned(), values);
+                constraints.constants.insert(name.to_owned(), values);
             }
         }
     }
 
     /// The complete set of values that a schema accepts, if `enum` or `const` defines one.
     fn only_values(&mut self, part: Part<'a>, depth: usize) -> Option<BTreeSet<String>> {
-        self.looks += 1;
+        self.overlap_steps += 1;
         let schema = self.load(part);
         match &schema.kind {
-            Kind::Combined(combined) if combined.criterion == Criterion::All && depth > 0 && self.looks < MAX_LOOKS => {
+            Kind::Combined(combined)
+                if combined.criterion == Criterion::All && depth > 0 && self.overlap_steps < MAX_OVERLAP_STEPS =>
+            {
                 combined.parts.iter().find_map(|part| self.only_values(*part, depth - 1))
             }
             _ => self.listed(&schema),
@@ -136,14 +140,14 @@ impl<'a> Comparison<'a> {
             Kind::Const(value) => std::slice::from_ref(value),
             _ => return None,
         };
-        self.looks += values.len();
-        (self.looks < MAX_LOOKS).then(|| values.iter().map(value::key).collect())
+        self.overlap_steps += values.len();
+        (self.overlap_steps < MAX_OVERLAP_STEPS).then(|| values.iter().map(value::key).collect())
     }
 }
 
 /// Constraints that every valid instance of a schema satisfies.
 #[derive(Debug, Default)]
-struct Traits {
+struct Constraints {
     types: Types,
     /// The allowed values, if they are enumerated.
     values: Option<BTreeSet<String>>,
@@ -152,7 +156,7 @@ struct Traits {
     required: BTreeSet<String>,
 }
 
-impl Traits {
+impl Constraints {
     fn excludes(&self, other: &Self) -> bool {
         if let (Some(own), Some(others)) = (&self.values, &other.values) {
             return own.is_disjoint(others);

@@ -17,7 +17,7 @@ macro_rules! rules {
     };
 }
 
-pub(super) mod describing;
+pub(super) mod general;
 mod bounds;
 pub(super) mod scalar;
 pub(super) mod object;
@@ -25,25 +25,25 @@ pub(super) mod property;
 pub(super) mod array;
 pub(super) mod combination;
 #[expect(dead_code, reason = "they are explained and not found")]
-mod elsewhere;
-pub(super) mod own;
+mod registry_only;
+pub(super) mod extra;
 
 use crate::Format;
 use crate::compatibility::{Effect, Policy, Rule};
 
-pub(super) use bounds::Family;
+pub(super) use bounds::Bounds;
 
 /// Every rule, grouped by subject, in the order in which they are documented.
 pub const RULES: &[&[Rule]] = &[
-    describing::LIST,
+    general::LIST,
     bounds::LIST,
     scalar::LIST,
     object::LIST,
     property::LIST,
     array::LIST,
     combination::LIST,
-    elsewhere::LIST,
-    own::LIST,
+    registry_only::LIST,
+    extra::LIST,
 ];
 
 const fn rule(name: &'static str, effect: Effect, texts: &[&'static str]) -> Rule {
@@ -62,7 +62,7 @@ pub(super) struct Bound {
 }
 
 /// The rules that the lenient policy treats as safe: changes to which properties exist, but not to their schemas.
-const FORGIVEN: &[&str] = &[
+const SAFE_IF_LENIENT: &[&str] = &[
     "ADDITIONAL_PROPERTIES_NARROWED",
     "ADDITIONAL_PROPERTIES_REMOVED",
     "UNEVALUATED_PROPERTIES_NARROWED",
@@ -77,7 +77,7 @@ const FORGIVEN: &[&str] = &[
 /// The effect of a rule under a policy.
 pub(super) fn effect(rule: &Rule, policy: Policy) -> Effect {
     match policy {
-        Policy::Lenient if FORGIVEN.contains(&rule.name) => Effect::Safe,
+        Policy::Lenient if SAFE_IF_LENIENT.contains(&rule.name) => Effect::Safe,
         _ => rule.effect,
     }
 }

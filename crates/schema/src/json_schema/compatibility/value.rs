@@ -130,13 +130,13 @@ pub(super) fn key(json: &Json) -> String {
 }
 
 /// Formats a value for a message: compact, and truncated if it is long.
-pub(super) fn shown(json: &Json) -> String {
-    const LONGEST: usize = 60;
+pub(super) fn display(json: &Json) -> String {
+    const MAX_LENGTH: usize = 60;
     let text = json.to_string();
-    if text.chars().count() <= LONGEST {
+    if text.chars().count() <= MAX_LENGTH {
         return format!("`{text}`");
     }
-    format!("`{}…`", text.chars().take(LONGEST).collect::<String>())
+    format!("`{}…`", text.chars().take(MAX_LENGTH).collect::<String>())
 }
 
 #[cfg(test)]

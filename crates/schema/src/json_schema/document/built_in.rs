@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use referencing::meta;
 use serde_json::Value;
 
-use super::index::{Index, Text};
+use super::index::{File, Index};
 use crate::json;
 
 static METASCHEMAS: LazyLock<Index> = LazyLock::new(|| Index::new(texts()));
@@ -15,13 +15,13 @@ pub(super) fn metaschemas() -> &'static Index {
     &METASCHEMAS
 }
 
-fn texts() -> Vec<Text> {
+fn texts() -> Vec<File> {
     all().into_iter().map(text).collect()
 }
 
-fn text(value: &Value) -> Text {
+fn text(value: &Value) -> File {
     let json = json::read(&value.to_string()).expect("what serde_json writes is JSON");
-    Text { names: other_scheme(&json).into_iter().collect(), json }
+    File { names: other_scheme(&json).into_iter().collect(), json }
 }
 
 /// The metaschema's URI with `http` and `https` swapped, because both spellings are common.

@@ -7,11 +7,11 @@
 
 mod metaschema;
 mod reference;
-mod endless;
+mod reference_cycles;
 mod ignored;
 mod bounds;
 mod pattern;
-mod names;
+mod required;
 
 use super::{Document, walk};
 use crate::{Finding, Severity};
@@ -21,12 +21,12 @@ pub(super) fn check(document: &Document, findings: &mut Vec<Finding>) -> bool {
     let schemas = walk::schemas(document);
     metaschema::check(document, findings);
     reference::check(document, &schemas, findings);
-    endless::check(&schemas, findings);
+    reference_cycles::check(&schemas, findings);
     for node in schemas.into_iter().filter(|node| node.own_place().file == 0) {
         ignored::check(node, findings);
         bounds::check(node, findings);
         pattern::check(node, findings);
-        names::check(node, findings);
+        required::check(node, findings);
     }
     findings.sort_by_key(|finding| (finding.place.file, finding.place.span));
     findings.iter().all(|finding| finding.severity < Severity::Error)

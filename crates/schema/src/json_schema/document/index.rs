@@ -26,7 +26,7 @@ pub(super) struct Index {
     /// For each wide object, the positions of its members, sorted by key.
     wide: BTreeMap<(usize, u32), Box<[u32]>>,
     /// URIs and anchors that are defined twice.
-    pub(super) clashes: Vec<Clash>,
+    pub(super) conflicts: Vec<Conflict>,
 }
 
 /// A schema resource: a file or subschema with its own base URI.
@@ -50,24 +50,24 @@ pub(super) struct Anchor {
 
 /// Two subschemas with the same URI or anchor.
 #[derive(Debug)]
-pub(super) struct Clash {
+pub(super) struct Conflict {
     pub(super) name: String,
     pub(super) first: Place,
     pub(super) again: Place,
 }
 
 /// A parsed file, with the names by which other files can reference it.
-pub(super) struct Text {
+pub(super) struct File {
     pub(super) json: Json,
     pub(super) names: Vec<String>,
 }
 
 impl Index {
     /// Indexes the files. The first name of each file is its initial base URI.
-    pub(super) fn new(texts: Vec<Text>) -> Self {
+    pub(super) fn new(texts: Vec<File>) -> Self {
         let mut index = Self::default();
         let mut aliases = Vec::new();
-        for Text { json, names } in texts {
+        for File { json, names } in texts {
             index.add_text(&json, names.first().cloned());
             index.texts.push(json);
             aliases.push(names);
@@ -109,7 +109,7 @@ impl Index {
         let outer_draft = self.resources[outer].draft;
         let draft = declared_draft(schema).filter(|_| identifier(schema, outer_draft).is_some()).unwrap_or(outer_draft);
         let Some(identifier) = identifier(schema, draft) else {
-            self.note_anchors(schema, outer, draft, place);
+            self.register_anchors(schema, outer, draft, place);
             return outer;
         };
         let (location, fragment) = uri::split_fragment(identifier);
@@ -117,12 +117,12 @@ impl Index {
         let resource = match joined {
             Some(uri) if is_root => {
                 self.resources[outer].base = Some(uri.clone());
-                self.claim(uri, outer);
+                self.register_uri(uri, outer);
                 outer
             }
             Some(uri) => {
                 let resource = self.add_resource(place, draft, Some(uri.clone()));
-                self.claim(uri, resource);
+                self.register_uri(uri, resource);
                 resource
             }
             None => outer,
@@ -130,11 +130,11 @@ impl Index {
         if draft <= Draft::Draft7 && !fragment.is_empty() {
             self.add_anchor(resource, fragment, Anchor { place, is_dynamic: false });
         }
-        self.note_anchors(schema, resource, draft, place);
+        self.register_anchors(schema, resource, draft, place);
         resource
     }
 
-    fn note_anchors(&mut self, schema: &Json, resource: usize, draft: Draft, place: Place) {
+    fn register_anchors(&mut self, schema: &Json, resource: usize, draft: Draft, place: Place) {
         if draft < Draft::Draft2019 {
             return;
         }
@@ -163,17 +163,17 @@ impl Index {
             }
             Some(first) if first.place == anchor.place => first.is_dynamic |= anchor.is_dynamic,
             Some(first) => {
-                self.clashes.push(Clash { name: format!("#{name}"), first: first.place, again: anchor.place });
+                self.conflicts.push(Conflict { name: format!("#{name}"), first: first.place, again: anchor.place });
             }
         }
     }
 
-    fn claim(&mut self, uri: String, resource: usize) {
+    fn register_uri(&mut self, uri: String, resource: usize) {
         let first = *self.names.entry(uri).or_insert(resource);
         if first != resource {
             let again = self.resources[resource].place;
             let name = self.resources[resource].base.clone().unwrap_or_default();
-            self.clashes.push(Clash { name, first: self.resources[first].place, again });
+            self.conflicts.push(Conflict { name, first: self.resources[first].place, again });
         }
     }
 

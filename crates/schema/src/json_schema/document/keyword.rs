@@ -6,7 +6,7 @@ use crate::json::{Json, JsonKind};
 
 /// The shape of a keyword's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Holds {
+pub(super) enum ValueShape {
     /// No schemas.
     Data,
     /// One schema.
@@ -28,7 +28,7 @@ pub(super) struct Keyword {
     pub(super) since: Draft,
     /// The last draft that defines the keyword.
     pub(super) until: Draft,
-    pub(super) holds: Holds,
+    pub(super) shape: ValueShape,
 }
 
 impl Keyword {
@@ -56,12 +56,12 @@ pub(super) fn subschemas(schema: &Json) -> Vec<&Json> {
     let JsonKind::Object(members) = &schema.kind else { return found };
     for member in members {
         let Some(keyword) = keyword(&member.key) else { continue };
-        match (keyword.holds, &member.value.kind) {
-            (Holds::Schema | Holds::SchemaOrSchemas, JsonKind::Object(_) | JsonKind::Bool(_)) => {
+        match (keyword.shape, &member.value.kind) {
+            (ValueShape::Schema | ValueShape::SchemaOrSchemas, JsonKind::Object(_) | JsonKind::Bool(_)) => {
                 found.push(&member.value);
             }
-            (Holds::Schemas | Holds::SchemaOrSchemas, JsonKind::Array(items)) => found.extend(items),
-            (Holds::Map | Holds::Dependencies, JsonKind::Object(members)) => {
+            (ValueShape::Schemas | ValueShape::SchemaOrSchemas, JsonKind::Array(items)) => found.extend(items),
+            (ValueShape::Map | ValueShape::Dependencies, JsonKind::Object(members)) => {
                 found.extend(members.iter().map(|member| &member.value));
             }
             _ => {}
@@ -76,73 +76,73 @@ pub(super) fn is_schema(json: &Json) -> bool {
     matches!(json.kind, JsonKind::Object(_) | JsonKind::Bool(_))
 }
 
-const fn known(name: &'static str, since: Draft, until: Draft, holds: Holds) -> Keyword {
-    Keyword { name, since, until, holds }
+const fn known(name: &'static str, since: Draft, until: Draft, shape: ValueShape) -> Keyword {
+    Keyword { name, since, until, shape }
 }
 
 /// Sorted by name.
 const KEYWORDS: &[Keyword] = &[
-    known("$anchor", Draft2019, Draft2020, Holds::Data),
-    known("$comment", Draft7, Draft2020, Holds::Data),
-    known("$defs", Draft2019, Draft2020, Holds::Map),
-    known("$dynamicAnchor", Draft2020, Draft2020, Holds::Data),
-    known("$dynamicRef", Draft2020, Draft2020, Holds::Data),
-    known("$id", Draft6, Draft2020, Holds::Data),
-    known("$recursiveAnchor", Draft2019, Draft2019, Holds::Data),
-    known("$recursiveRef", Draft2019, Draft2019, Holds::Data),
-    known("$ref", Draft4, Draft2020, Holds::Data),
-    known("$schema", Draft4, Draft2020, Holds::Data),
-    known("$vocabulary", Draft2019, Draft2020, Holds::Data),
-    known("additionalItems", Draft4, Draft2019, Holds::Schema),
-    known("additionalProperties", Draft4, Draft2020, Holds::Schema),
-    known("allOf", Draft4, Draft2020, Holds::Schemas),
-    known("anyOf", Draft4, Draft2020, Holds::Schemas),
-    known("const", Draft6, Draft2020, Holds::Data),
-    known("contains", Draft6, Draft2020, Holds::Schema),
-    known("contentEncoding", Draft7, Draft2020, Holds::Data),
-    known("contentMediaType", Draft7, Draft2020, Holds::Data),
-    known("contentSchema", Draft2019, Draft2020, Holds::Schema),
-    known("default", Draft4, Draft2020, Holds::Data),
-    known("definitions", Draft4, Draft7, Holds::Map),
-    known("dependencies", Draft4, Draft7, Holds::Dependencies),
-    known("dependentRequired", Draft2019, Draft2020, Holds::Data),
-    known("dependentSchemas", Draft2019, Draft2020, Holds::Map),
-    known("deprecated", Draft2019, Draft2020, Holds::Data),
-    known("description", Draft4, Draft2020, Holds::Data),
-    known("else", Draft7, Draft2020, Holds::Schema),
-    known("enum", Draft4, Draft2020, Holds::Data),
-    known("examples", Draft6, Draft2020, Holds::Data),
-    known("exclusiveMaximum", Draft4, Draft2020, Holds::Data),
-    known("exclusiveMinimum", Draft4, Draft2020, Holds::Data),
-    known("format", Draft4, Draft2020, Holds::Data),
-    known("id", Draft4, Draft4, Holds::Data),
-    known("if", Draft7, Draft2020, Holds::Schema),
-    known("items", Draft4, Draft2020, Holds::SchemaOrSchemas),
-    known("maxContains", Draft2019, Draft2020, Holds::Data),
-    known("maxItems", Draft4, Draft2020, Holds::Data),
-    known("maxLength", Draft4, Draft2020, Holds::Data),
-    known("maxProperties", Draft4, Draft2020, Holds::Data),
-    known("maximum", Draft4, Draft2020, Holds::Data),
-    known("minContains", Draft2019, Draft2020, Holds::Data),
-    known("minItems", Draft4, Draft2020, Holds::Data),
-    known("minLength", Draft4, Draft2020, Holds::Data),
-    known("minProperties", Draft4, Draft2020, Holds::Data),
-    known("minimum", Draft4, Draft2020, Holds::Data),
-    known("multipleOf", Draft4, Draft2020, Holds::Data),
-    known("not", Draft4, Draft2020, Holds::Schema),
-    known("oneOf", Draft4, Draft2020, Holds::Schemas),
-    known("pattern", Draft4, Draft2020, Holds::Data),
-    known("patternProperties", Draft4, Draft2020, Holds::Map),
-    known("prefixItems", Draft2020, Draft2020, Holds::Schemas),
-    known("properties", Draft4, Draft2020, Holds::Map),
-    known("propertyNames", Draft6, Draft2020, Holds::Schema),
-    known("readOnly", Draft7, Draft2020, Holds::Data),
-    known("required", Draft4, Draft2020, Holds::Data),
-    known("then", Draft7, Draft2020, Holds::Schema),
-    known("title", Draft4, Draft2020, Holds::Data),
-    known("type", Draft4, Draft2020, Holds::Data),
-    known("unevaluatedItems", Draft2019, Draft2020, Holds::Schema),
-    known("unevaluatedProperties", Draft2019, Draft2020, Holds::Schema),
-    known("uniqueItems", Draft4, Draft2020, Holds::Data),
-    known("writeOnly", Draft7, Draft2020, Holds::Data),
+    known("$anchor", Draft2019, Draft2020, ValueShape::Data),
+    known("$comment", Draft7, Draft2020, ValueShape::Data),
+    known("$defs", Draft2019, Draft2020, ValueShape::Map),
+    known("$dynamicAnchor", Draft2020, Draft2020, ValueShape::Data),
+    known("$dynamicRef", Draft2020, Draft2020, ValueShape::Data),
+    known("$id", Draft6, Draft2020, ValueShape::Data),
+    known("$recursiveAnchor", Draft2019, Draft2019, ValueShape::Data),
+    known("$recursiveRef", Draft2019, Draft2019, ValueShape::Data),
+    known("$ref", Draft4, Draft2020, ValueShape::Data),
+    known("$schema", Draft4, Draft2020, ValueShape::Data),
+    known("$vocabulary", Draft2019, Draft2020, ValueShape::Data),
+    known("additionalItems", Draft4, Draft2019, ValueShape::Schema),
+    known("additionalProperties", Draft4, Draft2020, ValueShape::Schema),
+    known("allOf", Draft4, Draft2020, ValueShape::Schemas),
+    known("anyOf", Draft4, Draft2020, ValueShape::Schemas),
+    known("const", Draft6, Draft2020, ValueShape::Data),
+    known("contains", Draft6, Draft2020, ValueShape::Schema),
+    known("contentEncoding", Draft7, Draft2020, ValueShape::Data),
+    known("contentMediaType", Draft7, Draft2020, ValueShape::Data),
+    known("contentSchema", Draft2019, Draft2020, ValueShape::Schema),
+    known("default", Draft4, Draft2020, ValueShape::Data),
+    known("definitions", Draft4, Draft7, ValueShape::Map),
+    known("dependencies", Draft4, Draft7, ValueShape::Dependencies),
+    known("dependentRequired", Draft2019, Draft2020, ValueShape::Data),
+    known("dependentSchemas", Draft2019, Draft2020, ValueShape::Map),
+    known("deprecated", Draft2019, Draft2020, ValueShape::Data),
+    known("description", Draft4, Draft2020, ValueShape::Data),
+    known("else", Draft7, Draft2020, ValueShape::Schema),
+    known("enum", Draft4, Draft2020, ValueShape::Data),
+    known("examples", Draft6, Draft2020, ValueShape::Data),
+    known("exclusiveMaximum", Draft4, Draft2020, ValueShape::Data),
+    known("exclusiveMinimum", Draft4, Draft2020, ValueShape::Data),
+    known("format", Draft4, Draft2020, ValueShape::Data),
+    known("id", Draft4, Draft4, ValueShape::Data),
+    known("if", Draft7, Draft2020, ValueShape::Schema),
+    known("items", Draft4, Draft2020, ValueShape::SchemaOrSchemas),
+    known("maxContains", Draft2019, Draft2020, ValueShape::Data),
+    known("maxItems", Draft4, Draft2020, ValueShape::Data),
+    known("maxLength", Draft4, Draft2020, ValueShape::Data),
+    known("maxProperties", Draft4, Draft2020, ValueShape::Data),
+    known("maximum", Draft4, Draft2020, ValueShape::Data),
+    known("minContains", Draft2019, Draft2020, ValueShape::Data),
+    known("minItems", Draft4, Draft2020, ValueShape::Data),
+    known("minLength", Draft4, Draft2020, ValueShape::Data),
+    known("minProperties", Draft4, Draft2020, ValueShape::Data),
+    known("minimum", Draft4, Draft2020, ValueShape::Data),
+    known("multipleOf", Draft4, Draft2020, ValueShape::Data),
+    known("not", Draft4, Draft2020, ValueShape::Schema),
+    known("oneOf", Draft4, Draft2020, ValueShape::Schemas),
+    known("pattern", Draft4, Draft2020, ValueShape::Data),
+    known("patternProperties", Draft4, Draft2020, ValueShape::Map),
+    known("prefixItems", Draft2020, Draft2020, ValueShape::Schemas),
+    known("properties", Draft4, Draft2020, ValueShape::Map),
+    known("propertyNames", Draft6, Draft2020, ValueShape::Schema),
+    known("readOnly", Draft7, Draft2020, ValueShape::Data),
+    known("required", Draft4, Draft2020, ValueShape::Data),
+    known("then", Draft7, Draft2020, ValueShape::Schema),
+    known("title", Draft4, Draft2020, ValueShape::Data),
+    known("type", Draft4, Draft2020, ValueShape::Data),
+    known("unevaluatedItems", Draft2019, Draft2020, ValueShape::Schema),
+    known("unevaluatedProperties", Draft2019, Draft2020, ValueShape::Schema),
+    known("uniqueItems", Draft4, Draft2020, ValueShape::Data),
+    known("writeOnly", Draft7, Draft2020, ValueShape::Data),
 ];

@@ -14,7 +14,7 @@ pub struct Node<'a> {
     pub(super) file: usize,
     pub(super) resource: usize,
     /// For a node in a built-in metaschema, the location of the schema that references the metaschema.
-    pub(super) entered: Option<Place>,
+    pub(super) referenced_from: Option<Place>,
 }
 
 impl<'a> Node<'a> {
@@ -25,7 +25,7 @@ impl<'a> Node<'a> {
 
     /// The source location. For a node in a metaschema, this is the location of the schema that references it.
     pub fn place(self) -> Place {
-        self.entered.unwrap_or(self.own_place())
+        self.referenced_from.unwrap_or(self.own_place())
     }
 
     /// A keyword's value.
@@ -45,7 +45,7 @@ impl<'a> Node<'a> {
 
     /// The location of a value that is nested in this node.
     pub fn place_of(self, json: &Json) -> Place {
-        self.entered.unwrap_or(Place { file: self.file, span: json.span })
+        self.referenced_from.unwrap_or(Place { file: self.file, span: json.span })
     }
 
     /// The node of a subschema, whose `json` must be nested in this node. Its own `$id` becomes its base URI.
@@ -72,12 +72,12 @@ impl<'a> Node<'a> {
     /// The absolute base URI for references, or `None` if the file has only a name.
     #[cfg(test)]
     pub(crate) fn base(self) -> Option<&'a str> {
-        self.index.resources[self.resource].base.as_deref().and_then(uri::shown)
+        self.index.resources[self.resource].base.as_deref().and_then(uri::absolute)
     }
 
     /// Whether this node is in a built-in metaschema.
     pub fn is_built_in(self) -> bool {
-        self.entered.is_some()
+        self.referenced_from.is_some()
     }
 
     /// Whether this schema has a `$ref` whose siblings are ignored, as they are up to draft 7.
@@ -144,7 +144,7 @@ impl<'a> Node<'a> {
         }
         let built_in = built_in::metaschemas();
         let found = built_in.named(None, location)?;
-        Self { entered: Some(self.place()), ..self }.root_of(built_in, found)
+        Self { referenced_from: Some(self.place()), ..self }.root_of(built_in, found)
     }
 
     fn root_of(self, index: &'a Index, resource: usize) -> Option<Self> {
@@ -183,7 +183,7 @@ impl<'a> Node<'a> {
 
     /// Evaluates `path` (such as `#/definitions`) and `token` from the root of the file instead of this embedded
     /// resource. Returns `None` if the resource is the whole file.
-    pub(super) fn place_in_whole_text(self, path: &str, token: &str) -> Option<Place> {
+    pub(super) fn place_from_file_root(self, path: &str, token: &str) -> Option<Place> {
         let text = &self.index.texts[self.file];
         let inner = self.index.resources[self.resource].place;
         if inner.span == text.span {

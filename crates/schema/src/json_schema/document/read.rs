@@ -1,6 +1,6 @@
 //! Parses a schema and its references as JSON, and builds their index.
 
-use super::index::{Index, Text, identifier};
+use super::index::{File, Index, identifier};
 use super::keyword::is_schema;
 use super::{Draft, index, uri};
 use std::sync::Arc;
@@ -30,12 +30,12 @@ pub(super) fn index(source: &Source, strictness: Strictness, findings: &mut Vec<
     if is_broken { None } else { Some(Index::new(named(source, all))) }
 }
 
-fn named(source: &Source, texts: Vec<Json>) -> Vec<Text> {
+fn named(source: &Source, texts: Vec<Json>) -> Vec<File> {
     let root = texts.first().expect("the schema itself was read");
     let draft = index::declared_draft(root).unwrap_or(Draft::Draft7);
     let base = identifier(root, draft).and_then(|id| uri::join(None, id));
     let names = source.references.iter().map(|reference| names(&reference.name, base.as_deref()));
-    std::iter::once(Vec::new()).chain(names).zip(texts).map(|(names, json)| Text { json, names }).collect()
+    std::iter::once(Vec::new()).chain(names).zip(texts).map(|(names, json)| File { json, names }).collect()
 }
 
 /// The names under which a reference can be found: resolved against the schema's base URI, without a base, and

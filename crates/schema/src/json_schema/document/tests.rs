@@ -31,7 +31,7 @@ fn lenient(text: &str) -> Document {
 }
 
 /// Renders every finding of a new schema, with the line, column and source text of its spans.
-fn narrate(source: &Source) -> String {
+fn render_findings(source: &Source) -> String {
     let mut out = String::new();
     for finding in parse(source, Strictness::Strict).1 {
         let severity = format!("{:?}", finding.severity).to_lowercase();

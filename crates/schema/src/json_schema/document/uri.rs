@@ -3,11 +3,11 @@
 use fluent_uri::{Iri, IriRef};
 
 /// The base URI of files that have none, so that file names can be resolved like URIs.
-const NOWHERE: &str = "nowhere:///";
+const PLACEHOLDER_BASE: &str = "nowhere:///";
 
 /// Resolves `reference` against `base` and drops its fragment. Returns `None` if it is not a URI reference.
 pub(super) fn join(base: Option<&str>, reference: &str) -> Option<String> {
-    let base = Iri::parse(base.unwrap_or(NOWHERE)).ok()?;
+    let base = Iri::parse(base.unwrap_or(PLACEHOLDER_BASE)).ok()?;
     let (reference, _) = split_fragment(reference);
     let joined = IriRef::parse(reference).ok()?.resolve_against(&base).ok()?;
     Some(joined.normalize().into_string())
@@ -20,13 +20,13 @@ pub(super) fn split_fragment(reference: &str) -> (&str, &str) {
 
 /// The URI, or `None` if it was derived from the placeholder base.
 #[cfg(test)]
-pub(super) fn shown(uri: &str) -> Option<&str> {
-    if uri.starts_with(NOWHERE) { None } else { Some(uri) }
+pub(super) fn absolute(uri: &str) -> Option<&str> {
+    if uri.starts_with(PLACEHOLDER_BASE) { None } else { Some(uri) }
 }
 
 /// The URI for messages, without the placeholder base.
-pub(super) fn shown_name(uri: &str) -> &str {
-    uri.strip_prefix(NOWHERE).unwrap_or(uri)
+pub(super) fn display_name(uri: &str) -> &str {
+    uri.strip_prefix(PLACEHOLDER_BASE).unwrap_or(uri)
 }
 
 /// Percent-decodes a fragment. Returns `None` if the result is not UTF-8. A `%` without two hex digits is kept.

@@ -10,15 +10,15 @@ pub(super) fn schemas(document: &Document) -> Vec<Node<'_>> {
     let mut seen: BTreeSet<Place> = BTreeSet::new();
     let mut found = Vec::new();
     for file in 0..document.index.texts.len() {
-        let mut waiting = vec![document.text(file)];
-        while let Some(node) = waiting.pop() {
+        let mut pending = vec![document.text(file)];
+        while let Some(node) = pending.pop() {
             if node.is_built_in() || !seen.insert(node.own_place()) {
                 continue;
             }
             found.push(node);
-            waiting.extend(node.children());
+            pending.extend(node.children());
             let targets = node.references().filter_map(|member| node.resolve(member.value.as_str()?));
-            waiting.extend(targets.collect::<Vec<_>>());
+            pending.extend(targets.collect::<Vec<_>>());
         }
     }
     found

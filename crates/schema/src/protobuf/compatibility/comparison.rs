@@ -78,31 +78,31 @@ impl<'a> Comparison<'a> {
     fn compare_packages(&mut self, files: &Sides<FileDescriptor>) {
         let packages = files.map(|file| file.package_name().to_owned());
         if packages.differ() {
-            let places = files.map(|file| Written::new(file, &[2]));
-            let [new, old] = self.by_age(packages);
+            let places = files.map(|file| Locator::new(file, &[2]));
+            let [new, old] = self.new_and_old(packages);
             let shown = |package: &str| if package.is_empty() { "absent".to_owned() } else { format!("`{package}`") };
             let what = format!("the package is {} and was {}", shown(&new), shown(&old));
             let kept = if old.is_empty() { "leave out `package`".to_owned() } else { format!("keep `package {old};`") };
             let help = format!("{kept}, and use another subject for a new package");
-            self.differ(Kind::PackageChanged, Path::ROOT, what).help(help).at(&places);
+            self.report(Kind::PackageChanged, Path::ROOT, what).help(help).at(&places);
         }
     }
 
     /// Queues the message types of a pair of fields, unless the walk over the two files compares them anyway.
-    pub(super) fn compare_held(&mut self, path: Path, messages: Sides<MessageDescriptor>) {
+    pub(super) fn queue_field_types(&mut self, path: Path, messages: Sides<MessageDescriptor>) {
         let own = Sides {
             reader: messages.reader.parent_file() == *self.documents.reader.file(),
             writer: messages.writer.parent_file() == *self.documents.writer.file(),
         };
         let local = messages.map(|message| local_name(message.full_name(), message.package_name()).to_owned());
         let walked = own.reader && own.writer && !local.differ();
-        if !walked && self.is_new(&messages) {
+        if !walked && self.mark_seen(&messages) {
             self.pending.push_back((path, messages));
         }
     }
 
     /// Marks the pair as seen, and returns whether it is new.
-    pub(super) fn is_new(&mut self, messages: &Sides<MessageDescriptor>) -> bool {
+    pub(super) fn mark_seen(&mut self, messages: &Sides<MessageDescriptor>) -> bool {
         self.seen.insert((messages.reader.full_name().to_owned(), messages.writer.full_name().to_owned()))
     }
 
@@ -125,12 +125,12 @@ impl<'a> Comparison<'a> {
     }
 
     /// Orders the two sides as `[new, old]`.
-    pub(super) fn by_age<T>(&self, sides: Sides<T>) -> [T; 2] {
-        self.direction.by_age(sides.reader, sides.writer)
+    pub(super) fn new_and_old<T>(&self, sides: Sides<T>) -> [T; 2] {
+        self.direction.new_and_old(sides.reader, sides.writer)
     }
 
     /// The phrase for an element that only the reader has.
-    pub(super) fn only_read(&self) -> &'static str {
+    pub(super) fn reader_only_change(&self) -> &'static str {
         match self.direction {
             Direction::Backward => "is added",
             Direction::Forward => "is removed",
@@ -138,7 +138,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// The phrase for an element that only the writer has.
-    pub(super) fn only_written(&self) -> &'static str {
+    pub(super) fn writer_only_change(&self) -> &'static str {
         match self.direction {
             Direction::Backward => "is removed",
             Direction::Forward => "is added",
@@ -146,7 +146,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Records a difference. The returned builder adds its help and locations.
-    pub(super) fn differ(&mut self, kind: Kind, path: Path, what: String) -> Noted<'_> {
+    pub(super) fn report(&mut self, kind: Kind, path: Path, what: String) -> DifferenceBuilder<'_> {
         let rule = kind.rule();
         let path = self.render(path);
         let [reader, writer] = self.direction.roles();
@@ -163,17 +163,17 @@ impl<'a> Comparison<'a> {
             writer: None,
         });
         let difference = self.found.last_mut().expect("it was pushed just now");
-        Noted { difference, documents: self.documents }
+        DifferenceBuilder { difference, documents: self.documents }
     }
 }
 
 /// Adds details to a recorded difference.
-pub(super) struct Noted<'n> {
+pub(super) struct DifferenceBuilder<'n> {
     difference: &'n mut Difference,
     documents: Sides<&'n Document>,
 }
 
-impl Noted<'_> {
+impl DifferenceBuilder<'_> {
     pub(super) fn help(self, help: impl Into<String>) -> Self {
         self.difference.help = Some(help.into());
         self
@@ -188,16 +188,16 @@ impl Noted<'_> {
         self
     }
 
-    pub(super) fn at(self, written: &Sides<Written>) {
+    pub(super) fn at(self, written: &Sides<Locator>) {
         self.reader(&written.reader).writer(&written.writer);
     }
 
-    pub(super) fn reader(self, written: &Written) -> Self {
+    pub(super) fn reader(self, written: &Locator) -> Self {
         self.difference.reader = written.place(self.documents.reader);
         self
     }
 
-    pub(super) fn writer(self, written: &Written) -> Self {
+    pub(super) fn writer(self, written: &Locator) -> Self {
         self.difference.writer = written.place(self.documents.writer);
         self
     }
@@ -205,13 +205,13 @@ impl Noted<'_> {
 
 /// An element of a file, with the parts of it that a diagnostic should point at, in order of preference.
 #[derive(Debug)]
-pub(super) struct Written {
+pub(super) struct Locator {
     file: String,
     path: Vec<i32>,
     parts: Vec<i32>,
 }
 
-impl Written {
+impl Locator {
     fn new(file: &FileDescriptor, path: &[i32]) -> Self {
         Self { file: file.name().to_owned(), path: path.to_vec(), parts: Vec::new() }
     }
@@ -227,8 +227,8 @@ impl Written {
     }
 
     /// The name of an enum.
-    pub(super) fn enumeration(one: &EnumDescriptor) -> Self {
-        Self::element(&one.parent_file(), one.path(), &[1])
+    pub(super) fn enumeration(enum_type: &EnumDescriptor) -> Self {
+        Self::element(&enum_type.parent_file(), enum_type.path(), &[1])
     }
 
     /// A field's number.

@@ -2,8 +2,8 @@
 
 use prost_reflect::{Cardinality, FieldDescriptor, Kind as Type, MessageDescriptor};
 
-use super::comparison::{Comparison, Path, Sides, Written, local_name};
-use super::messages::{real_oneof, shown};
+use super::comparison::{Comparison, Locator, Path, Sides, local_name};
+use super::messages::{display_name, real_oneof};
 use super::rules::Kind;
 
 /// The encoding of a field, at the granularity that Confluent's registry distinguishes.
@@ -39,9 +39,9 @@ struct Values<'f> {
 impl Comparison<'_> {
     pub(super) fn compare_fields(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         if fields.map(FieldDescriptor::name).differ() {
-            let [new, old] = self.by_age(fields.map(shown));
+            let [new, old] = self.new_and_old(fields.map(display_name));
             let what = format!("field {new} was written as {old}");
-            self.differ(Kind::FieldNameChanged, path, what).at(&fields.map(Written::name));
+            self.report(Kind::FieldNameChanged, path, what).at(&fields.map(Locator::name));
         }
         self.compare_json_names(path, fields);
         if self.compare_values(path, &Values { fields, part: None, types: fields }) {
@@ -53,10 +53,10 @@ impl Comparison<'_> {
     fn compare_json_names(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         let names = fields.map(FieldDescriptor::json_name);
         if names.differ() {
-            let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(names));
+            let ([field, _], [new, old]) = (self.new_and_old(fields.map(display_name)), self.new_and_old(names));
             let what = format!("field {field} is `{new}` in JSON and was `{old}`");
             let help = format!("keep the name in JSON by `[json_name = \"{old}\"]`");
-            self.differ(Kind::FieldJsonNameChanged, path, what).help(help).at(&fields.map(Written::name));
+            self.report(Kind::FieldJsonNameChanged, path, what).help(help).at(&fields.map(Locator::name));
         }
     }
 
@@ -70,7 +70,7 @@ impl Comparison<'_> {
                 return self.type_changed(Kind::FieldScalarKindChanged, path, values);
             }
             (Shape::Message, Shape::Message) | (Shape::Group, Shape::Group) => {
-                return self.compare_held_messages(path, values);
+                return self.compare_message_types(path, values);
             }
             _ => return self.type_changed(Kind::FieldKindChanged, path, values),
         }
@@ -79,7 +79,8 @@ impl Comparison<'_> {
 
     fn type_changed(&mut self, kind: Kind, path: Path, values: &Values<'_>) -> bool {
         let Values { fields, part, types } = values;
-        let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(types.map(type_name)));
+        let ([field, _], [new, old]) =
+            (self.new_and_old(fields.map(display_name)), self.new_and_old(types.map(type_name)));
         let what = match part {
             None => format!("field {field} is `{new}` and was written as `{old}`"),
             Some(part) => format!("the {part} of field {field} are `{new}` and were written as `{old}`"),
@@ -88,8 +89,9 @@ impl Comparison<'_> {
             None => format!("keep `{old}`, or add a field with a new number"),
             Some(part) => format!("keep `{old}` for the {part}, or add a field with a new number"),
         };
-        let is_wider = kind == Kind::FieldScalarTypeChanged && holds(&types.reader.kind(), &types.writer.kind());
-        self.differ(kind, path, what).help(help).safe_if(is_wider).at(&fields.map(Written::kind));
+        let is_wider =
+            kind == Kind::FieldScalarTypeChanged && can_represent(&types.reader.kind(), &types.writer.kind());
+        self.report(kind, path, what).help(help).safe_if(is_wider).at(&fields.map(Locator::kind));
         false
     }
 
@@ -97,7 +99,8 @@ impl Comparison<'_> {
         let kinds = values.types.map(FieldDescriptor::kind);
         let changed = match (&kinds.reader, &kinds.writer) {
             (Type::Enum(reader), Type::Enum(writer)) => {
-                let names = [reader, writer].map(|one| local_name(one.full_name(), one.package_name()).to_owned());
+                let names = [reader, writer]
+                    .map(|enum_type| local_name(enum_type.full_name(), enum_type.package_name()).to_owned());
                 (names[0] != names[1]).then_some(Kind::FieldEnumChanged)
             }
             (reader, writer) => (reader != writer).then_some(Kind::FieldScalarTypeChanged),
@@ -118,7 +121,7 @@ impl Comparison<'_> {
         self.compare_values(path, &Values { fields, part: Some("values"), types: &values }) && keys
     }
 
-    fn compare_held_messages(&mut self, path: Path, values: &Values<'_>) -> bool {
+    fn compare_message_types(&mut self, path: Path, values: &Values<'_>) -> bool {
         let (Type::Message(reader), Type::Message(writer)) = (values.types.reader.kind(), values.types.writer.kind())
         else {
             return false;
@@ -127,7 +130,7 @@ impl Comparison<'_> {
         if messages.map(|message| local_name(message.full_name(), message.package_name())).differ() {
             return self.type_changed(Kind::FieldNamedTypeChanged, path, values);
         }
-        self.compare_held(path, messages);
+        self.queue_field_types(path, messages);
         true
     }
 
@@ -138,19 +141,23 @@ impl Comparison<'_> {
             repeated_kind(fields)
         } else if labels.map(|label| *label == Cardinality::Required).differ() {
             Kind::FieldRequiredChanged
-        } else if is_single(&fields.reader) && is_single(&fields.writer) && fields.map(has_presence).differ() {
+        } else if is_outside_oneof(&fields.reader)
+            && is_outside_oneof(&fields.writer)
+            && fields.map(has_presence).differ()
+        {
             Kind::FieldPresenceChanged
         } else {
             return;
         };
-        let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(fields.map(label_name)));
+        let ([field, _], [new, old]) =
+            (self.new_and_old(fields.map(display_name)), self.new_and_old(fields.map(label_name)));
         let what = format!("field {field} is {new} and was written as {old}");
         let help = match kind {
             Kind::FieldPresenceChanged | Kind::FieldRequiredChanged => format!("keep it {old}"),
             _ => format!("keep it {old}, or add a field with a new number"),
         };
-        let asks_for_less = kind == Kind::FieldRequiredChanged && labels.reader != Cardinality::Required;
-        self.differ(kind, path, what).help(help).safe_if(asks_for_less).at(&fields.map(Written::label));
+        let is_relaxed = kind == Kind::FieldRequiredChanged && labels.reader != Cardinality::Required;
+        self.report(kind, path, what).help(help).safe_if(is_relaxed).at(&fields.map(Locator::label));
     }
 
     fn compare_defaults(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
@@ -158,13 +165,14 @@ impl Comparison<'_> {
         if !defaults.differ() {
             return;
         }
-        let shown_default =
+        let display_default =
             |value: &Option<String>| value.as_ref().map_or("none".to_owned(), |value| format!("{value:?}"));
-        let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(defaults.map(shown_default)));
+        let ([field, _], [new, old]) =
+            (self.new_and_old(fields.map(display_name)), self.new_and_old(defaults.map(display_default)));
         let what = format!("the default of field {field} is {new} and was {old}");
         let help = format!("keep the default {old}, or always write the value");
-        let places = fields.map(|field| Written::element(&field.parent_file(), field.path(), &[7, 1]));
-        self.differ(Kind::FieldDefaultChanged, path, what).help(help).at(&places);
+        let places = fields.map(|field| Locator::element(&field.parent_file(), field.path(), &[7, 1]));
+        self.report(Kind::FieldDefaultChanged, path, what).help(help).at(&places);
     }
 }
 
@@ -190,7 +198,7 @@ fn has_label(field: &FieldDescriptor) -> bool {
 }
 
 /// Whether the field is outside any oneof. Moves into and out of oneofs have their own rules.
-fn is_single(field: &FieldDescriptor) -> bool {
+fn is_outside_oneof(field: &FieldDescriptor) -> bool {
     real_oneof(field).is_none()
 }
 
@@ -208,7 +216,7 @@ fn label_name(field: &FieldDescriptor) -> &'static str {
 }
 
 /// Whether `reader` can represent every value of `writer`, a scalar type with the same encoding.
-fn holds(reader: &Type, writer: &Type) -> bool {
+fn can_represent(reader: &Type, writer: &Type) -> bool {
     match writer {
         Type::Bool => matches!(reader, Type::Int32 | Type::Int64 | Type::Uint32 | Type::Uint64),
         Type::Int32 => *reader == Type::Int64,
@@ -254,7 +262,7 @@ pub(super) fn type_name(field: &FieldDescriptor) -> String {
         }
         Type::Message(message) if field.is_group() => format!("group {}", message.name()),
         Type::Message(message) => message.full_name().to_owned(),
-        Type::Enum(one) => one.full_name().to_owned(),
+        Type::Enum(enum_type) => enum_type.full_name().to_owned(),
         scalar => format!("{scalar:?}").to_lowercase(),
     }
 }

@@ -7,9 +7,9 @@ use std::ops::Range;
 
 use prost_reflect::{EnumDescriptor, FieldDescriptor, MessageDescriptor};
 
-use super::comparison::{Comparison, Path, Sides, Written};
+use super::comparison::{Comparison, Locator, Path, Sides};
 use super::enums;
-use super::messages::shown;
+use super::messages::display_name;
 use super::oneofs::Fields;
 use super::rules::Kind;
 use crate::compatibility::Direction;
@@ -24,17 +24,17 @@ impl Comparison<'_> {
             self.removed_field(path, removed, messages, &reserved.reader);
         }
         for range in not_covered(&reserved.writer.ranges, &reserved.reader.ranges) {
-            let (what, help) = (reused(&range), format!("keep `reserved {};`", written(&range)));
-            let places = messages.map(Written::message);
-            self.differ(Kind::ReservedNumberUsed, path, what).help(help).at(&places);
+            let (what, help) = (reused(&range), format!("keep `reserved {};`", range_text(&range)));
+            let places = messages.map(Locator::message);
+            self.report(Kind::ReservedNumberUsed, path, what).help(help).at(&places);
         }
-        self.compare_reserved_names(path, &reserved, &messages.map(Written::message));
+        self.compare_reserved_names(path, &reserved, &messages.map(Locator::message));
         let extensions = messages.map(|message| sorted(message.extension_ranges().map(|range| widen(&range))));
         for range in not_covered(&extensions.writer, &extensions.reader) {
-            let what = format!("numbers {} are not set aside for extensions any more", written(&range));
-            let help = format!("keep `extensions {};`", written(&range));
-            let places = messages.map(Written::message);
-            self.differ(Kind::ExtensionRangeRemoved, path, what).help(help).at(&places);
+            let what = format!("numbers {} are not set aside for extensions any more", range_text(&range));
+            let help = format!("keep `extensions {};`", range_text(&range));
+            let places = messages.map(Locator::message);
+            self.report(Kind::ExtensionRangeRemoved, path, what).help(help).at(&places);
         }
     }
 
@@ -48,18 +48,18 @@ impl Comparison<'_> {
         let name_is_free =
             !reserved.has_name(field.name()) && messages.reader.get_field_by_name(field.name()).is_none();
         let free = Free { number: !reserved.has_number(i64::from(field.number())), name: name_is_free };
-        let Some(what) = free.what("field", &shown(field)) else { return };
+        let Some(what) = free.what("field", &display_name(field)) else { return };
         let path = self.enter_field(path, field);
         let help = free.help(i64::from(field.number()), field.name());
-        let noted = self.differ(Kind::FieldRemovedWithoutReserved, path, what).help(help);
-        noted.reader(&Written::message(&messages.reader)).writer(&Written::number(field));
+        let difference = self.report(Kind::FieldRemovedWithoutReserved, path, what).help(help);
+        difference.reader(&Locator::message(&messages.reader)).writer(&Locator::number(field));
     }
 
-    fn compare_reserved_names(&mut self, path: Path, reserved: &Sides<Reserved>, places: &Sides<Written>) {
+    fn compare_reserved_names(&mut self, path: Path, reserved: &Sides<Reserved>, places: &Sides<Locator>) {
         for name in reserved.writer.names.iter().filter(|name| !reserved.reader.has_name(name)) {
             let what = format!("the name `{name}` is not reserved any more");
             let help = format!("keep `reserved \"{name}\";`");
-            self.differ(Kind::ReservedNameUsed, path, what).help(help).at(places);
+            self.report(Kind::ReservedNameUsed, path, what).help(help).at(places);
         }
     }
 
@@ -67,22 +67,22 @@ impl Comparison<'_> {
         if self.direction == Direction::Forward {
             return;
         }
-        let reserved = enums.map(|one| Reserved::of_enum(one));
-        let places = || enums.map(|one| Written::enumeration(one));
+        let reserved = enums.map(|enum_type| Reserved::of_enum(enum_type));
+        let places = || enums.map(|enum_type| Locator::enumeration(enum_type));
         for value in enums.writer.values().filter(|value| enums.reader.get_value(value.number()).is_none()) {
             let name_is_free =
                 !reserved.reader.has_name(value.name()) && enums.reader.get_value_by_name(value.name()).is_none();
             let number = i64::from(value.number());
             let free = Free { number: !reserved.reader.has_number(number), name: name_is_free };
-            let Some(what) = free.what("value", &enums::shown(&value)) else { continue };
+            let Some(what) = free.what("value", &enums::display_name(&value)) else { continue };
             let path = self.enter(path, &value.number());
             let help = free.help(number, value.name());
-            let noted = self.differ(Kind::EnumValueRemovedWithoutReserved, path, what).help(help);
-            noted.reader(&places().reader).writer(&enums::value_name(&value));
+            let difference = self.report(Kind::EnumValueRemovedWithoutReserved, path, what).help(help);
+            difference.reader(&places().reader).writer(&enums::value_name(&value));
         }
         for range in not_covered(&reserved.writer.ranges, &reserved.reader.ranges) {
-            let (what, help) = (reused(&range), format!("keep `reserved {};`", written(&range)));
-            self.differ(Kind::ReservedNumberUsed, path, what).help(help).at(&places());
+            let (what, help) = (reused(&range), format!("keep `reserved {};`", range_text(&range)));
+            self.report(Kind::ReservedNumberUsed, path, what).help(help).at(&places());
         }
         self.compare_reserved_names(path, &reserved, &places());
     }
@@ -95,14 +95,14 @@ struct Free {
 }
 
 impl Free {
-    fn what(&self, kind: &str, shown: &str) -> Option<String> {
+    fn what(&self, kind: &str, display_name: &str) -> Option<String> {
         let free = match (self.number, self.name) {
             (true, true) => "neither its number nor its name is reserved",
             (true, false) => "its number is not reserved",
             (false, true) => "its name is not reserved",
             (false, false) => return None,
         };
-        Some(format!("{kind} {shown} is removed and {free}"))
+        Some(format!("{kind} {display_name} is removed and {free}"))
     }
 
     fn help(&self, number: i64, name: &str) -> String {
@@ -131,9 +131,10 @@ impl Reserved {
         Self { ranges, names }
     }
 
-    fn of_enum(one: &EnumDescriptor) -> Self {
-        let ranges = sorted(one.reserved_ranges().map(|range| i64::from(*range.start())..i64::from(*range.end()) + 1));
-        let mut names: Vec<_> = one.reserved_names().map(str::to_owned).collect();
+    fn of_enum(enum_type: &EnumDescriptor) -> Self {
+        let ranges =
+            sorted(enum_type.reserved_ranges().map(|range| i64::from(*range.start())..i64::from(*range.end()) + 1));
+        let mut names: Vec<_> = enum_type.reserved_names().map(str::to_owned).collect();
         names.sort();
         Self { ranges, names }
     }
@@ -198,12 +199,12 @@ fn not_covered(old: &[Range<i64>], new: &[Range<i64>]) -> Vec<Range<i64>> {
 fn reused(range: &Range<i64>) -> String {
     match range.end - range.start {
         1 => format!("number {} is not reserved any more", range.start),
-        _ => format!("numbers {} are not reserved any more", written(range)),
+        _ => format!("numbers {} are not reserved any more", range_text(range)),
     }
 }
 
 /// A range in `.proto` syntax, in which both ends are inclusive.
-fn written(range: &Range<i64>) -> String {
+fn range_text(range: &Range<i64>) -> String {
     match range.end - range.start {
         1 => range.start.to_string(),
         _ => format!("{} to {}", range.start, range.end - 1),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::{EnumDescriptor, FieldDescriptor, MessageDescriptor};
 
-use super::comparison::{Comparison, Path, Sides, Written};
+use super::comparison::{Comparison, Locator, Path, Sides};
 use super::oneofs::Oneofs;
 use super::rules::Kind;
 use crate::compatibility::Direction;
@@ -26,13 +26,13 @@ impl Comparison<'_> {
                 continue;
             };
             if *moved_to != position {
-                let [new, old] = self.by_age(Sides { reader: *moved_to, writer: position });
+                let [new, old] = self.new_and_old(Sides { reader: *moved_to, writer: position });
                 let what = format!("message `{}` is at position {new} and was at {old}", writer.name());
-                let places = Sides { reader: *reader, writer }.map(|message| Written::message(message));
-                self.differ(Kind::MessageMoved, path, what).at(&places);
+                let places = Sides { reader: *reader, writer }.map(|message| Locator::message(message));
+                self.report(Kind::MessageMoved, path, what).at(&places);
             }
             let pair = Sides { reader: (*reader).clone(), writer: writer.clone() };
-            self.is_new(&pair);
+            self.mark_seen(&pair);
             self.compare_messages(path, &pair);
         }
         let writer = by_name(&messages.writer);
@@ -40,21 +40,21 @@ impl Comparison<'_> {
             messages.reader.iter().filter(|message| !message.is_map_entry() && !writer.contains_key(message.name()))
         {
             let path = self.enter(path, added.name());
-            let what = format!("message `{}` {}", added.full_name(), self.only_read());
-            self.differ(Kind::MessageAdded, path, what).reader(&Written::message(added));
+            let what = format!("message `{}` {}", added.full_name(), self.reader_only_change());
+            self.report(Kind::MessageAdded, path, what).reader(&Locator::message(added));
         }
         self.compare_enums(path, enums);
     }
 
     fn removed(&mut self, path: Path, message: &MessageDescriptor) {
-        let (what, name) = (format!("message `{}` {}", message.full_name(), self.only_written()), message.name());
+        let (what, name) = (format!("message `{}` {}", message.full_name(), self.writer_only_change()), message.name());
         let help = match self.direction {
             Direction::Backward => format!("keep `message {name}`, with `option deprecated = true;` if necessary"),
             Direction::Forward => {
                 format!("leave out `message {name}` until every reader has it, or give it a subject of its own")
             }
         };
-        self.differ(Kind::MessageRemoved, path, what).help(help).writer(&Written::message(message));
+        self.report(Kind::MessageRemoved, path, what).help(help).writer(&Locator::message(message));
     }
 
     /// Compares two messages and their nested types. Recursion is safe, because the compiler limits the nesting depth.
@@ -62,21 +62,21 @@ impl Comparison<'_> {
         let fields = messages.map(by_number);
         let oneofs = messages.map(Oneofs::of);
         self.compare_oneofs(path, &oneofs, &fields);
-        let alive = Oneofs::alive(&oneofs, &fields);
-        let is_one_syntax = !messages.map(|message| message.parent_file().syntax()).differ();
+        let surviving = Oneofs::surviving(&oneofs, &fields);
+        let has_same_syntax = !messages.map(|message| message.parent_file().syntax()).differ();
         let is_read = |number: &&u32| fields.reader.contains_key(*number);
         let mut numbers: Vec<u32> = fields.writer.keys().filter(|number| !is_read(number)).copied().collect();
         numbers.extend(fields.reader.keys());
         numbers.sort_unstable();
         for number in numbers {
             match (fields.reader.get(&number), fields.writer.get(&number)) {
-                (Some(reader), Some(writer)) if is_one_syntax && say_the_same(reader, writer) => {}
+                (Some(reader), Some(writer)) if has_same_syntax && are_trivially_equal(reader, writer) => {}
                 (Some(reader), Some(writer)) => {
                     let path = self.enter_field(path, reader);
                     self.compare_fields(path, &Sides { reader: reader.clone(), writer: writer.clone() });
                 }
                 (Some(added), None) => self.field_added(path, added, &oneofs.writer),
-                (None, Some(removed)) => self.field_removed(path, removed, &alive),
+                (None, Some(removed)) => self.field_removed(path, removed, &surviving),
                 (None, None) => {}
             }
         }
@@ -98,29 +98,31 @@ impl Comparison<'_> {
     fn field_added(&mut self, path: Path, field: &FieldDescriptor, writer: &Oneofs) {
         let path = self.enter_field(path, field);
         let oneof = real_oneof(field).filter(|oneof| writer.has(oneof));
-        let (shown, became) = (shown(field), self.only_read());
+        let (display_name, change) = (display_name(field), self.reader_only_change());
         let (kind, what) = match oneof {
-            Some(oneof) => (Kind::OneofFieldAdded, format!("member {shown} of oneof `{oneof}` {became}")),
-            None if field.is_required() => (Kind::RequiredFieldAdded, format!("required field {shown} {became}")),
-            None => (Kind::FieldAdded, format!("field {shown} {became}")),
+            Some(oneof) => (Kind::OneofFieldAdded, format!("member {display_name} of oneof `{oneof}` {change}")),
+            None if field.is_required() => {
+                (Kind::RequiredFieldAdded, format!("required field {display_name} {change}"))
+            }
+            None => (Kind::FieldAdded, format!("field {display_name} {change}")),
         };
         let help = match self.direction {
             Direction::Backward => format!("make `{}` `optional`", field.name()),
             Direction::Forward => format!("keep `{}`, which the old schema requires", field.name()),
         };
-        let noted = self.differ(kind, path, what).reader(&Written::number(field));
+        let difference = self.report(kind, path, what).reader(&Locator::number(field));
         if kind == Kind::RequiredFieldAdded {
-            noted.help(help);
+            difference.help(help);
         }
     }
 
-    fn field_removed(&mut self, path: Path, field: &FieldDescriptor, alive: &BTreeSet<String>) {
+    fn field_removed(&mut self, path: Path, field: &FieldDescriptor, surviving: &BTreeSet<String>) {
         let path = self.enter_field(path, field);
-        let written = Written::number(field);
-        let (name, shown, became) = (field.name(), shown(field), self.only_written());
-        let oneof = real_oneof(field).filter(|oneof| alive.contains(oneof));
+        let written = Locator::number(field);
+        let (name, display_name, change) = (field.name(), display_name(field), self.writer_only_change());
+        let oneof = real_oneof(field).filter(|oneof| surviving.contains(oneof));
         if let Some(oneof) = oneof {
-            let what = format!("member {shown} of oneof `{oneof}` {became}");
+            let what = format!("member {display_name} of oneof `{oneof}` {change}");
             let help = match self.direction {
                 Direction::Backward => {
                     format!("keep `{name}` in `{oneof}`, with `[deprecated = true]` if necessary")
@@ -129,16 +131,16 @@ impl Comparison<'_> {
                     format!("leave out `{name}` until every reader has it, or add it outside of `{oneof}`")
                 }
             };
-            self.differ(Kind::OneofFieldRemoved, path, what).help(help).writer(&written);
+            self.report(Kind::OneofFieldRemoved, path, what).help(help).writer(&written);
         } else if field.is_required() {
-            let what = format!("required field {shown} {became}");
+            let what = format!("required field {display_name} {change}");
             let help = match self.direction {
                 Direction::Backward => format!("keep `{name}` and make it `optional` first"),
                 Direction::Forward => format!("make `{name}` `optional`"),
             };
-            self.differ(Kind::RequiredFieldRemoved, path, what).help(help).writer(&written);
+            self.report(Kind::RequiredFieldRemoved, path, what).help(help).writer(&written);
         } else {
-            self.differ(Kind::FieldRemoved, path, format!("field {shown} {became}")).writer(&written);
+            self.report(Kind::FieldRemoved, path, format!("field {display_name} {change}")).writer(&written);
         }
     }
 }
@@ -153,7 +155,7 @@ fn by_name(messages: &[MessageDescriptor]) -> BTreeMap<String, (usize, &MessageD
 /// their files have the same syntax.
 ///
 /// This fast path covers most fields of two versions of a schema.
-fn say_the_same(reader: &FieldDescriptor, writer: &FieldDescriptor) -> bool {
+fn are_trivially_equal(reader: &FieldDescriptor, writer: &FieldDescriptor) -> bool {
     let (reader, writer) = (reader.field_descriptor_proto(), writer.field_descriptor_proto());
     reader.type_name.is_none() && reader.oneof_index.is_none() && reader == writer
 }
@@ -168,6 +170,6 @@ pub(super) fn real_oneof(field: &FieldDescriptor) -> Option<String> {
 }
 
 /// The display name of a field in messages.
-pub(super) fn shown(field: &FieldDescriptor) -> String {
+pub(super) fn display_name(field: &FieldDescriptor) -> String {
     format!("`{}` ({})", field.name(), field.number())
 }

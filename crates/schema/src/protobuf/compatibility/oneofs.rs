@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::{FieldDescriptor, MessageDescriptor, OneofDescriptor};
 
-use super::comparison::{Comparison, Path, Sides, Written};
-use super::messages::{real_oneof, shown};
+use super::comparison::{Comparison, Locator, Path, Sides};
+use super::messages::{display_name, real_oneof};
 use super::rules::Kind;
 use crate::compatibility::Direction;
 
@@ -31,7 +31,7 @@ impl Oneofs {
 
     /// The oneofs that survive in the reader's schema, by name or through one of their members. If a whole oneof is
     /// removed, its members count as ordinary removed fields.
-    pub(super) fn alive(oneofs: &Sides<Self>, fields: &Sides<Fields>) -> BTreeSet<String> {
+    pub(super) fn surviving(oneofs: &Sides<Self>, fields: &Sides<Fields>) -> BTreeSet<String> {
         let kept = fields.writer.iter().filter(|(number, _)| fields.reader.contains_key(*number));
         let kept = kept.filter_map(|(_, field)| real_oneof(field));
         oneofs.reader.names.iter().cloned().chain(kept).collect()
@@ -42,17 +42,17 @@ impl Comparison<'_> {
     pub(super) fn compare_oneofs(&mut self, path: Path, oneofs: &Sides<Oneofs>, fields: &Sides<Fields>) {
         for removed in oneofs.writer.written.iter().filter(|oneof| !oneofs.reader.has(oneof.name())) {
             let path = self.enter(path, removed.name());
-            let what = format!("oneof `{}` {}", removed.name(), self.only_written());
-            self.differ(Kind::OneofRemoved, path, what).writer(&written(removed));
+            let what = format!("oneof `{}` {}", removed.name(), self.writer_only_change());
+            self.report(Kind::OneofRemoved, path, what).writer(&written(removed));
         }
         for oneof in &oneofs.reader.written {
             let path = self.enter(path, oneof.name());
             let known: Vec<_> =
                 oneof.fields().filter_map(|field| fields.writer.get(&field.number()).cloned()).collect();
-            let is_independent = self.made_exclusive(path, oneof, &known);
+            let is_independent = self.report_newly_exclusive(path, oneof, &known);
             if !oneofs.writer.has(oneof.name()) {
-                let what = format!("oneof `{}` {}", oneof.name(), self.only_read());
-                self.differ(Kind::OneofAdded, path, what).reader(&written(oneof));
+                let what = format!("oneof `{}` {}", oneof.name(), self.reader_only_change());
+                self.report(Kind::OneofAdded, path, what).reader(&written(oneof));
             }
             if !is_independent {
                 self.moved_between(path, oneof, &known);
@@ -66,11 +66,13 @@ impl Comparison<'_> {
             if let (None, Some(oneof)) = (real_oneof(reader), real_oneof(writer)) {
                 let path = self.enter_field(path, writer);
                 let what = match self.direction {
-                    Direction::Backward => format!("member {} of oneof `{oneof}` is an ordinary field", shown(writer)),
-                    Direction::Forward => format!("field {} is a member of oneof `{oneof}`", shown(writer)),
+                    Direction::Backward => {
+                        format!("member {} of oneof `{oneof}` is an ordinary field", display_name(writer))
+                    }
+                    Direction::Forward => format!("field {} is a member of oneof `{oneof}`", display_name(writer)),
                 };
-                let places = Sides { reader, writer }.map(|field| Written::name(field));
-                self.differ(Kind::OneofFieldMovedToTopLevel, path, what).at(&places);
+                let places = Sides { reader, writer }.map(|field| Locator::name(field));
+                self.report(Kind::OneofFieldMovedToTopLevel, path, what).at(&places);
             }
         }
     }
@@ -79,7 +81,7 @@ impl Comparison<'_> {
     /// whether there are any.
     ///
     /// Members of one of the writer's oneofs were already mutually exclusive, and new fields do not occur in the data.
-    fn made_exclusive(&mut self, path: Path, oneof: &OneofDescriptor, known: &[FieldDescriptor]) -> bool {
+    fn report_newly_exclusive(&mut self, path: Path, oneof: &OneofDescriptor, known: &[FieldDescriptor]) -> bool {
         let source = |field: &FieldDescriptor| real_oneof(field).ok_or(field.number());
         let sources: BTreeSet<_> = known.iter().map(source).collect();
         if sources.len() <= 1 {
@@ -98,7 +100,7 @@ impl Comparison<'_> {
     }
 
     fn several_moved(&mut self, path: Path, oneof: &OneofDescriptor, known: &[FieldDescriptor]) {
-        let names: Vec<_> = known.iter().map(shown).collect();
+        let names: Vec<_> = known.iter().map(display_name).collect();
         let (names, oneof_name) = (names.join(", "), oneof.name());
         let (what, help) = match self.direction {
             Direction::Backward => (
@@ -110,39 +112,39 @@ impl Comparison<'_> {
                 format!("keep them in oneof `{oneof_name}`, or leave at most one of them outside"),
             ),
         };
-        let noted = self.differ(Kind::MultipleFieldsMovedToOneof, path, what).help(help);
-        noted.reader(&written(oneof)).writer(&Written::name(&known[0]));
+        let difference = self.report(Kind::MultipleFieldsMovedToOneof, path, what).help(help);
+        difference.reader(&written(oneof)).writer(&Locator::name(&known[0]));
     }
 
     fn moved_between(&mut self, path: Path, oneof: &OneofDescriptor, moved: &[FieldDescriptor]) {
         for writer in moved {
             let Some(from) = real_oneof(writer).filter(|from| from != oneof.name()) else { continue };
             let path = self.enter(path, &writer.number());
-            let [new, old] = self.by_age(Sides { reader: oneof.name(), writer: from.as_str() });
-            let what = format!("member {} is in oneof `{new}` and was in `{old}`", shown(writer));
+            let [new, old] = self.new_and_old(Sides { reader: oneof.name(), writer: from.as_str() });
+            let what = format!("member {} is in oneof `{new}` and was in `{old}`", display_name(writer));
             let help = format!("keep the name `{old}`");
-            let noted = self.differ(Kind::OneofFieldMoved, path, what);
-            noted.help(help).reader(&written(oneof)).writer(&Written::name(writer));
+            let difference = self.report(Kind::OneofFieldMoved, path, what);
+            difference.help(help).reader(&written(oneof)).writer(&Locator::name(writer));
         }
     }
 
     fn moved_to_existing(&mut self, path: Path, oneof: &OneofDescriptor, field: &FieldDescriptor) {
-        let (name, oneof_name, shown) = (field.name(), oneof.name(), shown(field));
+        let (name, oneof_name, display_name) = (field.name(), oneof.name(), display_name(field));
         let (what, help) = match self.direction {
             Direction::Backward => (
-                format!("field {shown} is a member of oneof `{oneof_name}`"),
+                format!("field {display_name} is a member of oneof `{oneof_name}`"),
                 format!("keep `{name}` outside of `{oneof_name}`"),
             ),
             Direction::Forward => (
-                format!("field {shown} is not a member of oneof `{oneof_name}` any more"),
+                format!("field {display_name} is not a member of oneof `{oneof_name}` any more"),
                 format!("keep `{name}` in `{oneof_name}`"),
             ),
         };
-        let noted = self.differ(Kind::FieldMovedToExistingOneof, path, what).help(help);
-        noted.reader(&written(oneof)).writer(&Written::name(field));
+        let difference = self.report(Kind::FieldMovedToExistingOneof, path, what).help(help);
+        difference.reader(&written(oneof)).writer(&Locator::name(field));
     }
 }
 
-fn written(oneof: &OneofDescriptor) -> Written {
-    Written::element(&oneof.parent_file(), oneof.path(), &[1])
+fn written(oneof: &OneofDescriptor) -> Locator {
+    Locator::element(&oneof.parent_file(), oneof.path(), &[1])
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use prost_reflect::{FileDescriptor, MethodDescriptor, ServiceDescriptor};
 
-use super::comparison::{Comparison, Path, Sides, Written};
+use super::comparison::{Comparison, Locator, Path, Sides};
 use super::rules::Kind;
 use crate::compatibility::Direction;
 
@@ -18,8 +18,8 @@ impl Comparison<'_> {
                 self.compare_service(path, &Sides { reader, writer });
             } else if self.direction == Direction::Backward {
                 let what = format!("service `{}` is removed", writer.full_name());
-                let written = Written::element(&writer.parent_file(), writer.path(), &[1]);
-                self.differ(Kind::ServiceRemoved, path, what).writer(&written);
+                let written = Locator::element(&writer.parent_file(), writer.path(), &[1]);
+                self.report(Kind::ServiceRemoved, path, what).writer(&written);
             }
         }
     }
@@ -33,7 +33,7 @@ impl Comparison<'_> {
                 self.compare_method(path, &Sides { reader, writer });
             } else if self.direction == Direction::Backward {
                 let what = format!("method `{}` is removed", writer.full_name());
-                self.differ(Kind::RpcRemoved, path, what).writer(&written(&writer));
+                self.report(Kind::RpcRemoved, path, what).writer(&written(&writer));
             }
         }
     }
@@ -41,16 +41,16 @@ impl Comparison<'_> {
     fn compare_method(&mut self, path: Path, methods: &Sides<MethodDescriptor>) {
         let signatures = methods.map(signature);
         if signatures.differ() {
-            let [new, old] = self.by_age(signatures);
+            let [new, old] = self.new_and_old(signatures);
             let what = format!("method `{}` is `{new}` and was `{old}`", methods.reader.name());
             let help = "add a method with another name, and keep this one as it was";
-            self.differ(Kind::RpcSignatureChanged, path, what).help(help).at(&methods.map(written));
+            self.report(Kind::RpcSignatureChanged, path, what).help(help).at(&methods.map(written));
         }
     }
 }
 
-fn written(method: &MethodDescriptor) -> Written {
-    Written::element(&method.parent_file(), method.path(), &[1])
+fn written(method: &MethodDescriptor) -> Locator {
+    Locator::element(&method.parent_file(), method.path(), &[1])
 }
 
 fn signature(method: &MethodDescriptor) -> String {

@@ -4,7 +4,7 @@ mod fields;
 mod hazards;
 mod messages;
 mod oneofs;
-mod shapes;
+mod field_types;
 
 use crate::compatibility::{Difference, Direction, Effect, Policy};
 use crate::protobuf::Document;
@@ -60,7 +60,7 @@ pub(super) fn proto2(body: &str) -> String {
 }
 
 /// Renders each difference with both source texts, in which brackets mark its spans.
-pub(super) fn shown(reader: &str, writer: &str) -> String {
+pub(super) fn render(reader: &str, writer: &str) -> String {
     let (reader, writer) = (parse(&file(reader)), parse(&file(writer)));
     let mark = |document: &Document, place: Option<crate::Place>| {
         let Some(place) = place else { return "-".to_owned() };
@@ -84,7 +84,7 @@ pub(super) fn shown(reader: &str, writer: &str) -> String {
 }
 
 #[test]
-fn the_message_has_confluents_form() {
+fn messages_have_confluents_format() {
     let documents = ["string a = 1;", "int32 a = 1;"].map(|text| crate::Document::Protobuf(parse(&file(text))));
     let differences = crate::compatibility::compare(&documents[0], &documents[1], Policy::Strict).unwrap();
     assert_eq!(
@@ -95,7 +95,7 @@ fn the_message_has_confluents_form() {
 }
 
 #[test]
-fn every_rule_has_texts_and_a_name_of_its_own() {
+fn every_rule_has_a_unique_name_and_complete_texts() {
     let mut names: Vec<_> = super::RULES.iter().map(|rule| rule.name).collect();
     names.sort_unstable();
     names.dedup();

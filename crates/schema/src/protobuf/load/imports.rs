@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Loader, State, Unit, known};
-use crate::near::nearest;
+use super::{LoadedFile, Loader, State, well_known};
 use crate::span::Place;
+use crate::suggest::nearest;
 use crate::{Finding, Severity, Strictness};
 
 /// The field number of `dependency` in `FileDescriptorProto`.
@@ -19,7 +19,7 @@ impl Loader<'_> {
     fn import_place(&self, unit: usize, import: usize) -> Place {
         let unit = &self.units[unit];
         let path = [DEPENDENCY, i32::try_from(unit.imports[import]).unwrap_or(i32::MAX)];
-        Place { file: unit.file.unwrap_or_default(), span: unit.places.around(&path).unwrap_or_default() }
+        Place { file: unit.file.unwrap_or_default(), span: unit.spans.enclosing(&path).unwrap_or_default() }
     }
 
     /// The severity of an invalid import: an error in a new schema, and a warning in a stored one.
@@ -71,8 +71,8 @@ impl Loader<'_> {
         .label("the import cycle closes here")
         .note("A file is linked after its imports, so imports cannot form a cycle.")
         .help("move what both files need into a third that imports neither");
-        let circle = stack.iter().skip_while(|(unit, _)| *unit != other);
-        for &(unit, next) in circle.take(stack.len().saturating_sub(1)).filter(|(one, _)| *one != unit) {
+        let cycle = stack.iter().skip_while(|(unit, _)| *unit != other);
+        for &(unit, next) in cycle.take(stack.len().saturating_sub(1)).filter(|(one, _)| *one != unit) {
             finding = finding.also(self.import_place(unit, next - 1), "through this import");
         }
         self.findings.push(finding);
@@ -80,7 +80,7 @@ impl Loader<'_> {
 
     /// Reports a missing import. A stored schema is loaded without it.
     pub(super) fn missing(&mut self, unit: usize, next: usize, import: &str) {
-        let help = match self.close_name(import) {
+        let help = match self.suggest_name(import) {
             Some(name) => format!("did you mean `{name}`?"),
             None => format!("add a reference named `{import}` with the subject and version that define it"),
         };
@@ -101,18 +101,18 @@ impl Loader<'_> {
     }
 
     /// Suggests a file name for a missing import.
-    fn close_name(&mut self, import: &str) -> Option<String> {
+    fn suggest_name(&mut self, import: &str) -> Option<String> {
         self.suggestions += 1;
         if self.suggestions > MAX_SUGGESTIONS {
             return None;
         }
         let references = self.source.references.iter().map(|reference| &*reference.name);
-        let known = known::names().map(|name| -> &str { name });
+        let known = well_known::names().map(|name| -> &str { name });
         nearest(import, known.chain(references)).map(str::to_owned)
     }
 }
 
-impl Unit {
+impl LoadedFile {
     /// Marks the file as loaded, and drops its missing imports.
     pub(super) fn close(&mut self) {
         self.state = State::Done;

@@ -100,13 +100,13 @@ impl Printer<'_> {
 
     fn field(&self, at: &[i32], field: &FieldDescriptorProto, scope: &Scope<'_>) -> String {
         let name = last_segment(field.type_name());
-        let held = scope.positions.get(name).copied();
+        let position = scope.positions.get(name).copied();
         let label = self.label(field);
         let options = options::list(&self.field_options(at, field));
-        match held.map(|held| (held, &scope.messages[held])) {
-            Some((held, group)) if field.r#type() == Type::Group => {
+        match position.map(|position| (position, &scope.messages[position])) {
+            Some((position, group)) if field.r#type() == Type::Group => {
                 let head = format!("{label}group {name} = {}{options}", field.number());
-                block(&head, &self.message_body(&path(scope.at, held), group), "\n")
+                block(&head, &self.message_body(&path(scope.at, position), group), "\n")
             }
             Some((_, entry)) if is_map_entry(entry) => {
                 let part = |number| entry.field.iter().find(|part| part.number() == number).map(type_name);
@@ -182,11 +182,11 @@ fn default_literal(kind: Type, value: &str) -> String {
 fn json_name(name: &str) -> String {
     let mut json = String::with_capacity(name.len());
     let mut upper = false;
-    for letter in name.chars() {
-        if letter == '_' {
+    for character in name.chars() {
+        if character == '_' {
             upper = true;
         } else {
-            json.push(if upper { letter.to_ascii_uppercase() } else { letter });
+            json.push(if upper { character.to_ascii_uppercase() } else { character });
             upper = false;
         }
     }

@@ -59,7 +59,7 @@ pub(super) fn list(options: &[OptionLine]) -> String {
 }
 
 /// Converts an uninterpreted option.
-pub(super) fn written(option: &UninterpretedOption) -> OptionLine {
+pub(super) fn uninterpreted(option: &UninterpretedOption) -> OptionLine {
     let part = |part: &prost_types::uninterpreted_option::NamePart| {
         if part.is_extension { format!("({})", part.name_part) } else { part.name_part.clone() }
     };
@@ -83,7 +83,7 @@ pub(super) fn written(option: &UninterpretedOption) -> OptionLine {
 /// The options at a path of a file descriptor.
 pub(super) fn linked(file: &DynamicMessage, path: &[i32]) -> Vec<OptionLine> {
     let Some(options) = find(file, path) else { return Vec::new() };
-    let own = options.fields().filter(|(field, _)| !is_made(field)).flat_map(|(field, value)| {
+    let own = options.fields().filter(|(field, _)| !is_compiler_generated(field)).flat_map(|(field, value)| {
         let name = field.name().to_owned();
         each(&field.kind(), value).into_iter().map(move |value| OptionLine { name: name.clone(), value })
     });
@@ -95,7 +95,7 @@ pub(super) fn linked(file: &DynamicMessage, path: &[i32]) -> Vec<OptionLine> {
 }
 
 /// Whether the compiler sets this option itself: the map entry marker, or the list of uninterpreted options.
-fn is_made(field: &FieldDescriptor) -> bool {
+fn is_compiler_generated(field: &FieldDescriptor) -> bool {
     matches!(field.full_name(), "google.protobuf.MessageOptions.map_entry") || field.name() == "uninterpreted_option"
 }
 

@@ -18,9 +18,9 @@ impl Printer<'_> {
         self.reserved([&under(at, 9), &under(at, 10)], ranges.collect(), &message.reserved_name, END - 1)
     }
 
-    pub(super) fn reserved_of_enum(&self, at: &[i32], one: &EnumDescriptorProto) -> String {
-        let ranges = one.reserved_range.iter().map(|range| (range.start(), range.end()));
-        self.reserved([&under(at, 4), &under(at, 5)], ranges.collect(), &one.reserved_name, i32::MAX)
+    pub(super) fn reserved_of_enum(&self, at: &[i32], enum_type: &EnumDescriptorProto) -> String {
+        let ranges = enum_type.reserved_range.iter().map(|range| (range.start(), range.end()));
+        self.reserved([&under(at, 4), &under(at, 5)], ranges.collect(), &enum_type.reserved_name, i32::MAX)
     }
 
     /// Prints `reserved` statements as they were grouped in the source or, if normalized, sorted and one value each.
@@ -39,10 +39,11 @@ impl Printer<'_> {
 
     /// Groups values into their source statements, each with its position. A value without a position gets its own.
     fn statements(&self, at: &[i32], values: &[String]) -> Vec<(Position, String)> {
-        let places = self.info.filter(|_| !self.normalized).map(|info| Places::new(info, at)).unwrap_or_default();
+        let positions =
+            self.info.filter(|_| !self.normalized).map(|info| StatementPositions::new(info, at)).unwrap_or_default();
         let mut statements: Vec<(Position, String)> = Vec::new();
         for (index, value) in values.iter().enumerate() {
-            let position = places.statement_of(index).unwrap_or_default();
+            let position = positions.statement_of(index).unwrap_or_default();
             match statements.last_mut() {
                 Some((last, text)) if position != Position::default() && *last == position => {
                     text.push_str(", ");
@@ -60,8 +61,8 @@ impl Printer<'_> {
             ranges.sort_by_key(|(_, range)| (range.start(), range.end()));
         }
         let print = |(index, range): (usize, &prost_types::descriptor_proto::ExtensionRange)| {
-            let written = range.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
-            let options = self.options(&under(&path(&under(at, 5), index), 3), written);
+            let uninterpreted = range.options.as_ref().map(|options| options.uninterpreted_option.as_slice());
+            let options = self.options(&under(&path(&under(at, 5), index), 3), uninterpreted);
             let range = range_text((range.start(), range.end().saturating_sub(1)), END - 1);
             format!("extensions {range}{};\n", options::list(&options))
         };
@@ -81,28 +82,28 @@ fn range_text((first, last): (i32, i32), max: i32) -> String {
 
 /// The start positions of the statements and of the elements of one list.
 #[derive(Default)]
-struct Places {
+struct StatementPositions {
     statements: Vec<Position>,
     elements: BTreeMap<usize, Position>,
 }
 
-impl Places {
+impl StatementPositions {
     fn new(info: &prost_types::SourceCodeInfo, at: &[i32]) -> Self {
-        let mut places = Self::default();
+        let mut positions = Self::default();
         // Locations are sorted by path, so those of one list are contiguous.
         let first = info.location.partition_point(|location| location.path.as_slice() < at);
         for location in info.location[first..].iter().take_while(|location| location.path.starts_with(at)) {
             let [line, column, ..] = location.span[..] else { continue };
             match location.path[at.len()..] {
-                [] => places.statements.push((line, column)),
+                [] => positions.statements.push((line, column)),
                 [index] => {
-                    places.elements.insert(usize::try_from(index).unwrap_or(usize::MAX), (line, column));
+                    positions.elements.insert(usize::try_from(index).unwrap_or(usize::MAX), (line, column));
                 }
                 _ => {}
             }
         }
-        places.statements.sort_unstable();
-        places
+        positions.statements.sort_unstable();
+        positions
     }
 
     /// The start of the statement that contains an element.

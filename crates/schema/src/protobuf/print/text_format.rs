@@ -13,7 +13,7 @@ pub(super) fn parse(text: &str) -> OptionValue {
 enum Token {
     Text(Vec<u8>),
     Word(String),
-    Mark(u8),
+    Symbol(u8),
 }
 
 fn tokens(text: &str) -> Vec<Token> {
@@ -33,7 +33,7 @@ fn tokens(text: &str) -> Vec<Token> {
             }
             _ if byte.is_ascii_whitespace() => at += 1,
             _ => {
-                tokens.push(Token::Mark(byte));
+                tokens.push(Token::Symbol(byte));
                 at += 1;
             }
         }
@@ -79,12 +79,12 @@ struct Reader {
 }
 
 impl Reader {
-    fn is_mark(&self, mark: u8) -> bool {
-        self.tokens.get(self.at) == Some(&Token::Mark(mark))
+    fn is_symbol(&self, symbol: u8) -> bool {
+        self.tokens.get(self.at) == Some(&Token::Symbol(symbol))
     }
 
-    fn skip(&mut self, mark: u8) -> bool {
-        let found = self.is_mark(mark);
+    fn skip(&mut self, symbol: u8) -> bool {
+        let found = self.is_symbol(symbol);
         self.at += usize::from(found);
         found
     }
@@ -107,7 +107,7 @@ impl Reader {
             while !self.skip(b']') {
                 match self.tokens.get(self.at)? {
                     Token::Word(word) => key.push_str(word),
-                    Token::Mark(mark) => key.push(char::from(*mark)),
+                    Token::Symbol(symbol) => key.push(char::from(*symbol)),
                     Token::Text(_) => return None,
                 }
                 self.at += 1;
@@ -151,7 +151,7 @@ impl Reader {
                 }
                 Some(OptionValue::Literal(literal::text(&text)))
             }
-            Token::Mark(_) => None,
+            Token::Symbol(_) => None,
         }
     }
 }

@@ -16,7 +16,7 @@ fn codes(text: &str) -> Vec<&'static str> {
 }
 
 #[test]
-fn nesting_is_refused_before_anything_recurses() {
+fn deep_nesting_is_rejected_before_parsing() {
     let mut messages = String::new();
     for level in 0..100_000 {
         let _ = write!(messages, "message M{level} {{ ");
@@ -39,7 +39,7 @@ fn messages_nest_as_deep_as_compilers_allow_and_no_deeper() {
 }
 
 #[test]
-fn large_texts_and_names_are_refused() {
+fn oversized_files_and_names_are_rejected() {
     assert_eq!(codes(&" ".repeat(5 * 1024 * 1024)), ["schema::too-large"]);
     assert_eq!(codes(&format!("package {};", vec!["a"; 100_000].join("."))), ["schema::too-large"]);
     let mut wide = format!("syntax = \"proto3\"; message {} {{", "A".repeat(2000));
@@ -61,7 +61,7 @@ fn fields_times_reserved_ranges_are_bounded() {
 }
 
 #[test]
-fn many_errors_are_found_in_time() {
+fn many_errors_are_reported_in_bounded_time() {
     let mut unknown = "syntax = \"proto3\"; message M {".to_owned();
     for number in 1..20_000 {
         let _ = write!(unknown, "X{number} f{number} = {number};");
@@ -102,7 +102,7 @@ fn a_long_chain_of_imports_and_of_types_is_followed_without_recursion() {
 
 /// The loader must not search or shift the whole list of imports for each import.
 #[test]
-fn as_many_missing_and_repeated_imports_as_fit_are_told_in_time() {
+fn reporting_many_missing_and_duplicate_imports_is_not_quadratic() {
     let missing: String = (0..30_000).map(|at| format!("import \"google/protobuf/{at:05}.proto\";\n")).collect();
     let repeated = "import public \"google/protobuf/any.proto\";\n".repeat(10_000);
     let text = format!("syntax = \"proto3\";\n{missing}{repeated}");
@@ -114,7 +114,7 @@ fn as_many_missing_and_repeated_imports_as_fit_are_told_in_time() {
 }
 
 #[test]
-fn as_many_messages_as_fields_are_printed_in_time() {
+fn printing_many_nested_messages_is_not_quadratic() {
     const LENGTH: usize = 40_000;
     let fields: String = (1..=LENGTH).map(|at| format!("int32 b{at}={};", number(at))).collect();
     let nested: String = (1..=LENGTH).map(|at| format!("message C{at}{{}}")).collect();
@@ -124,7 +124,7 @@ fn as_many_messages_as_fields_are_printed_in_time() {
 
 /// A linear search for each oneof would take minutes.
 #[test]
-fn as_many_oneofs_as_fields_are_compared_in_time() {
+fn comparing_many_oneofs_is_not_quadratic() {
     const LENGTH: usize = 40_000;
     let text = |kind: &str| {
         let oneofs = (1..=LENGTH).map(|at| format!("oneof a{at} {{ {kind} b{at} = {}; }}", number(at)));
@@ -140,7 +140,7 @@ fn number(at: usize) -> usize {
 }
 
 #[test]
-fn base64_that_is_no_descriptor_is_an_error_and_nothing_else() {
+fn an_invalid_base64_descriptor_is_an_error_and_not_a_panic() {
     for text in ["AAAA", "////", "CgdkZWZhdWx0", "message", "Zm9v", "EgNhLmI6AWI="] {
         let _ = codes(text);
     }
@@ -266,7 +266,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn nothing_that_is_read_panics(text in prop_oneof![pieces(), any::<String>(), "[A-Za-z0-9+/]{0,60}={0,2}"]) {
+    fn arbitrary_input_never_panics(text in prop_oneof![pieces(), any::<String>(), "[A-Za-z0-9+/]{0,60}={0,2}"]) {
         let source = Source::new(Format::Protobuf, text);
         for strictness in [Strictness::Strict, Strictness::Lenient] {
             let (document, findings) = try_parse(&source, strictness);
@@ -286,7 +286,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_printed_is_the_same_schema(text in files()) {
+    fn printed_files_round_trip(text in files()) {
         let document = parse(&text);
         let (canonical, normalized) = (document.canonical(), document.normalized());
         prop_assert_eq!(parse(&canonical).canonical(), canonical.clone());
@@ -299,7 +299,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_differs_has_places_that_are_in_the_texts(reader in files(), writer in files()) {
+    fn every_difference_has_valid_spans(reader in files(), writer in files()) {
         let (reader, writer) = (parse(&reader), parse(&writer));
         for difference in compare(&reader, &writer, Direction::Backward) {
             for (document, place) in [(&reader, difference.reader), (&writer, difference.writer)] {

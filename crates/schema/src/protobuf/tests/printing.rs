@@ -60,7 +60,7 @@ fn everything_is_printed_as_confluent_does() {
 }
 
 #[test]
-fn everything_is_normalised() {
+fn everything_is_normalized() {
     insta::assert_snapshot!(parse_with(EVERYTHING, &[X]).normalized());
 }
 
@@ -70,7 +70,7 @@ fn proto2_is_printed_as_confluent_does() {
 }
 
 #[test]
-fn what_is_printed_says_the_same_and_is_printed_the_same() {
+fn printing_is_lossless_and_idempotent() {
     for text in [EVERYTHING, PROTO2, "", "message M {}", "syntax = \"proto2\";"] {
         let document = parse_with(text, &[X]);
         for printed in [document.canonical(), document.normalized()] {
@@ -82,7 +82,7 @@ fn what_is_printed_says_the_same_and_is_printed_the_same() {
 }
 
 #[test]
-fn the_plain_file_looks_as_in_confluents_examples() {
+fn a_simple_file_is_printed_as_in_confluents_examples() {
     let text = "syntax=\"proto3\";package com.acme; import \"other.proto\";// c\nmessage MyRecord{string f1=1;OtherRecord f2=2;}";
     let other = ("other.proto", "syntax = \"proto3\"; package com.acme; message OtherRecord { int32 an_id = 1; }");
     assert_eq!(
@@ -94,7 +94,7 @@ fn the_plain_file_looks_as_in_confluents_examples() {
 }
 
 #[test]
-fn texts_that_differ_in_writing_alone_are_normalised_to_one() {
+fn equivalent_files_have_the_same_normalized_form() {
     let one = "syntax = \"proto3\"; package p; import \"google/protobuf/empty.proto\"; import \"google/protobuf/any.proto\";\n\
                option java_package = \"j\"; option cc_enable_arenas = true;\n\
                enum E { A = 0; C = 2; B = 1; } message M { reserved 9, 7; M m = 2; oneof o { E e = 5; int32 d = 4; } oneof n { int32 z = 3; } string a = 1; }";
@@ -107,7 +107,7 @@ fn texts_that_differ_in_writing_alone_are_normalised_to_one() {
 }
 
 #[test]
-fn a_descriptor_in_base64_is_a_file() {
+fn a_base64_descriptor_is_accepted_as_a_schema() {
     let written = parse_with(EVERYTHING, &[X]);
     let serialized = written.formatted("serialized").unwrap();
     let document = parse_with(&serialized, &[X]);
@@ -124,7 +124,7 @@ fn a_descriptor_in_base64_is_a_file() {
 }
 
 #[test]
-fn extensions_are_left_out_on_request() {
+fn ignore_extensions_omits_custom_options() {
     let text = parse_with(EVERYTHING, &[X]).formatted("ignore_extensions").unwrap();
     assert!(!text.contains("(field_option)") && !text.contains("(file_option)"), "{text}");
     assert!(text.contains("java_package") && text.contains("json_name = \"other\""));

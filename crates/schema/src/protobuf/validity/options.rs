@@ -13,14 +13,14 @@ impl Check<'_> {
         let options = field.options.as_ref().map_or(&[][..], |options| &options.uninterpreted_option);
         let has_length = field.type_name.is_none() && matches!(field.r#type(), Type::String | Type::Bytes);
         if value(options, "packed") == Some("true") && (field.label() != Label::Repeated || has_length) {
-            self.refuse(path, format!("field `{}` cannot be packed", field.name()), |finding| {
+            self.reject(path, format!("field `{}` cannot be packed", field.name()), |finding| {
                 finding.label("packed here").note("Only repeated numeric fields can be packed.").help("remove `packed`")
             });
         }
         let is_long =
             matches!(field.r#type(), Type::Int64 | Type::Uint64 | Type::Sint64 | Type::Fixed64 | Type::Sfixed64);
         if value(options, "jstype").is_some_and(|kind| kind != "JS_NORMAL") && !(field.type_name.is_none() && is_long) {
-            self.refuse(path, format!("field `{}` cannot have a `jstype`", field.name()), |finding| {
+            self.reject(path, format!("field `{}` cannot have a `jstype`", field.name()), |finding| {
                 finding
                     .label("its type is chosen here")
                     .note(
@@ -32,7 +32,7 @@ impl Check<'_> {
         }
         let name = field.json_name();
         if name.starts_with('[') && name.ends_with(']') {
-            self.refuse(path, format!("the JSON name `{name}` is in brackets"), |finding| {
+            self.reject(path, format!("the JSON name `{name}` is in brackets"), |finding| {
                 finding
                     .label("named here")
                     .note("In JSON, names in brackets are reserved for extensions.")
@@ -44,7 +44,7 @@ impl Check<'_> {
     pub(super) fn map_entry(&mut self, path: &[i32], message: &DescriptorProto) {
         let options = message.options.as_ref().map_or(&[][..], |options| &options.uninterpreted_option);
         if value(options, "map_entry").is_some() {
-            self.refuse(path, format!("message `{}` cannot be declared as a map entry", message.name()), |finding| {
+            self.reject(path, format!("message `{}` cannot be declared as a map entry", message.name()), |finding| {
                 finding
                     .label("declared here")
                     .note("The compiler generates map entry messages itself.")
@@ -53,15 +53,15 @@ impl Check<'_> {
         }
     }
 
-    pub(super) fn aliases(&mut self, path: &[i32], one: &EnumDescriptorProto) {
-        let options = one.options.as_ref().map_or(&[][..], |options| &options.uninterpreted_option);
-        let numbers: BTreeSet<_> = one.value.iter().map(prost_types::EnumValueDescriptorProto::number).collect();
-        let is_idle = match value(options, "allow_alias") {
-            Some("true") => numbers.len() == one.value.len(),
+    pub(super) fn aliases(&mut self, path: &[i32], enum_type: &EnumDescriptorProto) {
+        let options = enum_type.options.as_ref().map_or(&[][..], |options| &options.uninterpreted_option);
+        let numbers: BTreeSet<_> = enum_type.value.iter().map(prost_types::EnumValueDescriptorProto::number).collect();
+        let has_no_effect = match value(options, "allow_alias") {
+            Some("true") => numbers.len() == enum_type.value.len(),
             given => given.is_some(),
         };
-        if is_idle {
-            self.refuse(path, format!("enum `{}` has no aliases to allow or forbid", one.name()), |finding| {
+        if has_no_effect {
+            self.reject(path, format!("enum `{}` has no aliases to allow or forbid", enum_type.name()), |finding| {
                 finding
                     .label("declared here")
                     .note(
@@ -73,9 +73,9 @@ impl Check<'_> {
         }
     }
 
-    fn refuse(&mut self, path: &[i32], message: String, words: impl FnOnce(Finding) -> Finding) {
+    fn reject(&mut self, path: &[i32], message: String, describe: impl FnOnce(Finding) -> Finding) {
         let finding = Finding::error("schema::protobuf", self.place(path), message);
-        self.findings.push(words(finding));
+        self.findings.push(describe(finding));
     }
 }
 

@@ -7,47 +7,47 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::{Checker, Event, Found, Problem, is_name_accepted};
+use super::{Checker, Event, Incompatibility, Problem, is_name_accepted};
 use crate::avro::compatibility::{Kind, Node};
 use crate::avro::model::Type;
 
 /// The maximum number of differences to count in one branch.
-const MOST_COUNTED: usize = 10;
+const MAX_COUNTED_DIFFERENCES: usize = 10;
 
 /// The maximum number of events to scan for one branch.
-const MOST_EVENTS: usize = 10_000;
+const MAX_EVENTS: usize = 10_000;
 
 /// The maximum number of nested unions to descend into.
-const MOST_UNIONS: usize = 1_000;
+const MAX_NESTED_UNIONS: usize = 1_000;
 
 /// The innermost incompatibility that makes a branch unreadable.
 pub(in crate::avro::compatibility) struct Reason<'a> {
-    pub(in crate::avro::compatibility) found: Found<'a>,
+    pub(in crate::avro::compatibility) found: Incompatibility<'a>,
     /// The number of further incompatibilities in the same type.
     pub(in crate::avro::compatibility) others: usize,
 }
 
 impl<'a> Checker<'a> {
     /// Explains a missing-branch incompatibility. Returns `None` if the reader has no corresponding branch.
-    pub(super) fn reason(&self, found: &Found<'a>) -> Option<Reason<'a>> {
+    pub(super) fn reason(&self, found: &Incompatibility<'a>) -> Option<Reason<'a>> {
         let mut reason: Option<Reason<'a>> = None;
-        for _ in 0..MOST_UNIONS {
+        for _ in 0..MAX_NESTED_UNIONS {
             let current = reason.as_ref().map_or(found, |reason| &reason.found);
             let Some(trial) = self.trial_of_counterpart(current) else { break };
-            let inside = self.inside(trial);
-            let Some(first) = inside.first() else { break };
-            reason = Some(Reason { found: self.found[*first].clone(), others: inside.len() - 1 });
+            let incompatibilities_in = self.incompatibilities_in(trial);
+            let Some(first) = incompatibilities_in.first() else { break };
+            reason = Some(Reason { found: self.found[*first].clone(), others: incompatibilities_in.len() - 1 });
         }
         reason
     }
 
     /// The events from the trial of the reader's branch that corresponds to the writer's type.
-    fn trial_of_counterpart(&self, found: &Found<'a>) -> Option<Range<usize>> {
+    fn trial_of_counterpart(&self, found: &Incompatibility<'a>) -> Option<Range<usize>> {
         let Problem::Branch(branch, trials) = found.problem else { return None };
         if matches!(found.writer.schema, Type::Union(_)) {
             // Each of the writer's branches was tried against the reader's whole union, which in turn tried each
             // branch.
-            let inner = *self.inside(self.trial(trials)?).first()?;
+            let inner = *self.incompatibilities_in(self.trial(trials)?).first()?;
             return self.trial_of_counterpart(&self.found[inner]);
         }
         let position = found.reader.branches().position(|reader| is_counterpart(reader, branch))?;
@@ -67,23 +67,23 @@ impl<'a> Checker<'a> {
     }
 
     /// The distinct incompatibilities in a range of events.
-    fn inside(&self, range: Range<usize>) -> Vec<usize> {
+    fn incompatibilities_in(&self, range: Range<usize>) -> Vec<usize> {
         let mut found = Vec::new();
         let mut expanded = BTreeSet::new();
         let mut ranges = vec![range];
-        for _ in 0..MOST_EVENTS {
+        for _ in 0..MAX_EVENTS {
             let Some(mut range) = ranges.pop() else { break };
             let Some(position) = range.next() else { continue };
             match self.events[position] {
-                Event::Found(index) if !found.contains(&index) => found.push(index),
+                Event::Incompatibility(index) if !found.contains(&index) => found.push(index),
                 Event::Skip(to) => range.start = to,
-                Event::Again(pair) if expanded.insert(pair) => {
+                Event::Revisit(pair) if expanded.insert(pair) => {
                     ranges.push(range);
                     range = self.compared[pair].events.clone();
                 }
-                Event::Found(_) | Event::Again(_) | Event::Begin(_) => {}
+                Event::Incompatibility(_) | Event::Revisit(_) | Event::Begin(_) => {}
             }
-            if found.len() == MOST_COUNTED {
+            if found.len() == MAX_COUNTED_DIFFERENCES {
                 break;
             }
             ranges.push(range);

@@ -29,7 +29,7 @@ fn text(schemas: &Schemas, file: usize) -> String {
 }
 
 #[test]
-fn each_file_keeps_the_stage_that_it_defines() {
+fn each_file_keeps_its_own_version_of_a_type() {
     let texts = [record("Order", &[CITY]), record("Customer", &[ZIP]), record("Visit", &[CITY])];
     let schemas = schemas(&texts);
     assert_eq!(names(&schemas), ["Order", "Address", "Customer", "Address", "Visit"], "the third copy is the first");
@@ -37,7 +37,7 @@ fn each_file_keeps_the_stage_that_it_defines() {
 }
 
 #[test]
-fn a_copy_that_refers_to_another_stage_is_another_type() {
+fn copies_that_reference_different_versions_are_separate_types() {
     // `Person` has the same text in every file, but refers to that file's `Address`.
     let person = record("Person", &[r#""Address""#]);
     let texts = [("A", CITY), ("B", ZIP), ("C", CITY)].map(|(name, address)| record(name, &[address, &person]));
@@ -47,14 +47,14 @@ fn a_copy_that_refers_to_another_stage_is_another_type() {
 }
 
 #[test]
-fn copies_that_refer_to_themselves_are_one_type() {
+fn identical_recursive_copies_are_merged() {
     let tree = r#"{"type":"record","name":"Tree","fields":[{"name":"next","type":["null","Tree"]}]}"#;
     let texts = [record("A", &[CITY, tree]), record("B", &[ZIP, tree])];
     assert_eq!(names(&schemas(&texts)), ["A", "Address", "Tree", "B", "Address"]);
 }
 
 #[test]
-fn a_schema_cannot_hold_two_stages() {
+fn a_schema_cannot_contain_two_versions_of_a_type() {
     let texts = [record("A", &[CITY]), record("B", &[ZIP]), record("C", &[r#""A""#, r#""B""#])];
     let files: Vec<File<'_>> =
         ["a", "b", "c"].into_iter().zip(&texts).map(|(name, text)| File { name, text }).collect();

@@ -1,12 +1,12 @@
 //! Compares array schemas.
 
-use super::{bound, items, object, rest};
+use super::{additional, bound, items, object};
 use crate::json::JsonKind;
 use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::Findings;
 use crate::json_schema::compatibility::model::{Array, Rest};
-use crate::json_schema::compatibility::rule::{Family, array, own};
+use crate::json_schema::compatibility::rule::{Bounds, array, extra};
 use crate::json_schema::compatibility::value::Decimal;
 
 /// An array schema with its node.
@@ -20,9 +20,9 @@ pub(super) fn compare<'a>(
 ) {
     let ((from, old), (to, new)) = (writer, reader);
     items::compare(context, out, writer, reader);
-    rest::compare(context, out, &rest::ADDITIONAL_ITEMS, (from, old.additional), (to, new.additional));
-    rest::compare(context, out, &rest::UNEVALUATED_ITEMS, (from, old.unevaluated), (to, new.unevaluated));
-    bound::compare(out, from, to, Family::ARRAY);
+    additional::compare(context, out, &additional::ADDITIONAL_ITEMS, (from, old.additional), (to, new.additional));
+    additional::compare(context, out, &additional::UNEVALUATED_ITEMS, (from, old.unevaluated), (to, new.unevaluated));
+    bound::compare(out, from, to, Bounds::ARRAY);
     contains(context, out, writer, reader);
     unique(out, from, to);
     if !matches!(new.unevaluated, Rest::Allowed) {
@@ -48,7 +48,7 @@ fn unique(out: &mut Findings, from: Node<'_>, to: Node<'_>) {
 /// Compares `contains`, `minContains` and `maxContains`. Confluent compares only the last two.
 fn contains<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Side<'_, 'a>, reader: Side<'_, 'a>) {
     let ((from, old), (to, new)) = (writer, reader);
-    bound::compare(out, from, to, Family::CONTAINS);
+    bound::compare(out, from, to, Bounds::CONTAINS);
     let Some(new) = new.contains else { return };
     let what = match old.contains {
         None => "the reader asks for an item that matches `contains`, and the writer does not",
@@ -58,16 +58,16 @@ fn contains<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Side<'
         Some(old) if to.get("maxContains").is_some() && !context.compare_inside(new, old).is_safe() => {
             "`contains` may match more items than the writer's, and `maxContains` bounds them"
         }
-        Some(_) if asks_for_none(from) && !asks_for_none(to) => {
+        Some(_) if has_zero_min_contains(from) && !has_zero_min_contains(to) => {
             "the reader asks for an item that matches `contains`; the writer's `minContains` is 0"
         }
         Some(_) => return,
     };
-    out.add(own::CONTAINS_CHANGED, "/contains", places_of("contains", from, to), what);
+    out.add(extra::CONTAINS_CHANGED, "/contains", places_of("contains", from, to), what);
 }
 
 /// Whether `minContains` is 0, so that `contains` requires no matching item.
-fn asks_for_none(node: Node<'_>) -> bool {
+fn has_zero_min_contains(node: Node<'_>) -> bool {
     let least = node.get("minContains").and_then(Decimal::of);
     least.is_some_and(|least| least.is_zero())
 }

@@ -6,8 +6,8 @@ use crate::compatibility::Effect;
 use crate::json::JsonKind;
 use crate::json_schema::compatibility::comparison::places_of;
 use crate::json_schema::compatibility::finding::Findings;
-use crate::json_schema::compatibility::rule::{Bound, own};
-use crate::json_schema::compatibility::value::{Decimal, shown};
+use crate::json_schema::compatibility::rule::{Bound, extra};
+use crate::json_schema::compatibility::value::{Decimal, display};
 use crate::json_schema::{Draft, Node};
 
 pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bounds: &[Bound]) {
@@ -53,7 +53,7 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
 /// The value of a bound, and its text for messages.
 pub(super) fn limit(node: Node<'_>, keyword: &str) -> Option<(Decimal, String)> {
     let json = node.get(keyword)?;
-    Some((Decimal::of(json)?, shown(json)))
+    Some((Decimal::of(json)?, display(json)))
 }
 
 /// The boolean flags of draft 4, each with the bound that it makes exclusive.
@@ -65,10 +65,10 @@ pub(super) fn flags(out: &mut Findings, writer: Node<'_>, reader: Node<'_>) {
         let is_set = |node: Node<'_>| {
             node.draft() == Draft::Draft4 && node.get(flag).is_some_and(|json| json.kind == JsonKind::Bool(true))
         };
-        let (Some((old, _)), Some((new, shown))) = (limit(writer, keyword), limit(reader, keyword)) else { continue };
+        let (Some((old, _)), Some((new, display))) = (limit(writer, keyword), limit(reader, keyword)) else { continue };
         if is_set(reader) && !is_set(writer) && old == new {
-            let what = format!("the reader rejects {shown} itself, which the writer's `{keyword}` allows");
-            out.add(own::BOUND_BECAME_EXCLUSIVE, format!("/{flag}"), places_of(flag, writer, reader), what);
+            let what = format!("the reader rejects {display} itself, which the writer's `{keyword}` allows");
+            out.add(extra::BOUND_BECAME_EXCLUSIVE, format!("/{flag}"), places_of(flag, writer, reader), what);
         }
     }
 }

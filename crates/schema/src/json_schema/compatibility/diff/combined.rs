@@ -11,7 +11,7 @@ use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::{Combined, Criterion, Part};
-use crate::json_schema::compatibility::rule::{combination, own};
+use crate::json_schema::compatibility::rule::{combination, extra};
 use matching::Matching;
 
 type Side<'s, 'a> = (Node<'a>, &'s Combined<'a>);
@@ -33,7 +33,7 @@ pub(super) fn compare<'a>(
     let keyword = from.criterion.keyword();
     for (&left, &right) in &matched {
         let outcome = context.compare(from.parts[left], to.parts[right]);
-        out.absorb(&format!("/{keyword}/{left}"), &outcome);
+        out.merge(&format!("/{keyword}/{left}"), &outcome);
         is_lossless &= to.criterion != Criterion::One || context.compare(to.parts[right], from.parts[left]).is_safe();
     }
     if matched.len() < from.parts.len().min(to.parts.len()) {
@@ -142,7 +142,7 @@ fn subschemas_changed<'a>(
         _ => format!(", and {} others of the combined schemas do not fit", count - 1),
     };
     match outcome.cause() {
-        Some(cause) => out.add_because(rule, cause, Places::new(old.place(), new.place()), &others),
+        Some(cause) => out.add_with_cause(rule, cause, Places::new(old.place(), new.place()), &others),
         None => out.add(rule, "", Places::new(old.place(), new.place()), what),
     }
 }
@@ -159,7 +159,7 @@ pub(super) fn check_overlap<'a>(context: &mut Comparison<'a>, out: &mut Findings
         return;
     }
     let what = format!("a value may match more than one of the {} schemas of the reader's `oneOf`", to.parts.len());
-    out.add(own::SUM_TYPE_MAY_OVERLAP, "", places, what);
+    out.add(extra::SUM_TYPE_MAY_OVERLAP, "", places, what);
 }
 
 fn places((from, writer): Side<'_, '_>, (to, reader): Side<'_, '_>) -> Places {

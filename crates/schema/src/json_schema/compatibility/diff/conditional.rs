@@ -4,12 +4,12 @@ use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::Findings;
 use crate::json_schema::compatibility::model::Part;
-use crate::json_schema::compatibility::rule::own;
+use crate::json_schema::compatibility::rule::extra;
 
 pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Node<'a>, reader: Node<'a>) {
     let mut changed = |keyword: &str, what: &str| {
         let what = format!("`{keyword}` {what}");
-        out.add(own::CONDITION_CHANGED, format!("/{keyword}"), places_of(keyword, writer, reader), what);
+        out.add(extra::CONDITION_CHANGED, format!("/{keyword}"), places_of(keyword, writer, reader), what);
     };
     if let (Some(old), Some(new)) = (Part::under(writer, "if"), Part::under(reader, "if"))
         && !(context.compare(old, new).is_safe() && context.compare(new, old).is_safe())

@@ -51,7 +51,7 @@ fn schemas<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: &Object
         match (writer.schema_dependencies.get(name), reader.schema_dependencies.get(name)) {
             (Some(old), Some(new)) => {
                 let outcome = context.compare(old.part, new.part);
-                out.absorb(&path, &outcome);
+                out.merge(&path, &outcome);
             }
             (None, Some(new)) => {
                 let what = format!("objects with `{name}` must match a further schema of the reader's");

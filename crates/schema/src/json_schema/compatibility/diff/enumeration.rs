@@ -9,7 +9,7 @@ use crate::json_schema::compatibility::rule::combination;
 use crate::json_schema::compatibility::value;
 
 /// The maximum number of values that a message lists.
-const NAMED: usize = 5;
+const MAX_LISTED: usize = 5;
 
 type Side<'s, 'a> = (Node<'a>, &'s Schema<'a>);
 
@@ -24,22 +24,22 @@ pub(super) fn compare<'a>(
     }
     let keyword = if matches!(old.kind, Kind::Const(_)) { "const" } else { "enum" };
     let (old, new) = (context.values(old), context.values(new));
-    let gone = missing(&old, &new);
+    let removed = missing(&old, &new);
     let added = missing(&new, &old);
-    let (rule, what) = match (gone.is_empty(), added.is_empty()) {
+    let (rule, what) = match (removed.is_empty(), added.is_empty()) {
         (true, true) => return,
         (true, false) => (combination::ENUM_ARRAY_EXTENDED, format!("the reader also accepts {}", listed(&added))),
-        (false, true) => (combination::ENUM_ARRAY_NARROWED, format!("the reader does not accept {}", listed(&gone))),
+        (false, true) => (combination::ENUM_ARRAY_NARROWED, format!("the reader does not accept {}", listed(&removed))),
         (false, false) => {
-            let what = format!("the reader does not accept {}, but {}", listed(&gone), listed(&added));
+            let what = format!("the reader does not accept {}, but {}", listed(&removed), listed(&added));
             (combination::ENUM_ARRAY_CHANGED, what)
         }
     };
     let (path, places) = (format!("/{keyword}"), places_of(keyword, writer, reader));
-    if gone.is_empty() {
+    if removed.is_empty() {
         return out.add(rule, path, places, what);
     }
-    let values = listed(&gone);
+    let values = listed(&removed);
     let help = format!("keep {values} in `{keyword}` and stop writing it");
     let forward = format!("leave {values} out of `{keyword}` until every reader has the new schema");
     out.add_with_help(rule, path, places, [what, help, forward]);
@@ -50,9 +50,9 @@ fn missing<'a>(from: &Values<'a>, others: &Values<'a>) -> Vec<&'a Json> {
 }
 
 fn listed(values: &[&Json]) -> String {
-    let mut text = values.iter().take(NAMED).map(|json| value::shown(json)).collect::<Vec<_>>().join(", ");
-    if values.len() > NAMED {
-        text.push_str(&format!(" and {} more", values.len() - NAMED));
+    let mut text = values.iter().take(MAX_LISTED).map(|json| value::display(json)).collect::<Vec<_>>().join(", ");
+    if values.len() > MAX_LISTED {
+        text.push_str(&format!(" and {} more", values.len() - MAX_LISTED));
     }
     text
 }

@@ -4,7 +4,7 @@ use super::array::Side;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::{Findings, Outcome, Places};
 use crate::json_schema::compatibility::model::{Array, Kind, Part, Rest};
-use crate::json_schema::compatibility::rule::{array, describing, own};
+use crate::json_schema::compatibility::rule::{array, extra, general};
 
 pub(super) fn compare<'a>(
     context: &mut Comparison<'a>,
@@ -20,7 +20,7 @@ pub(super) fn compare<'a>(
         match (olds.get(index), news.get(index)) {
             (Some(old), Some(new)) => {
                 let outcome = context.compare_inside(*old, *new);
-                out.absorb(&path, &outcome);
+                out.merge(&path, &outcome);
             }
             (Some(part), None) => removed(context, out, (index, *part), new),
             (None, Some(part)) => added(context, out, (index, *part), old),
@@ -30,7 +30,7 @@ pub(super) fn compare<'a>(
     if olds.is_empty() && !news.is_empty() && !matches!(old.additional, Rest::Allowed) {
         let places = places_of("additionalItems", writer.0, reader.0);
         let what = "the writer's `additionalItems` means nothing, because its `items` is no list";
-        out.add(own::ITEMS_BECAME_TUPLE, "/items", places, what);
+        out.add(extra::ITEMS_BECAME_TUPLE, "/items", places, what);
     }
 }
 
@@ -39,15 +39,15 @@ fn all<'a>(context: &mut Comparison<'a>, out: &mut Findings, (from, old): Side<'
     match (old.all(), new.all()) {
         (Some(old), Some(new)) => {
             let outcome = context.compare_inside(old, new);
-            out.absorb("/items", &outcome);
+            out.merge("/items", &outcome);
         }
         (None, Some(part)) => {
-            let describe = context.load(part).describe();
-            let what = format!("the reader asks of each item to be {describe}, and the writer does not");
-            out.add(describing::SCHEMA_ADDED, "/items", places, what);
+            let description = context.load(part).describe();
+            let what = format!("the reader asks of each item to be {description}, and the writer does not");
+            out.add(general::SCHEMA_ADDED, "/items", places, what);
         }
         (Some(_), None) => {
-            out.add(describing::SCHEMA_REMOVED, "/items", places, "the reader asks nothing of all items");
+            out.add(general::SCHEMA_REMOVED, "/items", places, "the reader asks nothing of all items");
         }
         (None, None) => {}
     }
@@ -112,6 +112,6 @@ fn covered(
     places: Places,
     (outcome, [yes, no]): (&Outcome, Rules),
 ) {
-    out.absorb(&path, outcome);
+    out.merge(&path, outcome);
     out.add(if outcome.is_compatible() { yes } else { no }, path, places, what);
 }

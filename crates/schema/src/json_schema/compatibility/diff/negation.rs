@@ -4,7 +4,7 @@ use crate::compatibility::Effect;
 use crate::json_schema::compatibility::comparison::Comparison;
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::Part;
-use crate::json_schema::compatibility::rule::{combination, own};
+use crate::json_schema::compatibility::rule::{combination, extra};
 
 pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Part<'a>, reader: Part<'a>) {
     let places = Places::new(writer.node.place(), reader.node.place());
@@ -21,7 +21,7 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
             let cause = excluded.cause().map_or("it is not compared completely", |cause| &cause.what);
             let what =
                 format!("the reader may exclude values that the writer allowed (seen from the other side: {cause})");
-            out.add(own::NOT_TYPE_UNCERTAIN, "/not", places, what);
+            out.add(extra::NOT_TYPE_UNCERTAIN, "/not", places, what);
         }
         Effect::Safe if !context.compare(writer, reader).is_safe() => {
             out.add(combination::NOT_TYPE_NARROWED, "/not", places, "the reader excludes less than the writer");

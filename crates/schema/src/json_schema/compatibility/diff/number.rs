@@ -2,30 +2,30 @@
 
 use std::cmp::Ordering;
 
-use super::any::place;
 use super::bound;
+use super::dispatch::place;
 use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::places_of;
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::{Kind, Part, Schema};
-use crate::json_schema::compatibility::rule::Family;
-use crate::json_schema::compatibility::rule::{describing, scalar};
+use crate::json_schema::compatibility::rule::Bounds;
+use crate::json_schema::compatibility::rule::{general, scalar};
 use crate::json_schema::compatibility::value::Decimal;
 
 type Side<'s, 'a> = (&'s Schema<'a>, Part<'a>);
 
 pub(super) fn compare(out: &mut Findings, (writer, from): Side<'_, '_>, (reader, to): Side<'_, '_>) {
     let (old, new) = (writer.node, reader.node);
-    bound::compare(out, old, new, Family::NUMBER);
+    bound::compare(out, old, new, Bounds::NUMBER);
     bound::flags(out, old, new);
     multiple_of(out, old, new);
     let places = Places::new(place(from, writer), place(to, reader));
     match (&writer.kind, &reader.kind) {
         (Kind::Integer, Kind::Number) => {
-            out.add(describing::TYPE_EXTENDED, "", places, "the writer has an integer and the reader a number");
+            out.add(general::TYPE_EXTENDED, "", places, "the writer has an integer and the reader a number");
         }
         (Kind::Number, Kind::Integer) => {
-            out.add(describing::TYPE_NARROWED, "", places, "the writer has a number and the reader an integer");
+            out.add(general::TYPE_NARROWED, "", places, "the writer has a number and the reader an integer");
         }
         _ => {}
     }

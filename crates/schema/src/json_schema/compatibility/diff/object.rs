@@ -1,11 +1,11 @@
 //! Compares object schemas.
 
-use super::{bound, dependency, pattern_properties, property, required, rest};
+use super::{additional, bound, dependency, pattern_properties, property, required};
 use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::Findings;
 use crate::json_schema::compatibility::model::{Object, Rest};
-use crate::json_schema::compatibility::rule::{Family, own};
+use crate::json_schema::compatibility::rule::{Bounds, extra};
 
 /// An object schema with its node.
 pub(super) type Side<'s, 'a> = (Node<'a>, &'s Object<'a>);
@@ -21,10 +21,16 @@ pub(super) fn compare<'a>(
     pattern_properties::compare(context, out, old, new);
     property_names(context, out, writer, reader);
     dependency::compare(context, out, old, new);
-    rest::compare(context, out, &rest::ADDITIONAL_PROPERTIES, (from, old.additional), (to, new.additional));
-    rest::compare(context, out, &rest::UNEVALUATED_PROPERTIES, (from, old.unevaluated), (to, new.unevaluated));
+    additional::compare(context, out, &additional::ADDITIONAL_PROPERTIES, (from, old.additional), (to, new.additional));
+    additional::compare(
+        context,
+        out,
+        &additional::UNEVALUATED_PROPERTIES,
+        (from, old.unevaluated),
+        (to, new.unevaluated),
+    );
     required::compare(context, out, writer, reader);
-    bound::compare(out, from, to, Family::OBJECT);
+    bound::compare(out, from, to, Bounds::OBJECT);
     if !matches!(new.unevaluated, Rest::Allowed) {
         unevaluated(context, out, "unevaluatedProperties", [from, to]);
     }
@@ -39,7 +45,7 @@ fn property_names<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: 
     if !accepts_all {
         let places = places_of("propertyNames", writer.0, reader.0);
         out.add(
-            own::PROPERTY_NAMES_NARROWED,
+            extra::PROPERTY_NAMES_NARROWED,
             "/propertyNames",
             places,
             "`propertyNames` may exclude names that the writer uses",
@@ -57,6 +63,6 @@ pub(super) fn unevaluated<'a>(context: &mut Comparison<'a>, out: &mut Findings, 
     let is_combining = nodes.iter().any(|node| COMBINING.iter().any(|keyword| node.get(keyword).is_some()));
     if is_combining && !context.are_identical(from, to) {
         let what = format!("what `{keyword}` leaves over depends on combined schemas, which are compared one by one");
-        out.add(own::UNEVALUATED_NOT_COMPARED, format!("/{keyword}"), places_of(keyword, from, to), what);
+        out.add(extra::UNEVALUATED_NOT_COMPARED, format!("/{keyword}"), places_of(keyword, from, to), what);
     }
 }

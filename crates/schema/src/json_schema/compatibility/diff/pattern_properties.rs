@@ -6,17 +6,19 @@
 use crate::json_schema::compatibility::comparison::Comparison;
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::{Kind, Object, Part, Rest};
-use crate::json_schema::compatibility::rule::own;
+use crate::json_schema::compatibility::rule::extra;
 
 pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: &Object<'a>, reader: &Object<'a>) {
     for (pattern, new) in reader.patterns.iter() {
         let old = writer.patterns.get(pattern);
-        if matches!(context.load(new.part).kind, Kind::Empty) || is_kept(context, writer, reader, (pattern, new.part)) {
+        if matches!(context.load(new.part).kind, Kind::Empty)
+            || accepts_writer_values(context, writer, reader, (pattern, new.part))
+        {
             continue;
         }
         let (rule, what) = match old {
-            Some(_) => (own::PATTERN_PROPERTY_CHANGED, "does not accept all that the writer accepts"),
-            None => (own::PATTERN_PROPERTY_ADDED, "checks what the writer does not check like this"),
+            Some(_) => (extra::PATTERN_PROPERTY_CHANGED, "does not accept all that the writer accepts"),
+            None => (extra::PATTERN_PROPERTY_ADDED, "checks what the writer does not check like this"),
         };
         let places = Places::new(old.map(|declared| declared.place), new.place);
         out.add(rule, path(pattern), places, format!("the schema for names that match `{pattern}` {what}"));
@@ -25,7 +27,7 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
 }
 
 /// Whether a pattern of the reader accepts every value that the writer allows under a matching name.
-fn is_kept<'a>(
+fn accepts_writer_values<'a>(
     context: &mut Comparison<'a>,
     writer: &Object<'a>,
     reader: &Object<'a>,
@@ -38,36 +40,36 @@ fn is_kept<'a>(
     }
     let added = reader.properties.members().iter().filter(|member| !writer.properties.contains(&member.key));
     let mut declared = writer.properties.members().iter().chain(added).map(|member| &*member.key);
-    are_others_kept(context, writer, new)
+    accepts_undeclared(context, writer, new)
         && declared
-            .all(|name| context.matches(pattern, name) == Some(false) || is_name_kept(context, writer, name, new))
+            .all(|name| context.matches(pattern, name) == Some(false) || accepts_declared(context, writer, name, new))
 }
 
 /// Whether `new` accepts the writer's values for one declared name. One matching schema of the writer is enough.
-fn is_name_kept<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, name: &str, new: Part<'a>) -> bool {
+fn accepts_declared<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, name: &str, new: Part<'a>) -> bool {
     let declared = writer.properties.get(name);
     if declared.is_some_and(|old| context.compare_inside(old.part, new).is_safe()) {
         return true;
     }
-    let mut is_asked = declared.is_some();
+    let mut is_constrained = declared.is_some();
     for (pattern, old) in writer.patterns.iter() {
         if context.matches(pattern, name) == Some(true) {
             if context.compare_inside(old.part, new).is_safe() {
                 return true;
             }
-            is_asked = true;
+            is_constrained = true;
         }
     }
-    !is_asked && is_rest_kept(context, writer.rest(), new)
+    !is_constrained && accepts_additional(context, writer.rest(), new)
 }
 
 /// Whether `new` accepts the writer's values for all undeclared names, regardless of which names the pattern matches.
-fn are_others_kept<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, new: Part<'a>) -> bool {
-    is_rest_kept(context, writer.rest(), new)
+fn accepts_undeclared<'a>(context: &mut Comparison<'a>, writer: &Object<'a>, new: Part<'a>) -> bool {
+    accepts_additional(context, writer.rest(), new)
         && writer.patterns.iter().all(|(_, old)| context.compare_inside(old.part, new).is_safe())
 }
 
-fn is_rest_kept<'a>(context: &mut Comparison<'a>, rest: Rest<'a>, new: Part<'a>) -> bool {
+fn accepts_additional<'a>(context: &mut Comparison<'a>, rest: Rest<'a>, new: Part<'a>) -> bool {
     match rest {
         Rest::Forbidden => true,
         Rest::Allowed => false,
@@ -81,15 +83,15 @@ fn removed<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: &Object
         if reader.patterns.contains(pattern) {
             continue;
         }
-        let is_kept = match reader.rest() {
+        let accepts_writer_values = match reader.rest() {
             Rest::Allowed => true,
             Rest::Forbidden => matches!(context.load(old.part).kind, Kind::False),
             Rest::Checked(new) => context.compare_inside(old.part, new).is_safe(),
         };
-        if !is_kept {
+        if !accepts_writer_values {
             let what =
                 format!("the reader does not declare names that match `{pattern}`, and does not accept all of them");
-            out.add(own::PATTERN_PROPERTY_REMOVED, path(pattern), Places::new(old.place, None), what);
+            out.add(extra::PATTERN_PROPERTY_REMOVED, path(pattern), Places::new(old.place, None), what);
         }
     }
 }

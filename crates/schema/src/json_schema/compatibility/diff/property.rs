@@ -9,7 +9,7 @@ use crate::json_schema::compatibility::comparison::Comparison;
 use crate::json_schema::compatibility::finding::{Findings, Outcome, Places};
 use crate::json_schema::compatibility::model::Object;
 use crate::json_schema::compatibility::model::{Declared, Kind, Part, Rest};
-use crate::json_schema::compatibility::rule::{effect, own, property};
+use crate::json_schema::compatibility::rule::{effect, extra, property};
 
 pub(super) fn compare<'a>(
     context: &mut Comparison<'a>,
@@ -18,23 +18,23 @@ pub(super) fn compare<'a>(
     reader: Side<'_, 'a>,
 ) {
     let (olds, news) = (writer.1.properties, reader.1.properties);
-    let mut kept = 0;
+    let mut matched = 0;
     for old in olds.members() {
         let name = &*old.key;
         // Successive versions usually keep their properties in the same order.
-        let beside = news.members().get(kept).filter(|member| member.key == old.key);
+        let beside = news.members().get(matched).filter(|member| member.key == old.key);
         let Some(new) = beside.or_else(|| news.member(name)) else {
             removed(context, out, (name, olds.declared(old)), reader);
             continue;
         };
-        kept += 1;
-        if context.are_copied((writer.0, &old.value), (reader.0, &new.value)) {
+        matched += 1;
+        if context.are_nested_copies((writer.0, &old.value), (reader.0, &new.value)) {
             continue;
         }
         let outcome = context.compare_inside(olds.declared(old).part, news.declared(new).part);
-        out.absorb(&format!("/properties/{name}"), &outcome);
+        out.merge(&format!("/properties/{name}"), &outcome);
     }
-    if kept == news.members().len() {
+    if matched == news.members().len() {
         return;
     }
     for new in news.members().iter().filter(|new| !olds.contains(&new.key)) {
@@ -53,11 +53,11 @@ fn add<'a>(
 ) {
     let places = Places::new(Object::rest_place(node), new.place);
     let path = format!("/properties/{name}");
-    let kind = Kindness::of(context, new.part, reader.required.contains_key(name));
+    let added = AddedPropertyRules::of(context, new.part, reader.required.contains_key(name));
     if writer.is_open() {
-        return added_to_open(out, (name, path), places, &kind);
+        return added_to_open(out, (name, path), places, &added);
     }
-    match governing(context, writer, name) {
+    match undeclared_constraint(context, writer, name) {
         Rest::Checked(old) => {
             let outcome = context.compare_inside(old, new.part);
             let rules = [
@@ -75,21 +75,21 @@ fn add<'a>(
                 ),
             );
         }
-        Rest::Allowed if !kind.is_empty => {
+        Rest::Allowed if !added.accepts_everything => {
             let what = format!(
                 "the reader declares `{name}`, which no pattern of the writer matches and which it allows with any value"
             );
-            out.add(own::PROPERTY_ADDED_BESIDE_PATTERNS, path.clone(), places, what);
+            out.add(extra::PROPERTY_ADDED_BESIDE_PATTERNS, path.clone(), places, what);
         }
         _ => {}
     }
-    let (rule, word) = match (kind.is_required, kind.has_default) {
+    let (rule, word) = match (added.is_required, added.has_default) {
         (true, true) => (property::REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_UNOPEN_CONTENT_MODEL, "requires"),
         (true, false) => (property::REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL, "requires"),
         (false, _) => (property::OPTIONAL_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL, "declares"),
     };
     let what = format!("the reader {word} the property `{name}`, which the writer does not declare");
-    if kind.is_required {
+    if added.is_required {
         let help =
             format!("take `{name}` out of `required`, and let the application supply a value where it is absent");
         let forward = format!("keep the property `{name}`, and keep it in `required`");
@@ -100,49 +100,50 @@ fn add<'a>(
 }
 
 /// The facts about an added property that select its rule and its message.
-struct Kindness {
+struct AddedPropertyRules {
     is_required: bool,
     has_default: bool,
-    is_empty: bool,
-    describe: String,
+    accepts_everything: bool,
+    description: String,
 }
 
-impl Kindness {
+impl AddedPropertyRules {
     fn of<'a>(context: &mut Comparison<'a>, part: Part<'a>, is_required: bool) -> Self {
         let schema = context.load(part);
         Self {
             is_required,
             has_default: part.node.get("default").or(schema.node.get("default")).is_some(),
-            is_empty: matches!(schema.kind, Kind::Empty),
-            describe: schema.describe(),
+            accepts_everything: matches!(schema.kind, Kind::Empty),
+            description: schema.describe(),
         }
     }
 }
 
-fn added_to_open(out: &mut Findings, (name, path): (&str, String), places: Places, kind: &Kindness) {
-    let describe = &kind.describe;
-    if kind.is_empty {
+fn added_to_open(out: &mut Findings, (name, path): (&str, String), places: Places, added: &AddedPropertyRules) {
+    let description = &added.description;
+    if added.accepts_everything {
         let what = format!("the reader declares `{name}` and accepts any value of it, as the writer does");
         return out.add(property::PROPERTY_WITH_EMPTY_SCHEMA_ADDED_TO_OPEN_CONTENT_MODEL, path, places, what);
     }
-    let (rule, word) = match (kind.is_required, kind.has_default) {
+    let (rule, word) = match (added.is_required, added.has_default) {
         (true, true) => (property::REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL, "required"),
         (true, false) => (property::REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL, "required"),
         (false, _) => (property::OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL, "optional"),
     };
     let what = format!(
-        "the {word} property `{name}` must be {describe}, but the writer's schema is open: its data may hold \
+        "the {word} property `{name}` must be {description}, but the writer's schema is open: its data may hold \
          `{name}` with a value of any type"
     );
-    let required = if kind.is_required { format!("take `{name}` out of `required`, and then ") } else { String::new() };
+    let required =
+        if added.is_required { format!("take `{name}` out of `required`, and then ") } else { String::new() };
     let help = format!(
         "{required}close the content model in the next subject with `\"additionalProperties\": false`, which makes \
          optional properties safe to add; if no producer has ever sent an undeclared `{name}`, set the compatibility \
          policy of the subject to `lenient`; or declare `\"{name}\": true` and check the value in the application"
     );
-    let required = if kind.is_required { ", and keep it in `required`" } else { "" };
+    let required = if added.is_required { ", and keep it in `required`" } else { "" };
     let forward = format!(
-        "keep `{name}` in `properties` as {describe}{required}; if no producer will send a different value as an \
+        "keep `{name}` in `properties` as {description}{required}; if no producer will send a different value as an \
          undeclared `{name}`, set the compatibility policy of the subject to `lenient`"
     );
     out.add_with_help(rule, path, places, [what, help, forward]);
@@ -156,7 +157,7 @@ fn removed<'a>(
 ) {
     let places = Places::new(old.place, Object::rest_place(node));
     let path = format!("/properties/{name}");
-    match governing(context, reader, name) {
+    match undeclared_constraint(context, reader, name) {
         Rest::Allowed => {
             let what = format!("the reader does not declare `{name}` and takes it unchecked");
             out.add(property::PROPERTY_REMOVED_FROM_OPEN_CONTENT_MODEL, path, places, what);
@@ -209,21 +210,21 @@ type Covering<'o> = (&'o Outcome, [&'static crate::compatibility::Rule; 2], Stri
 /// nested differences are allowed too.
 fn covered(out: &mut Findings, path: &str, places: Places, (outcome, [yes, no], what): Covering<'_>) {
     if outcome.is_compatible() {
-        out.absorb(path, outcome);
+        out.merge(path, outcome);
         return out.add(yes, path, places, what);
     }
-    let is_forgiven = out.policy() == Policy::Lenient && effect(no, out.policy()) == Effect::Safe;
-    if is_forgiven {
-        out.absorb_forgiven(path, outcome);
+    let is_allowed_by_policy = out.policy() == Policy::Lenient && effect(no, out.policy()) == Effect::Safe;
+    if is_allowed_by_policy {
+        out.merge_as_safe(path, outcome);
     } else {
-        out.absorb(path, outcome);
+        out.merge(path, outcome);
     }
     let cause = outcome.cause().map_or(String::new(), |cause| format!(": {}", cause.what));
     out.add(no, path, places, format!("{what}{cause}"));
 }
 
 /// The constraint on an undeclared property. As in Confluent's registry, the first matching pattern wins.
-fn governing<'a>(context: &mut Comparison<'a>, object: &Object<'a>, name: &str) -> Rest<'a> {
+fn undeclared_constraint<'a>(context: &mut Comparison<'a>, object: &Object<'a>, name: &str) -> Rest<'a> {
     let first = object.patterns.members().iter().find(|member| context.matches(&member.key, name) == Some(true));
     first.map_or(object.rest(), |member| Rest::Checked(object.patterns.declared(member).part))
 }

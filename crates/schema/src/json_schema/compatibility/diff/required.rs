@@ -4,7 +4,7 @@ use super::object::Side;
 use crate::json_schema::compatibility::comparison::Comparison;
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::{Kind, keyword_place};
-use crate::json_schema::compatibility::rule::{object, own};
+use crate::json_schema::compatibility::rule::{extra, object};
 
 pub(super) fn compare<'a>(
     context: &mut Comparison<'a>,
@@ -50,7 +50,7 @@ pub(super) fn compare<'a>(
 
 fn undeclared(out: &mut Findings, name: &str, places: Places) {
     let what = format!("the reader requires `{name}`, which the writer neither declares nor requires");
-    out.add(own::REQUIRED_UNDECLARED_PROPERTY_ADDED, path(name), places, what);
+    out.add(extra::REQUIRED_UNDECLARED_PROPERTY_ADDED, path(name), places, what);
 }
 
 fn path(name: &str) -> String {

@@ -15,7 +15,7 @@ pub(crate) struct Object<'a> {
     pub(crate) additional: Rest<'a>,
     pub(crate) unevaluated: Rest<'a>,
     /// Whether `additionalProperties` is present, in which case no property is unevaluated.
-    pub(crate) is_additional_written: bool,
+    pub(crate) has_additional_keyword: bool,
     pub(crate) required: BTreeMap<&'a str, Place>,
     pub(crate) array_dependencies: BTreeMap<&'a str, (BTreeSet<&'a str>, Place)>,
     pub(crate) schema_dependencies: BTreeMap<&'a str, Declared<'a>>,
@@ -98,14 +98,14 @@ impl<'a> Names<'a> {
 
 impl<'a> Object<'a> {
     pub(super) fn load(node: Node<'a>) -> Self {
-        let is_additional_written = node.get("additionalProperties").is_some();
-        let has_unevaluated = node.draft() >= Draft::Draft2019 && !is_additional_written;
+        let has_additional_keyword = node.get("additionalProperties").is_some();
+        let has_unevaluated = node.draft() >= Draft::Draft2019 && !has_additional_keyword;
         let mut object = Self {
             properties: Names::load(node, "properties"),
             patterns: Names::load(node, "patternProperties"),
             additional: Rest::load(node, "additionalProperties"),
             unevaluated: if has_unevaluated { Rest::load(node, "unevaluatedProperties") } else { Rest::Allowed },
-            is_additional_written,
+            has_additional_keyword,
             required: texts(node.get("required")).map(|(name, json)| (name, node.place_of(json))).collect(),
             array_dependencies: BTreeMap::new(),
             schema_dependencies: BTreeMap::new(),
@@ -137,7 +137,7 @@ impl<'a> Object<'a> {
 
     /// The constraint on properties that neither `properties` nor `patternProperties` covers.
     pub(crate) fn rest(&self) -> Rest<'a> {
-        if self.is_additional_written { self.additional } else { self.unevaluated }
+        if self.has_additional_keyword { self.additional } else { self.unevaluated }
     }
 
     /// Whether the content model is open: every undeclared property is accepted with any value.

@@ -110,9 +110,9 @@ bounds! {
 
 /// The bounds that apply to each instance type.
 #[derive(Debug)]
-pub(in super::super) struct Family;
+pub(in super::super) struct Bounds;
 
-impl Family {
+impl Bounds {
     pub(in super::super) const STRING: &'static [Bound] = &[MAX_LENGTH, MIN_LENGTH];
     pub(in super::super) const NUMBER: &'static [Bound] = &[MAXIMUM, MINIMUM, EXCLUSIVE_MAXIMUM, EXCLUSIVE_MINIMUM];
     pub(in super::super) const OBJECT: &'static [Bound] = &[MAX_PROPERTIES, MIN_PROPERTIES];

@@ -7,7 +7,7 @@ use crate::compatibility::{Direction, Effect, Policy};
 use crate::json_schema::compatibility::compare;
 
 #[test]
-fn a_tree_is_compared_once_at_each_level() {
+fn a_recursive_schema_reports_each_difference_once() {
     let tree = |leaf: &str| {
         format!(
             r##"{{"type":"object","properties":{{"value":{leaf},"next":{{"$ref":"#"}}}},"additionalProperties":false}}"##
@@ -33,7 +33,7 @@ fn two_types_that_contain_each_other_are_compared() {
 }
 
 #[test]
-fn an_assumption_that_fails_is_withdrawn() {
+fn a_wrong_assumption_about_a_recursive_pair_is_corrected() {
     // Matching the alternatives depends on the list itself, which is assumed to be compatible during its comparison.
     let list = |leaf: &str| {
         format!(
@@ -59,11 +59,11 @@ fn a_reference_to_itself_is_a_hazard_and_not_a_loop() {
         Direction::Backward,
     );
     assert_eq!(lines(&found), ["REFERENCE_NOT_RESOLVED #/properties/a"]);
-    let circle = r##"{"type":"object","properties":{"a":{"anyOf":[{"$ref":"#/properties/a"},{"maxLength":1}]}}}"##;
-    let found = strict(circle, &circle.replace("Length\":1", "Length\":2"));
-    let circle = found.iter().find(|difference| difference.rule.name == "REFERENCE_NOT_RESOLVED").unwrap();
-    assert!(circle.what.contains("in a circle"), "{}", circle.what);
-    assert!(circle.help.as_deref().unwrap().contains("to a concrete schema"), "{circle:?}");
+    let cycle = r##"{"type":"object","properties":{"a":{"anyOf":[{"$ref":"#/properties/a"},{"maxLength":1}]}}}"##;
+    let found = strict(cycle, &cycle.replace("Length\":1", "Length\":2"));
+    let cycle = found.iter().find(|difference| difference.rule.name == "REFERENCE_NOT_RESOLVED").unwrap();
+    assert!(cycle.what.contains("in a circle"), "{}", cycle.what);
+    assert!(cycle.help.as_deref().unwrap().contains("to a concrete schema"), "{cycle:?}");
 }
 
 /// A chain of definitions, each of which references the next one twice.
@@ -82,7 +82,7 @@ fn bomb(levels: usize, leaf: &str) -> String {
 }
 
 #[test]
-fn a_bomb_of_references_is_compared_in_the_time_that_its_text_allows() {
+fn exponential_references_are_compared_in_bounded_time() {
     let found = strict(&bomb(40, r#"{"type":"integer"}"#), &bomb(40, r#"{"type":"number"}"#));
     assert_eq!(worst(&found), Effect::Safe);
     let found = strict(&bomb(40, r#"{"type":"number"}"#), &bomb(40, r#"{"type":"integer"}"#));
@@ -116,7 +116,7 @@ fn branches(count: usize, first: usize) -> String {
 }
 
 #[test]
-fn a_thousand_branches_are_matched_or_given_up() {
+fn a_thousand_branches_are_matched_or_exceed_the_limit() {
     assert_eq!(lines(&strict(&branches(1000, 1), &format!(" {}", branches(1000, 1)))), Vec::<String>::new());
     // Each branch of the reader is wider than a branch of the writer, and only the last has no identical counterpart.
     let found = strict(&branches(1000, 1), &branches(1000, 2));
@@ -127,7 +127,7 @@ fn a_thousand_branches_are_matched_or_given_up() {
 }
 
 #[test]
-fn one_of_many_recursive_alternatives_ends() {
+fn a_one_of_with_many_recursive_alternatives_terminates() {
     let alternatives = vec![r##"{"$ref":"#"}"##; 60].join(",");
     let text = format!(r#"{{"oneOf":[{alternatives},{{"type":"null"}}]}}"#);
     assert!(worst(&strict(&text, &format!(" {text}"))) < Effect::Breaking);
@@ -147,7 +147,7 @@ fn names_with_percent_signs_and_quotes_reach_the_message() {
 }
 
 #[test]
-fn the_limits_of_depth_are_reached_on_the_stack_of_a_thread() {
+fn the_depth_limit_is_reached_before_the_stack_overflows() {
     let depth = |levels: usize, leaf: &str| {
         let mut text = String::from(r##"{"$ref":"#/definitions/d0","definitions":{"##);
         for level in 0..levels {
@@ -171,7 +171,7 @@ fn patterns(count: usize, kind: &str) -> String {
 }
 
 #[test]
-fn patterns_are_held_against_no_more_names_than_it_takes() {
+fn patterns_are_matched_against_names_only_when_necessary() {
     let text = patterns(2000, "string");
     assert_eq!(lines(&strict(&text, &format!(" {text}"))), Vec::<String>::new());
     let bounded = text.replacen('{', r#"{"minProperties":1,"#, 1);
@@ -182,7 +182,7 @@ fn patterns_are_held_against_no_more_names_than_it_takes() {
 }
 
 #[test]
-fn regular_expressions_are_counted() {
+fn the_number_of_compiled_patterns_is_limited() {
     let patterns = |count: usize| {
         let patterns: Vec<String> = (0..count).map(|number| format!(r#""^{number}$":{{"type":"string"}}"#)).collect();
         format!(r#"{{"type":"object","patternProperties":{{{}}},"properties":{{"#, patterns.join(","))
@@ -209,7 +209,7 @@ fn alternatives(count: usize, prefix: &str) -> String {
 }
 
 #[test]
-fn differences_are_counted() {
+fn differences_count_towards_the_step_limit() {
     let found = strict(&alternatives(100, "a"), &alternatives(100, "b"));
     assert_eq!(lines(&found).pop().unwrap(), "COMPARISON_TOO_COMPLEX #/");
     assert!(found.len() < 1000, "{}", found.len());
@@ -219,7 +219,7 @@ fn differences_are_counted() {
 }
 
 #[test]
-fn long_lists_in_many_alternatives_are_counted() {
+fn long_enums_count_towards_the_step_limit() {
     let alternatives = |count: usize, first: usize| {
         let values: Vec<String> = (0..20).map(|value| format!("\"{value}{}\"", "a".repeat(500))).collect();
         let alternative = |number: usize| format!(r#"{{"enum":["{}",{}]}}"#, first + number, values.join(","));

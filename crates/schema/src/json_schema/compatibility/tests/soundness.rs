@@ -95,7 +95,7 @@ proptest! {
     #![proptest_config(config())]
 
     #[test]
-    fn what_a_writer_may_write_a_compatible_reader_accepts(pairs in proptest::collection::vec(pairs(), 16)) {
+    fn a_compatible_reader_accepts_every_instance_of_the_writer(pairs in proptest::collection::vec(pairs(), 16)) {
         let instances = instances();
         for (writer, reader) in pairs {
             check_pair(&writer, &reader, &instances)?;
@@ -113,7 +113,7 @@ proptest! {
     }
 
     #[test]
-    fn no_pair_of_texts_makes_it_panic(left in anything(), right in anything()) {
+    fn arbitrary_pairs_never_panic(left in anything(), right in anything()) {
         if let Some(found) = differences(&left, &right) {
             prop_assert!(found.iter().all(|difference| !difference.what.is_empty()));
         }

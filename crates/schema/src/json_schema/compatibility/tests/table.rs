@@ -6,7 +6,7 @@ use crate::compatibility::{Direction, Effect, Policy};
 use crate::json_schema::compatibility::{RULES, compare};
 
 #[test]
-fn every_cell_of_the_table_holds() {
+fn every_test_case_has_the_expected_differences() {
     let mut wrong = Vec::new();
     for (why, [first, second], backward, forward) in ROWS.iter().copied().flatten() {
         for (writer, reader, expected) in [(first, second, backward), (second, first, forward)] {
@@ -40,12 +40,12 @@ const CONTAINS: &str = r#""$schema":"https://json-schema.org/draft/2020-12/schem
 const CHANGES: [&str; 4] = ["ADDED", "REMOVED", "INCREASED", "DECREASED"];
 
 #[test]
-fn every_bound_breaks_where_it_takes_less_than_before() {
+fn tightening_any_bound_is_breaking() {
     for (keyword, name, beside) in BOUNDS {
         let none = format!("{{{beside}}}");
         let at = |bound: u8| format!(r#"{{{beside},"{keyword}":{bound}}}"#);
         let is_upper = name.contains("MAX");
-        for (change, writer, reader, takes_less) in [
+        for (change, writer, reader, is_stricter) in [
             ("ADDED", &none, &at(3), true),
             ("REMOVED", &at(3), &none, false),
             ("INCREASED", &at(3), &at(5), !is_upper),
@@ -53,15 +53,15 @@ fn every_bound_breaks_where_it_takes_less_than_before() {
         ] {
             let found = strict(writer, reader);
             assert_eq!(lines(&found), [format!("{name}_{change} #/{keyword}")]);
-            let expected = if takes_less { Effect::Breaking } else { Effect::Safe };
+            let expected = if is_stricter { Effect::Breaking } else { Effect::Safe };
             assert_eq!(worst(&found), expected, "{writer} -> {reader}");
         }
     }
 }
 
 #[test]
-fn the_lenient_policy_forgives_which_properties_there_are() {
-    let forgiven = [
+fn the_lenient_policy_allows_adding_and_removing_properties() {
+    let allowed = [
         (r#"{"type":"object"}"#, r#"{"type":"object","properties":{"a":{"type":"null"}}}"#),
         (r#"{"type":"object"}"#, r#"{"type":"object","additionalProperties":false}"#),
         (r#"{"properties":{"a":true},"additionalProperties":false}"#, r#"{"additionalProperties":false}"#),
@@ -70,7 +70,7 @@ fn the_lenient_policy_forgives_which_properties_there_are() {
             r#"{"properties":{"a":{"type":"null"}},"additionalProperties":{"type":"string"}}"#,
         ),
     ];
-    for (writer, reader) in forgiven {
+    for (writer, reader) in allowed {
         let found = compare(&schema(reader), &schema(writer), Policy::Lenient, Direction::Backward);
         assert_eq!(worst(&found), Effect::Safe, "{writer} -> {reader}: {:?}", lines(&found));
         assert_eq!(worst(&strict(writer, reader)), Effect::Breaking, "{writer} -> {reader}");
@@ -78,7 +78,7 @@ fn the_lenient_policy_forgives_which_properties_there_are() {
 }
 
 #[test]
-fn the_lenient_policy_forgives_nothing_else() {
+fn the_lenient_policy_rejects_other_breaking_changes() {
     let broken = [
         (r#"{"type":"object"}"#, r#"{"properties":{"a":{"type":"null"}},"required":["a"]}"#),
         (r#"{"properties":{"a":{"type":"null"}}}"#, r#"{"properties":{"a":{"type":"string"}}}"#),
@@ -91,7 +91,7 @@ fn the_lenient_policy_forgives_nothing_else() {
 }
 
 #[test]
-fn the_loudest_complaint_is_explained_with_the_names_of_the_case() {
+fn adding_a_property_to_an_open_model_has_specific_help() {
     let reader = r#"{"properties":{"discount":{"type":"number"}}}"#;
     let found = strict(r#"{"properties":{}}"#, reader);
     let [difference] = found.as_slice() else { panic!("{found:?}") };
@@ -108,7 +108,7 @@ fn the_loudest_complaint_is_explained_with_the_names_of_the_case() {
 }
 
 #[test]
-fn a_difference_is_shown_where_its_keyword_is_written() {
+fn a_difference_points_at_its_keyword() {
     let (writer, reader) = (r#"{"type":"string","maxLength":8}"#, r#"{"maxLength":5,"type":"string"}"#);
     let found = strict(writer, reader);
     assert_eq!(&writer[found[0].writer.unwrap().span.range()], r#""maxLength":8"#);
@@ -116,7 +116,7 @@ fn a_difference_is_shown_where_its_keyword_is_written() {
 }
 
 #[test]
-fn every_rule_is_found_or_belongs_elsewhere() {
+fn every_reachable_rule_has_a_test_case() {
     let elsewhere = [
         "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
         "RESERVED_PROPERTY_REMOVED",
@@ -143,7 +143,7 @@ fn every_rule_is_found_or_belongs_elsewhere() {
 }
 
 #[test]
-fn every_rule_has_its_own_name_and_says_what_to_do() {
+fn every_rule_has_a_unique_name_and_complete_texts() {
     let mut names: Vec<&str> = RULES.iter().copied().flatten().map(|rule| rule.name).collect();
     names.sort_unstable();
     assert!(names.windows(2).all(|pair| pair[0] != pair[1]));

@@ -5,7 +5,7 @@ use super::super::Node;
 use super::super::keyword::{self, Keyword};
 use crate::Finding;
 use crate::json::{JsonKind, Member};
-use crate::near::{distance, nearest};
+use crate::suggest::{distance, nearest};
 
 /// The keywords that are harmless as siblings of `$ref`, because they do not constrain the instance.
 const ANNOTATIONS: [&str; 14] = [
@@ -42,7 +42,7 @@ pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
         let known = keyword::keyword(&member.key);
         let finding = match known {
             _ if is_overridden => sibling(node, member, known),
-            Some(known) if !known.is_known_in(node.draft()) => other_version(node, member, known),
+            Some(known) if !known.is_known_in(node.draft()) => other_draft(node, member, known),
             Some(_) => None,
             None => unknown(node, member),
         };
@@ -70,7 +70,7 @@ fn sibling(node: Node<'_>, member: &Member, known: Option<&Keyword>) -> Option<F
 
 /// Reports a keyword of another draft. `$defs` and `definitions` work in every draft, because references point into
 /// them.
-fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Finding> {
+fn other_draft(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Finding> {
     let draft = node.draft();
     if matches!(known.name, "$defs" | "definitions") {
         return None;
@@ -118,12 +118,13 @@ fn unknown(node: Node<'_>, member: &Member) -> Option<Finding> {
     }
     let known =
         keyword::names().filter(|name| keyword::keyword(name).is_some_and(|name| name.is_known_in(node.draft())));
-    let near = nearest(key, known).filter(|near| distance(key.as_bytes(), near.as_bytes(), 2).is_some())?;
+    let suggestion =
+        nearest(key, known).filter(|suggestion| distance(key.as_bytes(), suggestion.as_bytes(), 2).is_some())?;
     let finding = warning(node, member, format!("`{key}` is not a keyword of {}", node.draft()));
     Some(
         finding
             .label("ignored")
             .note("Unknown keywords are ignored: values that this one was meant to reject are accepted.")
-            .help(format!("did you mean `{near}`?")),
+            .help(format!("did you mean `{suggestion}`?")),
     )
 }

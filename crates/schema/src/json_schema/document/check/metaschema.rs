@@ -7,15 +7,15 @@ use jsonschema::paths::LocationSegment;
 use jsonschema::{ValidationError, draft4, draft6, draft7, draft201909, draft202012};
 use serde_json::{Number, Value};
 
-use super::super::keyword::{Holds, keyword};
+use super::super::keyword::{ValueShape, keyword};
 use super::super::{Document, Draft, Node};
 use crate::Finding;
 use crate::json::{Json, JsonKind};
-use crate::near::nearest;
 use crate::span::Place;
+use crate::suggest::nearest;
 
 /// The maximum number of findings. A document with more errors is hardly a schema at all.
-const MOST: usize = 200;
+const MAX_FINDINGS: usize = 200;
 
 const TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 
@@ -43,10 +43,10 @@ fn check_resource(root: Node<'_>, seen: &mut BTreeSet<Place>, findings: &mut Vec
     if validator.is_valid(&value) {
         return;
     }
-    for error in validator.iter_errors(&value).take(MOST) {
+    for error in validator.iter_errors(&value).take(MAX_FINDINGS) {
         for cause in causes(&error) {
             let Some(found) = locate(root, cause) else { continue };
-            if found.node.draft() == root.draft() && seen.len() < MOST && seen.insert(found.place()) {
+            if found.node.draft() == root.draft() && seen.len() < MAX_FINDINGS && seen.insert(found.place()) {
                 findings.push(finding(&found, cause));
             }
         }
@@ -98,10 +98,10 @@ fn locate<'a>(root: Node<'a>, error: &ValidationError<'_>) -> Option<Located<'a>
             }
             LocationSegment::Index(index) => (found.json.as_array()?.get(index)?, None),
         };
-        let holds = found.keyword.and_then(keyword).map_or(Holds::Data, |keyword| keyword.holds);
+        let shape = found.keyword.and_then(keyword).map_or(ValueShape::Data, |keyword| keyword.shape);
         let is_schema = match found.keyword {
-            None => name.and_then(keyword).is_some_and(|keyword| is_schema_itself(keyword.holds, json)),
-            Some(_) => holds != Holds::Data && holds != Holds::Schema && json.as_array().is_none(),
+            None => name.and_then(keyword).is_some_and(|keyword| is_schema_itself(keyword.shape, json)),
+            Some(_) => shape != ValueShape::Data && shape != ValueShape::Schema && json.as_array().is_none(),
         };
         if found.keyword.is_none() {
             found.keyword = name;
@@ -114,10 +114,10 @@ fn locate<'a>(root: Node<'a>, error: &ValidationError<'_>) -> Option<Located<'a>
     Some(found)
 }
 
-fn is_schema_itself(holds: Holds, json: &Json) -> bool {
-    match holds {
-        Holds::Schema => true,
-        Holds::SchemaOrSchemas => json.as_array().is_none(),
+fn is_schema_itself(shape: ValueShape, json: &Json) -> bool {
+    match shape {
+        ValueShape::Schema => true,
+        ValueShape::SchemaOrSchemas => json.as_array().is_none(),
         _ => false,
     }
 }
@@ -132,27 +132,27 @@ fn finding(found: &Located<'_>, error: &ValidationError<'_>) -> Finding {
             .note(format!("The metaschema of {draft} requires it."))
             .help(format!("add `{missing}`"));
     }
-    let is = shown(found.json);
+    let is = display(found.json);
     let Some(name) = found.keyword else {
-        let must = if draft == Draft::Draft4 { "an object" } else { "an object or a boolean" };
-        return new(format!("a schema must be {must}, but this is {is}"))
+        let expectation = if draft == Draft::Draft4 { "an object" } else { "an object or a boolean" };
+        return new(format!("a schema must be {expectation}, but this is {is}"))
             .label(format!("{is} here"))
             .note(format!("The metaschema of {draft} requires this; validators reject the whole schema."))
             .help("write a schema such as `{\"type\": \"string\"}`");
     };
-    let must = must(name, draft);
-    let finding = new(format!("`{name}` must be {must}, but this is {is}"))
+    let expectation = expectation(name, draft);
+    let finding = new(format!("`{name}` must be {expectation}, but this is {is}"))
         .label(format!("{is} here"))
         .note(format!("The metaschema of {draft} requires this; validators reject the whole schema."));
-    finding.help(help(name, found, must))
+    finding.help(help(name, found, expectation))
 }
 
-fn help(name: &str, found: &Located<'_>, must: &str) -> String {
+fn help(name: &str, found: &Located<'_>, expectation: &str) -> String {
     let is_bool = matches!(found.json.kind, JsonKind::Bool(_));
     match name {
         "type" => match nearest(found.json.as_str().unwrap_or_default(), TYPES) {
-            Some(near) => format!("did you mean `{near}`?"),
-            None => format!("write {must}"),
+            Some(suggestion) => format!("did you mean `{suggestion}`?"),
+            None => format!("write {expectation}"),
         },
         "required" if is_bool => "list the name in the `required` of the enclosing object".to_owned(),
         "exclusiveMaximum" if is_bool => "write the limit itself here instead of in `maximum`".to_owned(),
@@ -160,11 +160,11 @@ fn help(name: &str, found: &Located<'_>, must: &str) -> String {
         "items" if found.json.as_array().is_some() && found.node.draft() == Draft::Draft2020 => {
             "use `prefixItems` for a list of schemas".to_owned()
         }
-        _ => format!("write {must}"),
+        _ => format!("write {expectation}"),
     }
 }
 
-fn shown(json: &Json) -> String {
+fn display(json: &Json) -> String {
     match &json.kind {
         JsonKind::String(text) if text.len() <= 40 => format!("`\"{text}\"`"),
         JsonKind::Number(text) if text.len() <= 40 => format!("`{text}`"),
@@ -175,7 +175,7 @@ fn shown(json: &Json) -> String {
 }
 
 /// Describes the valid values of a keyword.
-fn must(name: &str, draft: Draft) -> &'static str {
+fn expectation(name: &str, draft: Draft) -> &'static str {
     match name {
         "type" => {
             "one of `array`, `boolean`, `integer`, `null`, `number`, `object`, `string`, or a list of them without repetition"
@@ -199,7 +199,7 @@ fn must(name: &str, draft: Draft) -> &'static str {
         "$anchor" | "$dynamicAnchor" => "a name of letters, digits, `-`, `_` and `.` that starts with a letter or `_`",
         "$id" if draft >= Draft::Draft2019 => "a URI without a fragment",
         "$id" | "id" | "$ref" | "$dynamicRef" | "$recursiveRef" | "$schema" => "a URI",
-        _ if keyword(name).is_some_and(|keyword| keyword.holds != Holds::Data) => "a schema",
+        _ if keyword(name).is_some_and(|keyword| keyword.shape != ValueShape::Data) => "a schema",
         _ => "a string",
     }
 }

@@ -12,7 +12,7 @@ use crate::span::Place;
 use crate::{Finding, Severity};
 
 /// The maximum length of a checked pattern, in bytes.
-const LONGEST: usize = 10_000;
+const MAX_LENGTH: usize = 10_000;
 
 /// The escapes that Java and Perl support and ECMA-262 does not.
 const OTHER_ESCAPES: [&str; 15] =
@@ -35,8 +35,8 @@ pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
 
 fn expression(place: Place, text: &str) -> Option<Finding> {
     let new = |severity, code, message: &str| Finding::new(severity, code, place, message);
-    if text.len() > LONGEST {
-        let message = format!("a regular expression of {} bytes is not checked; the limit is {LONGEST}", text.len());
+    if text.len() > MAX_LENGTH {
+        let message = format!("a regular expression of {} bytes is not checked; the limit is {MAX_LENGTH}", text.len());
         let finding = new(Severity::Warning, "schema::unread-pattern", &message).label("this expression");
         return Some(finding.note("Validators may also reject it.").help("list the values in an `enum`"));
     }

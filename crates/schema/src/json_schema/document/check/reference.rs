@@ -3,10 +3,10 @@
 use super::super::{Document, Draft, Node, built_in, index, uri};
 use crate::finding::{Finding, Severity};
 use crate::json::{Json, JsonKind, Member};
-use crate::near::nearest;
+use crate::suggest::nearest;
 
 /// The maximum number of unresolved references that get a suggestion. Each search compares many names.
-const SUGGESTIONS: usize = 50;
+const MAX_SUGGESTIONS: usize = 50;
 
 /// Checks the references and identifiers of all files. A problem in a referenced schema is only a warning, because that
 /// schema is already in use.
@@ -18,19 +18,19 @@ pub(super) fn check(document: &Document, schemas: &[Node<'_>], findings: &mut Ve
             let reference = member.value.as_str().unwrap_or_default();
             if node.resolve(reference).is_none() {
                 suggestions += 1;
-                findings.push(unresolved(document, node, member, suggestions <= SUGGESTIONS));
+                findings.push(unresolved(document, node, member, suggestions <= MAX_SUGGESTIONS));
             }
         }
         if let Some(member) = node.member("$ref").filter(|member| member.value.as_str().is_none()) {
-            findings.push(not_a_text(node, member));
+            findings.push(non_string_reference(node, member));
         }
         identifier(node, findings);
     }
-    for clash in &document.index.clashes {
-        let message = format!("two schemas are named `{}`", uri::shown_name(&clash.name));
-        let finding = Finding::warning("schema::duplicate-id", clash.again, message)
+    for conflict in &document.index.conflicts {
+        let message = format!("two schemas are named `{}`", uri::display_name(&conflict.name));
+        let finding = Finding::warning("schema::duplicate-id", conflict.again, message)
             .label("named again here")
-            .also(clash.first, "first named here")
+            .also(conflict.first, "first named here")
             .note("References to this name resolve to the first schema; other validators may use the second.")
             .help("give one of the two another name");
         findings.push(finding);
@@ -41,7 +41,7 @@ fn severity(node: Node<'_>) -> Severity {
     if node.own_place().file == 0 { Severity::Error } else { Severity::Warning }
 }
 
-fn not_a_text(node: Node<'_>, member: &Member) -> Finding {
+fn non_string_reference(node: Node<'_>, member: &Member) -> Finding {
     let message = format!("`$ref` must be a string, but this is {}", member.value.describe());
     Finding::new(severity(node), "schema::keyword-value", node.place_of(&member.value), message)
         .label(format!("{} here", member.value.describe()))
@@ -61,9 +61,9 @@ fn unresolved(document: &Document, node: Node<'_>, member: &Member, may_suggest:
     let Some(root) = node.resource_root(location) else {
         let finding = new(format!("`{key}` refers to `{location}`, which is not among the references"))
             .label("no referenced schema or `$id` has this name");
-        let near = if may_suggest { near_text(document, location) } else { None };
-        return finding.help(match near {
-            Some(near) => format!("did you mean `{near}`?"),
+        let suggestion = if may_suggest { suggest_file(document, location) } else { None };
+        return finding.help(match suggestion {
+            Some(suggestion) => format!("did you mean `{suggestion}`?"),
             None => format!("add a reference named `{location}` to the schema"),
         });
     };
@@ -74,16 +74,16 @@ fn unresolved(document: &Document, node: Node<'_>, member: &Member, may_suggest:
             .help("refer to an object or a boolean");
     }
     let finding = new(format!("`{key}` refers to `{reference}`, which does not exist"));
-    missing_part(finding, root, location, fragment, may_suggest)
+    unresolved_fragment(finding, root, location, fragment, may_suggest)
 }
 
 /// Labels the first part of a fragment that does not resolve, and suggests a correction.
-fn missing_part(finding: Finding, root: Node<'_>, location: &str, fragment: &str, may_suggest: bool) -> Finding {
+fn unresolved_fragment(finding: Finding, root: Node<'_>, location: &str, fragment: &str, may_suggest: bool) -> Finding {
     let decoded = uri::decode(fragment).unwrap_or_default();
     let Some(pointer) = decoded.strip_prefix('/') else {
-        let near = nearest(&decoded, root.anchors().take(if may_suggest { usize::MAX } else { 0 }));
-        return finding.label("no anchor has this name").help(match near {
-            Some(near) => format!("did you mean `{location}#{near}`?"),
+        let suggestion = nearest(&decoded, root.anchors().take(if may_suggest { usize::MAX } else { 0 }));
+        return finding.label("no anchor has this name").help(match suggestion {
+            Some(suggestion) => format!("did you mean `{location}#{suggestion}`?"),
             None => {
                 format!("name a schema with `\"$anchor\": \"{decoded}\"`, or use a JSON pointer such as `#/$defs/a`")
             }
@@ -107,22 +107,22 @@ fn no_such_member(finding: Finding, at: Node<'_>, path: &str, token: &str, may_s
         JsonKind::Object(members) if may_suggest => members,
         _ => &[],
     };
-    let near = nearest(&key, members.iter().map(|member| &*member.key));
+    let suggestion = nearest(&key, members.iter().map(|member| &*member.key));
     let finding = finding.label(format!("`{path}` has no `{key}`"));
-    if let Some(whole) = at.place_in_whole_text(path, token) {
+    if let Some(whole) = at.place_from_file_root(path, token) {
         return finding
             .also(whole, "it exists here, relative to the document root")
             .also(at.place(), "this `$id` makes `#` refer to this subschema instead of the document root")
             .help("refer to it by the `$id` of the root schema, or remove the inner `$id`");
     }
-    finding.help(match near {
-        Some(near) => format!("did you mean `{path}/{}`?", near.replace('~', "~0").replace('/', "~1")),
+    finding.help(match suggestion {
+        Some(suggestion) => format!("did you mean `{path}/{}`?", suggestion.replace('~', "~0").replace('/', "~1")),
         None => format!("define it at `{path}/{token}`"),
     })
 }
 
-fn near_text(document: &Document, location: &str) -> Option<String> {
-    let names = document.index.names().map(uri::shown_name);
+fn suggest_file(document: &Document, location: &str) -> Option<String> {
+    let names = document.index.names().map(uri::display_name);
     Some(nearest(location, names)?.to_owned())
 }
 
@@ -134,7 +134,7 @@ fn unknown_draft(node: Node<'_>, findings: &mut Vec<Finding>) {
     }
     let (location, _) = uri::split_fragment(uri);
     let is_named = built_in::metaschemas().named(None, location).is_some();
-    let near = nearest(location, Draft::ALL.into_iter().map(Draft::metaschema));
+    let suggestion = nearest(location, Draft::ALL.into_iter().map(Draft::metaschema));
     let finding = Finding::warning(
         "schema::unknown-draft",
         node.place_of(schema),
@@ -145,8 +145,8 @@ fn unknown_draft(node: Node<'_>, findings: &mut Vec<Finding>) {
     )
     .label(format!("read as {}", node.draft()))
     .note("A registry treats a schema with an unknown `$schema` as draft 7.");
-    findings.push(finding.help(match near.filter(|_| !is_named) {
-        Some(near) => format!("did you mean `{near}`?"),
+    findings.push(finding.help(match suggestion.filter(|_| !is_named) {
+        Some(suggestion) => format!("did you mean `{suggestion}`?"),
         None => format!("write `{}`", Draft::Draft2020.metaschema()),
     }));
 }

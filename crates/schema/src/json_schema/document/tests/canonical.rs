@@ -48,14 +48,14 @@ fn numbers_are_written_as_java_writes_them() {
 }
 
 #[test]
-fn texts_are_escaped_as_little_as_jackson_does() {
+fn strings_are_escaped_as_in_jackson() {
     let text = "{ \"a\\/b\" : \"\\u00e4 \\b\\f\\n\\r\\t\\u0001\\u001f \\\" \\\\ \\ud83d\\ude00 \u{7f} é\" , \"c\" : [ ] , \"d\" : { } }";
     let stored = "{\"a/b\":\"ä \\b\\f\\n\\r\\t\\u0001\\u001F \\\" \\\\ 😀 \u{7f} é\",\"c\":[],\"d\":{}}";
     assert_eq!(lenient(text).canonical(), stored);
 }
 
 #[test]
-fn keys_keep_their_order_unless_they_are_normalised() {
+fn keys_keep_their_order_unless_normalized() {
     let document = lenient(r#"{"b": {"d": 1, "c": [{"z": 1, "y": 2}]}, "a": 2, "B": 3, "ä": 4}"#);
     assert_eq!(document.canonical(), r#"{"b":{"d":1,"c":[{"z":1,"y":2}]},"a":2,"B":3,"ä":4}"#);
     assert_eq!(document.normalized(), r#"{"B":3,"a":2,"b":{"c":[{"y":2,"z":1}],"d":1},"ä":4}"#);
@@ -73,7 +73,7 @@ fn the_last_of_duplicate_keys_is_stored() {
 }
 
 #[test]
-fn the_name_is_the_title() {
+fn the_record_name_is_the_title() {
     assert_eq!(lenient(r#"{"title": "Order"}"#).record_name().as_deref(), Some("Order"));
     assert_eq!(lenient(r#"{"title": 5}"#).record_name(), None);
     assert_eq!(lenient("true").record_name(), None);
@@ -97,12 +97,12 @@ fn any_json() -> impl Strategy<Value = serde_json::Value> {
 }
 
 /// Converts every number to a float, so that `1E+1` equals `10`.
-fn by_size(value: &serde_json::Value) -> serde_json::Value {
+fn with_float_numbers(value: &serde_json::Value) -> serde_json::Value {
     match value {
         serde_json::Value::Number(number) => number.as_f64().into(),
-        serde_json::Value::Array(items) => items.iter().map(by_size).collect(),
+        serde_json::Value::Array(items) => items.iter().map(with_float_numbers).collect(),
         serde_json::Value::Object(members) => {
-            members.iter().map(|(key, value)| (key.clone(), by_size(value))).collect()
+            members.iter().map(|(key, value)| (key.clone(), with_float_numbers(value))).collect()
         }
         other => other.clone(),
     }
@@ -110,13 +110,13 @@ fn by_size(value: &serde_json::Value) -> serde_json::Value {
 
 proptest! {
     #[test]
-    fn stored_texts_stay_as_they_are_and_mean_the_same(value in any_json()) {
+    fn canonical_and_normalized_forms_are_idempotent_and_lossless(value in any_json()) {
         let document = lenient(&serde_json::json!({"x": value}).to_string());
         let (canonical, normalized) = (document.canonical(), document.normalized());
         prop_assert_eq!(&lenient(&canonical).canonical(), &canonical);
         prop_assert_eq!(&lenient(&normalized).normalized(), &normalized);
         prop_assert_eq!(&lenient(&canonical).normalized(), &normalized);
-        let read = |text: &str| by_size(&serde_json::from_str(text).unwrap());
+        let read = |text: &str| with_float_numbers(&serde_json::from_str(text).unwrap());
         prop_assert_eq!(read(&canonical), read(&normalized));
         prop_assert_eq!(read(&canonical), read(&document.source().text));
     }

@@ -1,15 +1,15 @@
 //! Tests of the findings for new schemas, with their exact messages and spans.
 
-use super::{codes, lenient, narrate, parse, source};
+use super::{codes, lenient, parse, render_findings, source};
 use crate::json_schema::Draft;
 use crate::{Severity, Strictness};
 
 fn of(text: &str) -> String {
-    narrate(&source(text, &[]))
+    render_findings(&source(text, &[]))
 }
 
 #[test]
-fn a_schema_without_fault_has_no_findings() {
+fn a_valid_schema_has_no_findings() {
     let text = r##"{"$schema": "http://json-schema.org/draft-07/schema#", "$id": "https://example.com/order.json",
         "title": "Order", "type": "object", "required": ["id"], "additionalProperties": false,
         "properties": {"id": {"type": "string", "minLength": 1, "maxLength": 1}, "parent": {"$ref": "#"},
@@ -17,18 +17,18 @@ fn a_schema_without_fault_has_no_findings() {
           "price": {"type": "number", "minimum": 0, "maximum": 1e3, "enum": [1, 2.5]}},
         "definitions": {"line": {"$ref": "https://example.com/line.json", "description": "One line."}},
         "confluent:tags": ["PII"], "x-nullable": true, "javaType": "shop.Order"}"##;
-    assert_eq!(narrate(&source(text, &[("line.json", r#"{"type": "object"}"#)])), "");
+    assert_eq!(render_findings(&source(text, &[("line.json", r#"{"type": "object"}"#)])), "");
 }
 
 #[test]
-fn what_is_no_schema_is_said() {
+fn invalid_schemas_are_reported() {
     insta::assert_snapshot!(of("{\"a\": 1,}"));
     insta::assert_snapshot!(of("[1]"));
     insta::assert_snapshot!(of("{\"type\": \"string\",\n \"type\": \"null\"}"));
 }
 
 #[test]
-fn values_that_the_metaschema_forbids_are_found_where_they_stand() {
+fn metaschema_violations_point_at_the_invalid_value() {
     insta::assert_snapshot!(of(r#"{"type": "strng",
  "properties": {"a": {"minLength": -1}, "b": 5, "c": {"required": true}},
  "items": [{"enum": "x"}, {"exclusiveMaximum": true}],
@@ -36,7 +36,7 @@ fn values_that_the_metaschema_forbids_are_found_where_they_stand() {
 }
 
 #[test]
-fn versions_differ_in_what_they_take() {
+fn valid_keyword_values_depend_on_the_draft() {
     let text = |schema: &str, rest: &str| format!(r#"{{"$schema": "{schema}", {rest}}}"#);
     let four = "http://json-schema.org/draft-04/schema#";
     let new = "https://json-schema.org/draft/2020-12/schema";
@@ -45,16 +45,16 @@ fn versions_differ_in_what_they_take() {
 }
 
 #[test]
-fn references_that_lead_nowhere_say_how_far_they_lead() {
+fn unresolved_references_name_the_missing_segment() {
     let text = r##"{"definitions": {"order": {}, "name": "text"},
  "allOf": [{"$ref": "#/definitions/ordr"}, {"$ref": "#/definitions/order/items"}, {"$ref": "#/definitions/name"},
   {"$ref": "#order"}, {"$ref": "ordr.json"}, {"$ref": "payment.avsc"}, {"$ref": "order.json#/no"},
   {"$id": "inner", "anyOf": [{"$ref": "#/definitions/order"}]}]}"##;
-    insta::assert_snapshot!(narrate(&source(text, &[("order.json", r#"{"$ref": "gone.json"}"#)])));
+    insta::assert_snapshot!(render_findings(&source(text, &[("order.json", r#"{"$ref": "gone.json"}"#)])));
 }
 
 #[test]
-fn circles_of_references_are_shown_whole() {
+fn reference_cycles_label_every_reference() {
     insta::assert_snapshot!(of(r##"{"$ref": "#"}"##));
     insta::assert_snapshot!(of(r##"{"definitions": {
  "a": {"$ref": "#/definitions/b"},
@@ -65,7 +65,7 @@ fn circles_of_references_are_shown_whole() {
 }
 
 #[test]
-fn trees_are_no_circles() {
+fn recursion_into_the_instance_is_not_a_cycle() {
     for text in [
         r##"{"properties": {"a": {"$ref": "#"}}}"##,
         r##"{"items": {"anyOf": [{"$ref": "#"}, {"type": "null"}]}}"##,
@@ -77,7 +77,7 @@ fn trees_are_no_circles() {
 }
 
 #[test]
-fn keywords_that_mean_nothing_are_found() {
+fn ignored_keywords_are_reported() {
     insta::assert_snapshot!(of(
         r##"{"$schema": "http://json-schema.org/draft-07/schema#", "id": "x", "nullable": true,
  "prefixItems": [{}], "dependentRequired": {"a": ["b"]}, "propertes": {}, "$defs": {"a": {}},
@@ -86,7 +86,7 @@ fn keywords_that_mean_nothing_are_found() {
 }
 
 #[test]
-fn slips_are_warnings() {
+fn likely_mistakes_are_warnings() {
     let text = r#"{"type": "object", "properties": {"id": {"type": "integer", "minimum": 5, "maximum": 3, "enum": [1.0, "a"]},
   "code": {"type": "string", "default": 7, "minLength": 4, "maxLength": 2, "pattern": "\\Aa\\Z"},
   "low": {"minimum": 3, "exclusiveMaximum": 3}},
@@ -96,7 +96,7 @@ fn slips_are_warnings() {
 }
 
 #[test]
-fn only_what_no_grammar_knows_is_no_regular_expression() {
+fn a_pattern_is_an_error_only_if_no_dialect_accepts_it() {
     let found = |pattern: &str| codes(&serde_json::json!({ "pattern": pattern }).to_string());
     for fine in ["^a+$", "(?=a)b", r"^\p{L}+$", r"^[\w-]+$", r"\cA", r"(a)\1", r"^[^@]+@[^@]+\.[a-z]{2,}$", "(?<n>a)"] {
         assert_eq!(found(fine), Vec::<&str>::new(), "{fine}");
@@ -110,7 +110,7 @@ fn only_what_no_grammar_knows_is_no_regular_expression() {
 }
 
 #[test]
-fn stored_schemas_are_taken_as_they_are() {
+fn stored_schemas_are_not_validated() {
     for text in [
         r#"{"type": "strng", "$ref": "gone.json", "pattern": "("}"#,
         r##"{"$ref": "#"}"##,
@@ -125,7 +125,7 @@ fn stored_schemas_are_taken_as_they_are() {
 }
 
 #[test]
-fn a_document_is_there_exactly_if_there_is_no_error() {
+fn a_document_is_returned_only_without_errors() {
     for text in ["{", "3", "{}", r#"{"type": 3}"#, r##"{"$ref": "#"}"##, r#"{"minimum": 3, "maximum": 1}"#] {
         for strictness in [Strictness::Strict, Strictness::Lenient] {
             let (document, findings) = parse(&source(text, &[]), strictness);
@@ -138,7 +138,7 @@ fn a_document_is_there_exactly_if_there_is_no_error() {
 /// Unusual schemas, and whether the metaschemas of drafts 4, 6, 7, 2019-09 and 2020-12 allow each (`y` or `n`).
 /// Python's `jsonschema` agrees.
 #[rustfmt::skip]
-const ODD: &[(&str, &str)] = &[
+const METASCHEMA_CASES: &[(&str, &str)] = &[
     (r#"{"type": []}"#, "nnnnn"),
     (r#"{"type": ["string", "string"]}"#, "nnnnn"),
     (r#"{"type": ["string", "x"]}"#, "nnnnn"),
@@ -228,8 +228,8 @@ const ODD: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn each_version_allows_what_its_metaschema_does() {
-    for (odd, expected) in ODD {
+fn each_draft_follows_its_metaschema() {
+    for (odd, expected) in METASCHEMA_CASES {
         let found: String = Draft::ALL
             .into_iter()
             .map(|draft| {

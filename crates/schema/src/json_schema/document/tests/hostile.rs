@@ -14,7 +14,7 @@ fn both(text: &str) -> [Option<super::Document>; 2] {
 }
 
 #[test]
-fn depth_has_a_limit_with_a_name() {
+fn excessive_nesting_reports_the_depth_limit() {
     for (open, close) in [("[", "]"), ("{\"not\":", "}"), ("{\"items\":[", "]}")] {
         let text = format!("{}{{}}{}", open.repeat(100_000), close.repeat(100_000));
         let (document, findings) = parse(&source(&text, &[]), Strictness::Lenient);
@@ -25,7 +25,7 @@ fn depth_has_a_limit_with_a_name() {
 }
 
 #[test]
-fn the_deepest_text_that_is_read_is_also_checked() {
+fn a_schema_at_the_depth_limit_can_be_validated() {
     let depth = MAX_DEPTH - 1;
     for schema in ["http://json-schema.org/draft-07/schema#", "https://json-schema.org/draft/2020-12/schema"] {
         let text = format!(
@@ -38,13 +38,13 @@ fn the_deepest_text_that_is_read_is_also_checked() {
 }
 
 #[test]
-fn a_text_can_be_too_large() {
+fn an_oversized_schema_is_rejected() {
     let text = format!(r#"{{"title": "{}"}}"#, "a".repeat(MAX_BYTES));
     assert_eq!(codes(&text), ["schema::too-large"]);
 }
 
 #[test]
-fn references_that_double_at_each_level_cost_nothing() {
+fn exponential_references_are_validated_in_bounded_time() {
     let levels: Vec<String> = (0..2_000)
         .map(|level| {
             let next = format!("{{\"$ref\": \"#/definitions/l{}\"}}", level + 1);
@@ -56,7 +56,7 @@ fn references_that_double_at_each_level_cost_nothing() {
 }
 
 #[test]
-fn many_references_into_many_definitions_take_time_in_proportion() {
+fn resolving_many_references_is_not_quadratic() {
     let definitions: Vec<String> =
         (0..20_000).map(|number| format!(r##""d{number}": {{"$ref": "#/definitions/d{}"}}"##, number + 1)).collect();
     let text = format!(r#"{{"definitions": {{{}, "d20000": {{}}}}}}"#, definitions.join(","));
@@ -68,7 +68,7 @@ fn many_references_into_many_definitions_take_time_in_proportion() {
 }
 
 #[test]
-fn numbers_of_any_size_are_numbers() {
+fn huge_numbers_are_accepted() {
     let digits = "9".repeat(100_000);
     let text = format!(r#"{{"minimum": {digits}, "maximum": 1e{digits}, "const": -0.{digits}e-{digits}}}"#);
     let [strict, lenient] = both(&text);
@@ -76,7 +76,7 @@ fn numbers_of_any_size_are_numbers() {
 }
 
 #[test]
-fn long_patterns_are_not_read() {
+fn long_patterns_are_not_checked() {
     let pattern = "\\\\cA".repeat(100_000);
     assert_eq!(codes(&format!(r#"{{"pattern": "{pattern}"}}"#)), ["schema::unread-pattern"]);
     let nested = format!("{}a{}", "(".repeat(4_000), ")".repeat(4_000));
@@ -145,29 +145,29 @@ fn schema() -> impl Strategy<Value = serde_json::Value> {
 
 proptest! {
     #[test]
-    fn no_schema_is_a_surprise(schema in schema(), draft in 0..5_usize) {
+    fn arbitrary_schemas_never_panic(schema in schema(), draft in 0..5_usize) {
         let uri = crate::json_schema::Draft::ALL[draft].metaschema();
         let text = serde_json::json!({"$schema": uri, "allOf": [schema]}).to_string();
         for document in both(&text).into_iter().flatten() {
             let _ = document.references();
-            let mut waiting = vec![document.root()];
-            while let Some(node) = waiting.pop() {
+            let mut pending = vec![document.root()];
+            while let Some(node) = pending.pop() {
                 prop_assert!(node.place().span.end as usize <= text.len());
                 let _ = node.dereferenced();
-                waiting.extend(node.children());
+                pending.extend(node.children());
             }
         }
     }
 
     #[test]
-    fn no_text_is_a_surprise(text in "[\\[\\]{}\":,0-9a-z$#\\\\ ]{0,40}|.{0,40}") {
+    fn arbitrary_input_never_panics(text in "[\\[\\]{}\":,0-9a-z$#\\\\ ]{0,40}|.{0,40}") {
         let _ = both(&text);
     }
 }
 
 #[test]
-fn a_text_full_of_circles_is_searched_once() {
-    let circles = |last: &str| {
+fn many_cycles_are_found_in_one_search_and_capped() {
+    let cycles = |last: &str| {
         let mut text = String::from(r#"{"definitions": {"#);
         for number in 0..5_000 {
             write!(
@@ -180,8 +180,8 @@ fn a_text_full_of_circles_is_searched_once() {
         write!(text, r#""d5000": {last}}}}}"#).unwrap();
         text
     };
-    assert_eq!(codes(&circles("{}")), ["schema::endless-schema"; 100]);
+    assert_eq!(codes(&cycles("{}")), ["schema::endless-schema"; 100]);
     // A cycle of only references is reported as an error, however many other cycles there are.
-    let found = codes(&circles(r##"{"$ref": "#/definitions/d5000"}"##));
+    let found = codes(&cycles(r##"{"$ref": "#/definitions/d5000"}"##));
     assert_eq!(found.iter().filter(|code| **code == "schema::endless-reference").count(), 1);
 }

@@ -7,7 +7,7 @@ use crate::json_schema::Draft;
 const DRAFTS: [Draft; 5] = Draft::ALL;
 
 /// Resolves the first reference keyword of the schema at `pointer`, and returns the JSON of its target.
-fn leads(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<String> {
+fn resolve_reference(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<String> {
     let (document, _) = parse(&source(text, references), Strictness::Lenient);
     let document = document.expect("a readable schema");
     let node = document.resolve_pointer(pointer).expect("the pointer leads somewhere");
@@ -18,7 +18,7 @@ fn leads(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<Strin
 
 /// The title of the schema that `#/properties/a` references.
 fn title(text: &str, references: &[(&str, &str)]) -> Option<String> {
-    let found = leads(text, references, "#/properties/a")?;
+    let found = resolve_reference(text, references, "#/properties/a")?;
     Some(lenient(&found).record_name().unwrap_or_else(|| "untitled".to_owned()))
 }
 
@@ -28,7 +28,7 @@ fn in_draft(draft: Draft, rest: &str) -> String {
 }
 
 #[test]
-fn in_every_version_these_references_lead_to_the_schema_with_the_title() {
+fn valid_references_resolve_in_every_draft() {
     let target = r#"{"title": "here"}"#;
     let cases = [
         ("a pointer", r##""properties": {"a": {"$ref": "#/definitions/b"}}, "definitions": {"b": @}"##),
@@ -108,7 +108,7 @@ fn in_every_version_these_references_lead_to_the_schema_with_the_title() {
 }
 
 #[test]
-fn in_every_version_these_references_lead_nowhere() {
+fn invalid_references_are_unresolved_in_every_draft() {
     let cases = [
         ("no such key", r##""properties": {"a": {"$ref": "#/definitions/b"}}, "definitions": {"c": {}}"##),
         ("an index with a zero before it", r##""properties": {"a": {"$ref": "#/allOf/00"}}, "allOf": [{}]"##),
@@ -135,13 +135,13 @@ fn in_every_version_these_references_lead_nowhere() {
         for (name, rest) in cases {
             let text = in_draft(draft, rest);
             let pointer = if name.starts_with("the whole") { "#/properties/a/allOf/0" } else { "#/properties/a" };
-            assert_eq!(leads(&text, &[], pointer), None, "{draft}, {name}: {text}");
+            assert_eq!(resolve_reference(&text, &[], pointer), None, "{draft}, {name}: {text}");
         }
     }
 }
 
 #[test]
-fn anchors_are_written_as_the_version_writes_them() {
+fn anchor_syntax_depends_on_the_draft() {
     let old = r##""properties": {"a": {"$ref": "#foo"}}, "definitions": {"b": {"$id": "#foo", "title": "here"}}"##;
     let new = r##""properties": {"a": {"$ref": "#foo"}}, "$defs": {"b": {"$anchor": "foo", "title": "here"}}"##;
     let dynamic =
@@ -153,11 +153,11 @@ fn anchors_are_written_as_the_version_writes_them() {
 }
 
 #[test]
-fn an_anchor_belongs_to_the_resource_around_it() {
+fn an_anchor_belongs_to_its_enclosing_resource() {
     let text = r##"{"$schema": "https://json-schema.org/draft/2020-12/schema", "$id": "http://x.y/s",
         "properties": {"a": {"$ref": "t#foo"}, "b": {"$ref": "#foo"}, "c": {"$id": "t", "$anchor": "foo", "title": "here"}}}"##;
     assert_eq!(title(text, &[]).as_deref(), Some("here"));
-    assert_eq!(leads(text, &[], "#/properties/b"), None);
+    assert_eq!(resolve_reference(text, &[], "#/properties/b"), None);
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn an_id_beside_a_ref_counts_from_2019_09() {
 }
 
 #[test]
-fn a_text_without_a_schema_keyword_is_draft_7() {
+fn the_default_draft_is_draft_7() {
     for (schema, draft) in [
         (r#""http://json-schema.org/draft-04/schema""#, Draft::Draft4),
         (r#""https://json-schema.org/draft-06/schema#""#, Draft::Draft6),
@@ -186,7 +186,7 @@ fn a_text_without_a_schema_keyword_is_draft_7() {
 }
 
 #[test]
-fn an_embedded_schema_has_its_own_version() {
+fn an_embedded_resource_has_its_own_draft() {
     let text = r##"{"$schema": "https://json-schema.org/draft/2020-12/schema", "$defs": {"old":
         {"$id": "old.json", "$schema": "http://json-schema.org/draft-07/schema#", "items": {"$ref": "#", "type": "null"}}}}"##;
     let document = lenient(text);
@@ -197,7 +197,7 @@ fn an_embedded_schema_has_its_own_version() {
 }
 
 #[test]
-fn metaschemas_are_built_in_and_shown_where_they_are_referred_to() {
+fn built_in_metaschemas_are_located_at_their_reference() {
     for uri in ["http://json-schema.org/draft-07/schema#", "https://json-schema.org/draft-07/schema"] {
         let document = lenient(&format!(r#"{{"items": {{"$ref": "{uri}"}}}}"#));
         let node = document.resolve_pointer("/items").unwrap();
@@ -240,7 +240,7 @@ fn bases_are_absolute_or_unknown() {
 }
 
 #[test]
-fn references_that_leave_the_text_are_listed_without_being_there() {
+fn external_references_are_listed_even_if_unresolved() {
     let text = r##"{"$id": "http://x.y/s.json", "allOf": [{"$ref": "a.json#/b"}, {"$ref": "#/definitions/c"},
         {"$ref": "s.json"}, {"$ref": "http://json-schema.org/draft-07/schema#"}],
         "definitions": {"c": {"$ref": "http://z/d.json"}}, "enum": [{"$ref": "no.json"}], "properties": {"$ref": {}}}"##;
@@ -250,7 +250,7 @@ fn references_that_leave_the_text_are_listed_without_being_there() {
 }
 
 #[test]
-fn texts_refer_to_each_other() {
+fn referenced_files_can_reference_each_other() {
     let root = r#"{"properties": {"a": {"$ref": "dir/b.json"}}}"#;
     let b = r#"{"items": {"$ref": "c.json#/definitions/d"}}"#;
     let c = r#"{"definitions": {"d": {"title": "here"}}}"#;
@@ -264,7 +264,7 @@ fn texts_refer_to_each_other() {
 }
 
 #[test]
-fn wide_objects_answer_as_narrow_ones_do() {
+fn lookups_in_wide_objects_find_every_key() {
     let members: Vec<String> = (0..500).map(|number| format!(r#""k{number}": {{"title": "{number}"}}"#)).collect();
     let document = lenient(&format!(r#"{{"definitions": {{{}}}}}"#, members.join(",")));
     for number in 0..500 {

@@ -25,7 +25,7 @@ fn a_field_that_becomes_required_is_a_hazard() {
 }
 
 #[test]
-fn a_field_is_known_by_its_number() {
+fn fields_are_matched_by_number() {
     assert_eq!(safe("int32 b = 1;", "int32 a = 1;"), ["FIELD_NAME_CHANGED #/M/1"]);
     assert_eq!(risky("int32 b = 1;", "int32 a = 1;"), ["FIELD_JSON_NAME_CHANGED #/M/1"]);
     // `a_b` and `aB` are the same name in JSON.
@@ -35,7 +35,7 @@ fn a_field_is_known_by_its_number() {
 }
 
 #[test]
-fn numbers_may_not_become_repeated_where_both_labels_are_written() {
+fn numeric_fields_may_not_become_repeated_if_both_labels_are_explicit() {
     let cell = |kind: &str| {
         let (single, many) = (proto2(&format!("optional {kind} a = 1;")), proto2(&format!("repeated {kind} a = 1;")));
         (breaking(&many, &single), safe(&many, &single), breaking(&single, &many))
@@ -52,7 +52,7 @@ fn numbers_may_not_become_repeated_where_both_labels_are_written() {
 }
 
 #[test]
-fn a_label_that_is_not_written_is_not_compared_and_a_hazard() {
+fn changing_an_implicit_label_is_only_a_hazard() {
     // Confluent compares labels only if both sides have one.
     let (old, new) = ("int32 a = 1;", "repeated int32 a = 1;");
     assert_eq!((breaking(new, old), risky(new, old)), (vec![], vec!["FIELD_LABEL_CHANGED #/M/1".to_owned()]));
@@ -62,7 +62,7 @@ fn a_label_that_is_not_written_is_not_compared_and_a_hazard() {
 }
 
 #[test]
-fn presence_is_a_hazard_for_what_has_no_presence_of_its_own() {
+fn changing_the_presence_of_a_scalar_is_a_hazard() {
     assert_eq!(risky("optional int32 a = 1;", "int32 a = 1;"), ["FIELD_PRESENCE_CHANGED #/M/1"]);
     assert_eq!(risky("int32 a = 1;", "optional int32 a = 1;"), ["FIELD_PRESENCE_CHANGED #/M/1"]);
     // A message field always has presence.
@@ -71,7 +71,7 @@ fn presence_is_a_hazard_for_what_has_no_presence_of_its_own() {
 }
 
 #[test]
-fn another_default_is_a_hazard() {
+fn a_changed_default_is_a_hazard() {
     let (old, new) = (proto2("optional int32 a = 1 [default = 1];"), proto2("optional int32 a = 1 [default = 2];"));
     assert_eq!(risky(&new, &old), ["FIELD_DEFAULT_CHANGED #/M/1"]);
     assert_eq!(risky(&proto2("optional int32 a = 1;"), &old), ["FIELD_DEFAULT_CHANGED #/M/1"]);

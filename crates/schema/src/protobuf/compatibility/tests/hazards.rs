@@ -1,11 +1,11 @@
 //! Tests of hazards that Confluent's registry ignores: reusable numbers and names, and changes to services.
 
-use super::{breaking, compare, proto2, risky, shown};
+use super::{breaking, compare, proto2, render, risky};
 use crate::compatibility::{Effect, Level, Older, Policy, check};
 use crate::protobuf::tests::parse;
 
 #[test]
-fn what_is_removed_is_to_be_reserved() {
+fn removed_fields_must_be_reserved() {
     let old = "int32 a = 1; int32 b = 2;";
     for (new, expected) in [
         ("int32 a = 1;", vec!["FIELD_REMOVED_WITHOUT_RESERVED #/M/2"]),
@@ -20,7 +20,7 @@ fn what_is_removed_is_to_be_reserved() {
 }
 
 #[test]
-fn what_is_reserved_stays_reserved() {
+fn reservations_must_be_kept() {
     let old = "int32 a = 1; reserved 2 to 4, 9; reserved \"b\", \"c\";";
     for (new, expected) in [
         ("int32 a = 1; reserved 2, 3, 4, 9 to max; reserved \"c\", \"b\";", vec![]),
@@ -43,7 +43,7 @@ fn what_is_reserved_stays_reserved() {
 }
 
 #[test]
-fn values_of_enums_are_to_be_reserved_and_keep_their_names() {
+fn removing_or_renaming_enum_values_is_a_hazard() {
     let old = "enum E { A = 0; B = 1; reserved 5; }";
     for (new, expected) in [
         ("enum E { A = 0; reserved 5; }", vec!["ENUM_VALUE_REMOVED_WITHOUT_RESERVED #/E/1"]),
@@ -58,7 +58,7 @@ fn values_of_enums_are_to_be_reserved_and_keep_their_names() {
 }
 
 #[test]
-fn the_first_value_of_an_enum_stays_the_first() {
+fn changing_the_first_enum_value_is_a_hazard() {
     let text = |values| format!("syntax = \"proto2\"; enum E {{ {values} }}");
     assert_eq!(risky(&text("B = 1; A = 0;"), &text("A = 0; B = 1;")), ["ENUM_DEFAULT_CHANGED #/E"]);
     assert_eq!(risky(&text("A = 0; C = 2; B = 1;"), &text("A = 0; B = 1; C = 2;")), [""; 0]);
@@ -99,7 +99,7 @@ fn services_keep_their_methods_and_signatures() {
 }
 
 #[test]
-fn removals_are_told_once_and_of_the_newer_schema_alone() {
+fn removals_are_reported_once_at_every_level() {
     let document = |text: &str| crate::Document::Protobuf(parse(&super::file(text)));
     let (old, new) = (document("int32 a = 1; int32 b = 2;"), document("int32 a = 1; int32 c = 3;"));
     let warnings = |new, old, level| -> Vec<String> {
@@ -117,8 +117,8 @@ fn removals_are_told_once_and_of_the_newer_schema_alone() {
 }
 
 #[test]
-fn hazards_say_what_to_write() {
-    insta::assert_snapshot!(shown(
+fn hazards_suggest_the_statement_to_add() {
+    insta::assert_snapshot!(render(
         "message M { int32 c = 1; } enum E { A = 0; }",
         "message M { int32 a = 1; oneof o { int32 b = 2; } reserved 7; } enum E { A = 0; B = 1; }"
     ));

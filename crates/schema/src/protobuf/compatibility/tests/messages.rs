@@ -1,10 +1,10 @@
 //! Tests of packages, messages, enums and imported types.
 
-use super::{breaking, compare, compare_with, of_effect, safe, shown};
+use super::{breaking, compare, compare_with, of_effect, render, safe};
 use crate::compatibility::Effect;
 
 #[test]
-fn another_package_breaks() {
+fn a_changed_package_is_breaking() {
     let (old, new) = ("package a; message M {}", "package b; message M {}");
     assert_eq!(breaking(new, old), ["PACKAGE_CHANGED #/"]);
     assert_eq!(breaking("message M {}", old), ["PACKAGE_CHANGED #/"]);
@@ -12,7 +12,7 @@ fn another_package_breaks() {
 }
 
 #[test]
-fn a_type_is_the_same_in_another_package_if_its_name_is() {
+fn field_types_are_matched_without_their_package() {
     // The package change is reported once for the file, not again for every field.
     let (old, new) =
         ("package a; message M { N n = 1; } message N {}", "package b; message M { N n = 1; } message N {}");
@@ -30,7 +30,7 @@ fn a_message_may_be_added_and_not_removed() {
 }
 
 #[test]
-fn a_message_may_move_among_its_neighbours() {
+fn messages_may_be_reordered() {
     // A record has the id of the writer's schema, and its message index refers to that schema.
     let (old, new) = ("message M {} message N {}", "message N {} message M {}");
     assert_eq!((breaking(new, old), safe(new, old).len()), (vec![], 2));
@@ -40,7 +40,7 @@ fn a_message_may_move_among_its_neighbours() {
 }
 
 #[test]
-fn the_entry_of_a_map_that_is_removed_is_no_message() {
+fn removing_a_map_field_does_not_remove_a_message() {
     // Redpanda once rejected this change, because it counted the map entry as a message (redpanda#30374).
     assert_eq!(breaking("int32 a = 2;", "map<int32, int32> m = 1; int32 a = 2;"), [""; 0]);
 }
@@ -54,7 +54,7 @@ fn enums_and_their_values_never_break() {
 }
 
 #[test]
-fn what_an_import_defines_is_compared_where_a_field_holds_it() {
+fn imported_types_are_compared_through_their_fields() {
     let text = "import \"x.proto\"; message M { x.X x = 3; }";
     let old = "syntax = \"proto3\"; package x; message X { int32 a = 1; X next = 2; }";
     let new = "syntax = \"proto3\"; package x; message X { string a = 1; X next = 2; }";
@@ -79,7 +79,7 @@ fn a_type_that_moves_into_an_import_is_still_compared() {
 }
 
 #[test]
-fn types_that_hold_each_other_come_to_an_end() {
+fn comparing_mutually_recursive_types_terminates() {
     let text = |inner| {
         format!(
             "import \"x.proto\"; message M {{ A a = 1; M m = 2; }} message A {{ B b = 1; {inner} x = 2; x.P p = 3; }} \
@@ -96,8 +96,8 @@ fn types_that_hold_each_other_come_to_an_end() {
 }
 
 #[test]
-fn places_are_names_numbers_and_types() {
-    insta::assert_snapshot!(shown(
+fn spans_point_at_names_numbers_and_types() {
+    insta::assert_snapshot!(render(
         "package b; message M { string a = 1; reserved 3; int32 d = 4; }",
         "package a; message M { int32 a = 1; bool c = 2; } message N {}"
     ));

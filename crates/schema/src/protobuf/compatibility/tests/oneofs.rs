@@ -27,7 +27,7 @@ fn one_field_may_move_into_a_new_oneof_and_several_may_not() {
 }
 
 #[test]
-fn no_field_may_move_into_a_oneof_that_exists() {
+fn no_field_may_move_into_an_existing_oneof() {
     let old = "oneof o { int32 a = 1; } int32 b = 2;";
     let new = "oneof o { int32 a = 1; int32 b = 2; }";
     assert_eq!(breaking(new, old), ["FIELD_MOVED_TO_EXISTING_ONEOF #/M/o"]);
@@ -39,7 +39,7 @@ fn no_field_may_move_into_a_oneof_that_exists() {
 }
 
 #[test]
-fn a_oneof_may_be_renamed_and_two_may_not_become_one() {
+fn oneofs_may_be_renamed_but_not_merged() {
     let old = "oneof o { int32 a = 1; int32 b = 2; }";
     let new = "oneof p { int32 a = 1; int32 b = 2; }";
     assert_eq!(
@@ -52,7 +52,7 @@ fn a_oneof_may_be_renamed_and_two_may_not_become_one() {
 }
 
 #[test]
-fn a_member_may_not_be_removed_while_others_of_its_oneof_live_on() {
+fn a_member_may_not_be_removed_while_other_members_remain() {
     let old = "oneof method { string card = 1; string iban = 2; }";
     assert_eq!(breaking("oneof means { string card = 1; }", old), ["ONEOF_FIELD_REMOVED #/M/method/2"]);
     assert_eq!(breaking("string card = 1;", old), ["ONEOF_FIELD_REMOVED #/M/method/2"]);
@@ -60,7 +60,7 @@ fn a_member_may_not_be_removed_while_others_of_its_oneof_live_on() {
 }
 
 #[test]
-fn a_field_that_takes_the_place_of_the_members_excludes_nothing() {
+fn a_field_that_replaces_all_members_is_not_a_move_into_the_oneof() {
     let old = "oneof o { int32 a = 1; } int32 b = 2;";
     assert_eq!(breaking("oneof o { int32 b = 2; }", old), ["ONEOF_FIELD_REMOVED #/M/o/1"]);
     assert_eq!(
@@ -70,12 +70,12 @@ fn a_field_that_takes_the_place_of_the_members_excludes_nothing() {
 }
 
 #[test]
-fn a_member_that_moves_is_compared_all_the_same() {
+fn the_type_of_a_moved_field_is_still_compared() {
     assert_eq!(breaking("oneof o { string a = 1; }", "int32 a = 1;"), ["FIELD_SCALAR_KIND_CHANGED #/M/o/1"]);
 }
 
 #[test]
-fn optional_is_no_oneof() {
+fn synthetic_oneofs_are_ignored() {
     // The descriptor represents a proto3 `optional` field as a synthetic oneof.
     let (old, new) = ("int32 a = 1; int32 b = 2;", "optional int32 a = 1; optional int32 b = 2;");
     assert_eq!((breaking(new, old), breaking(old, new)), (vec![], vec![]));

@@ -47,15 +47,15 @@ impl Matching {
     /// Searches for an augmenting path from `start` to a free vertex on the right, and flips the matches along it.
     fn augment(&mut self, start: usize) {
         let mut came_from = BTreeMap::new();
-        let mut waiting = VecDeque::from([start]);
-        while let Some(left) = waiting.pop_front() {
+        let mut queue = VecDeque::from([start]);
+        while let Some(left) = queue.pop_front() {
             for &right in &self.edges[left] {
                 if came_from.contains_key(&right) {
                     continue;
                 }
                 came_from.insert(right, left);
                 match self.right[right] {
-                    Some(next) => waiting.push_back(next),
+                    Some(next) => queue.push_back(next),
                     None => return self.swap(start, right, &came_from),
                 }
             }
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_earlier_choice_gives_way_to_a_greater_matching() {
+    fn earlier_matches_are_reassigned_to_maximize_the_matching() {
         let mut matching = Matching::new(3, 3);
         for (left, right) in [(0, 0), (0, 1), (1, 0), (2, 1), (2, 2)] {
             matching.connect(left, right);
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_edge_stays_alone() {
+    fn a_vertex_without_a_free_partner_stays_unmatched() {
         let mut matching = Matching::new(2, 1);
         matching.connect(0, 0);
         matching.connect(1, 0);

@@ -7,26 +7,26 @@ use protox::file::{File, FileResolver, GoogleFileResolver};
 
 /// Import names and their definitions.
 const DEFINITIONS: &[(&str, &str)] = &[
-    ("confluent/meta.proto", include_str!("known/confluent/meta.proto")),
-    ("confluent/type/decimal.proto", include_str!("known/confluent/type/decimal.proto")),
-    ("confluent/type/variant.proto", include_str!("known/confluent/type/variant.proto")),
-    ("google/type/calendar_period.proto", include_str!("known/google/type/calendar_period.proto")),
-    ("google/type/color.proto", include_str!("known/google/type/color.proto")),
-    ("google/type/date.proto", include_str!("known/google/type/date.proto")),
-    ("google/type/datetime.proto", include_str!("known/google/type/datetime.proto")),
-    ("google/type/dayofweek.proto", include_str!("known/google/type/dayofweek.proto")),
-    ("google/type/decimal.proto", include_str!("known/google/type/decimal.proto")),
-    ("google/type/expr.proto", include_str!("known/google/type/expr.proto")),
-    ("google/type/fraction.proto", include_str!("known/google/type/fraction.proto")),
-    ("google/type/interval.proto", include_str!("known/google/type/interval.proto")),
-    ("google/type/latlng.proto", include_str!("known/google/type/latlng.proto")),
-    ("google/type/localized_text.proto", include_str!("known/google/type/localized_text.proto")),
-    ("google/type/money.proto", include_str!("known/google/type/money.proto")),
-    ("google/type/month.proto", include_str!("known/google/type/month.proto")),
-    ("google/type/phone_number.proto", include_str!("known/google/type/phone_number.proto")),
-    ("google/type/postal_address.proto", include_str!("known/google/type/postal_address.proto")),
-    ("google/type/quaternion.proto", include_str!("known/google/type/quaternion.proto")),
-    ("google/type/timeofday.proto", include_str!("known/google/type/timeofday.proto")),
+    ("confluent/meta.proto", include_str!("well_known/confluent/meta.proto")),
+    ("confluent/type/decimal.proto", include_str!("well_known/confluent/type/decimal.proto")),
+    ("confluent/type/variant.proto", include_str!("well_known/confluent/type/variant.proto")),
+    ("google/type/calendar_period.proto", include_str!("well_known/google/type/calendar_period.proto")),
+    ("google/type/color.proto", include_str!("well_known/google/type/color.proto")),
+    ("google/type/date.proto", include_str!("well_known/google/type/date.proto")),
+    ("google/type/datetime.proto", include_str!("well_known/google/type/datetime.proto")),
+    ("google/type/dayofweek.proto", include_str!("well_known/google/type/dayofweek.proto")),
+    ("google/type/decimal.proto", include_str!("well_known/google/type/decimal.proto")),
+    ("google/type/expr.proto", include_str!("well_known/google/type/expr.proto")),
+    ("google/type/fraction.proto", include_str!("well_known/google/type/fraction.proto")),
+    ("google/type/interval.proto", include_str!("well_known/google/type/interval.proto")),
+    ("google/type/latlng.proto", include_str!("well_known/google/type/latlng.proto")),
+    ("google/type/localized_text.proto", include_str!("well_known/google/type/localized_text.proto")),
+    ("google/type/money.proto", include_str!("well_known/google/type/money.proto")),
+    ("google/type/month.proto", include_str!("well_known/google/type/month.proto")),
+    ("google/type/phone_number.proto", include_str!("well_known/google/type/phone_number.proto")),
+    ("google/type/postal_address.proto", include_str!("well_known/google/type/postal_address.proto")),
+    ("google/type/quaternion.proto", include_str!("well_known/google/type/quaternion.proto")),
+    ("google/type/timeofday.proto", include_str!("well_known/google/type/timeofday.proto")),
 ];
 
 /// The well-known file with this name, if there is one.
@@ -62,7 +62,7 @@ mod tests {
     use crate::{Document, Format, Source, Strictness};
 
     #[test]
-    fn every_known_import_links_without_a_reference() {
+    fn every_well_known_import_links_without_a_reference() {
         assert_eq!(names().count(), 31);
         for name in names() {
             let text = format!("syntax = \"proto3\";\nimport \"{name}\";\n");

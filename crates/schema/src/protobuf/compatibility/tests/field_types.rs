@@ -1,6 +1,6 @@
 //! Tests of type changes, including every pair of scalar types.
 
-use super::{breaking, risky, shown};
+use super::{breaking, render, risky};
 
 const GENERAL: &[&str] = &["int32", "int64", "uint32", "uint64", "bool", "E"];
 const GROUPS: &[&[&str]] = &[
@@ -38,7 +38,7 @@ fn message(kind: &str) -> String {
 }
 
 #[test]
-fn scalars_are_read_as_others_of_their_kind_alone() {
+fn scalars_are_compatible_only_with_the_same_encoding() {
     let all: Vec<_> =
         GROUPS.iter().enumerate().flat_map(|(group, kinds)| kinds.iter().map(move |kind| (group, *kind))).collect();
     for (reader_group, reader) in &all {
@@ -58,7 +58,7 @@ fn scalars_are_read_as_others_of_their_kind_alone() {
 }
 
 #[test]
-fn scalars_messages_and_maps_are_kinds_of_their_own() {
+fn scalars_messages_and_maps_are_mutually_incompatible() {
     let kinds = ["int32", "bytes", "N", "map<string, int32>"];
     let text = |kind: &str| format!("message M {{ {kind} a = 1; }} message N {{}}");
     for reader in kinds {
@@ -74,7 +74,7 @@ fn scalars_messages_and_maps_are_kinds_of_their_own() {
 }
 
 #[test]
-fn a_group_is_no_message() {
+fn groups_and_messages_are_incompatible() {
     // A group is delimited by start and end tags, whereas a message has a length prefix.
     let group = "syntax = \"proto2\"; message M { optional group N = 1 { optional int32 a = 1; } }";
     let message = "syntax = \"proto2\"; message M { optional N n = 1; message N { optional int32 a = 1; } }";
@@ -96,7 +96,7 @@ fn keys_and_values_of_maps_are_compared() {
 }
 
 #[test]
-fn a_message_of_another_name_breaks_whatever_its_fields() {
+fn a_different_message_type_is_breaking_regardless_of_its_fields() {
     let text = |kind| format!("message M {{ {kind} a = 1; message C {{}} }} message A {{}} message B {{}}");
     assert_eq!(breaking(&text("A"), &text("B")), ["FIELD_NAMED_TYPE_CHANGED #/M/1"]);
     assert_eq!(breaking(&text("C"), &text("B")), ["FIELD_NAMED_TYPE_CHANGED #/M/1"]);
@@ -104,7 +104,7 @@ fn a_message_of_another_name_breaks_whatever_its_fields() {
 }
 
 #[test]
-fn an_enum_of_another_name_is_a_hazard() {
+fn a_different_enum_type_is_a_hazard() {
     let text = |kind| format!("message M {{ {kind} a = 1; }} enum E {{ A = 0; }} enum F {{ B = 0; }}");
     assert_eq!(
         (breaking(&text("E"), &text("F")), risky(&text("E"), &text("F"))),
@@ -113,6 +113,6 @@ fn an_enum_of_another_name_is_a_hazard() {
 }
 
 #[test]
-fn what_changes_in_a_map_is_told_of_the_field_that_is_written() {
-    insta::assert_snapshot!(shown("map<int32, bytes> a = 1;", "map<string, int32> a = 1;"));
+fn map_changes_are_reported_on_the_declared_field() {
+    insta::assert_snapshot!(render("map<int32, bytes> a = 1;", "map<string, int32> a = 1;"));
 }

@@ -4,7 +4,7 @@
 //! kind as a type change, and has not adopted Confluent's later changes.
 
 /// Rules that are not breaking, but for which Apicurio rejects the pair.
-pub(crate) const REFUSED: &[(&str, &str)] = &[
+pub(crate) const REJECTED: &[(&str, &str)] = &[
     ("SUM_TYPE_EXTENDED", "Confluent is right: what one alternative accepts, a schema with more of them accepts."),
     ("PRODUCT_TYPE_NARROWED", "Confluent is right: without one of the parts of `allOf`, more is accepted."),
     (

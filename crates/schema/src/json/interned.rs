@@ -1,10 +1,10 @@
 //! Interns the keywords that are common in Avro and JSON Schema, so that they need no reference count.
 
 /// Generates a lookup that matches on the length first, and then compares with each keyword as a constant.
-macro_rules! words {
+macro_rules! keywords {
     ($($length:literal: $($word:literal)*;)*) => {
         /// The static copy of `text`, if it is a common keyword.
-        pub(super) fn common_word(text: &[u8]) -> Option<&'static str> {
+        pub(super) fn intern(text: &[u8]) -> Option<&'static str> {
             match text.len() {
                 $($length => {
                     $(if text == $word.as_bytes() {
@@ -17,11 +17,11 @@ macro_rules! words {
         }
 
         #[cfg(test)]
-        const WORDS: &[(usize, &[&str])] = &[$(($length, &[$($word),*])),*];
+        const KEYWORDS: &[(usize, &[&str])] = &[$(($length, &[$($word),*])),*];
     };
 }
 
-words! {
+keywords! {
     3: "doc" "map" "int" "$id";
     4: "type" "name" "null" "long" "size" "enum" "date" "uuid" "$ref";
     5: "items" "array" "order" "bytes" "float" "scale" "error" "fixed" "title" "oneOf" "anyOf" "allOf" "$defs" "const";
@@ -37,16 +37,16 @@ words! {
 
 #[cfg(test)]
 mod tests {
-    use super::{WORDS, common_word};
+    use super::{KEYWORDS, intern};
 
     #[test]
-    fn every_word_is_listed_under_its_length() {
-        for (length, words) in WORDS {
-            for word in *words {
+    fn every_keyword_is_listed_under_its_length() {
+        for (length, keywords) in KEYWORDS {
+            for word in *keywords {
                 assert_eq!(word.len(), *length, "{word}");
-                assert_eq!(common_word(word.as_bytes()), Some(*word));
+                assert_eq!(intern(word.as_bytes()), Some(*word));
             }
         }
-        assert_eq!(common_word(b"nil"), None);
+        assert_eq!(intern(b"nil"), None);
     }
 }

@@ -6,11 +6,11 @@ use crate::span::Span;
 
 /// The spans of one file, sorted by path.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Places {
+pub(super) struct Spans {
     spans: Vec<(Box<[i32]>, Span)>,
 }
 
-impl Places {
+impl Spans {
     /// Converts the source locations of a parsed file. `text` is the source that it was parsed from.
     pub(super) fn new(file: &FileDescriptorProto, text: &str) -> Self {
         let mut starts = vec![0];
@@ -43,7 +43,7 @@ impl Places {
     }
 
     /// The span of this path, or of the nearest enclosing element that has one.
-    pub(super) fn around(&self, mut path: &[i32]) -> Option<Span> {
+    pub(super) fn enclosing(&self, mut path: &[i32]) -> Option<Span> {
         loop {
             if let Some(span) = self.exact(path) {
                 return Some(span);

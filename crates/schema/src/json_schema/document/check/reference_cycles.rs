@@ -14,10 +14,10 @@ use crate::{Finding, Severity};
 const IN_PLACE: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
 
 /// The maximum number of further references to label in one cycle.
-const SHOWN: usize = 10;
+const MAX_LABELS: usize = 10;
 
 /// The maximum number of cycles to report for each of the two kinds. A schema can have one cycle for each reference.
-const MOST: usize = 100;
+const MAX_FINDINGS: usize = 100;
 
 /// An edge from a schema to another schema that applies to the same instance.
 #[derive(Clone, Copy)]
@@ -29,11 +29,11 @@ struct Edge<'a> {
 }
 
 /// A frame of the depth-first search.
-struct Visit<'a> {
+struct Frame<'a> {
     node: Place,
     edges: Vec<Edge<'a>>,
     /// The edge that was followed last.
-    taken: Option<Edge<'a>>,
+    last_edge: Option<Edge<'a>>,
     /// The number of edges on the path to this schema that are not references.
     steps: usize,
 }
@@ -46,7 +46,7 @@ enum State {
 }
 
 /// Collects the findings. Cycles that consist only of references are counted separately, because they are errors.
-struct Found<'f> {
+struct Reporter<'f> {
     findings: &'f mut Vec<Finding>,
     references: usize,
     others: usize,
@@ -55,7 +55,7 @@ struct Found<'f> {
 /// Finds every cycle with a depth-first search that uses an explicit stack.
 pub(super) fn check(schemas: &[Node<'_>], findings: &mut Vec<Finding>) {
     let mut states: BTreeMap<Place, State> = BTreeMap::new();
-    let mut found = Found { findings, references: 0, others: 0 };
+    let mut reporter = Reporter { findings, references: 0, others: 0 };
     for &start in schemas {
         if states.contains_key(&start.own_place()) {
             continue;
@@ -68,7 +68,7 @@ pub(super) fn check(schemas: &[Node<'_>], findings: &mut Vec<Finding>) {
                 stack.pop();
                 continue;
             };
-            top.taken = Some(edge);
+            top.last_edge = Some(edge);
             let steps = top.steps + usize::from(!edge.is_reference);
             match states.get(&edge.to.own_place()) {
                 None => {
@@ -76,26 +76,26 @@ pub(super) fn check(schemas: &[Node<'_>], findings: &mut Vec<Finding>) {
                     stack.push(visit(edge.to, steps));
                 }
                 Some(State::Done) => {}
-                Some(State::Open(from)) => found.add(&stack[*from..], steps),
+                Some(State::Open(from)) => reporter.add(&stack[*from..], steps),
             }
         }
     }
 }
 
-fn visit(node: Node<'_>, steps: usize) -> Visit<'_> {
+fn visit(node: Node<'_>, steps: usize) -> Frame<'_> {
     let mut edges = in_place(node);
     edges.reverse();
-    Visit { node: node.own_place(), edges, taken: None, steps }
+    Frame { node: node.own_place(), edges, last_edge: None, steps }
 }
 
-impl Found<'_> {
+impl Reporter<'_> {
     /// Reports a cycle, unless the limit for its kind is reached. `steps` includes the edge that closes the cycle.
-    fn add(&mut self, circle: &[Visit<'_>], steps: usize) {
-        let is_all_references = circle.first().is_some_and(|first| first.steps == steps);
+    fn add(&mut self, cycle: &[Frame<'_>], steps: usize) {
+        let is_all_references = cycle.first().is_some_and(|first| first.steps == steps);
         let count = if is_all_references { &mut self.references } else { &mut self.others };
         *count += 1;
-        if *count <= MOST {
-            self.findings.push(finding(circle, is_all_references));
+        if *count <= MAX_FINDINGS {
+            self.findings.push(finding(cycle, is_all_references));
         }
     }
 }
@@ -128,8 +128,8 @@ fn schemas_of(value: Option<&Json>) -> &[Json] {
     }
 }
 
-fn finding(circle: &[Visit<'_>], is_all_references: bool) -> Finding {
-    let edges = circle.iter().filter_map(|visit| visit.taken);
+fn finding(cycle: &[Frame<'_>], is_all_references: bool) -> Finding {
+    let edges = cycle.iter().filter_map(|visit| visit.last_edge);
     let mut references: Vec<Place> = edges.filter(|edge| edge.is_reference).map(|edge| edge.place).collect();
     let earliest = (0..references.len()).min_by_key(|&position| references[position]).unwrap_or_default();
     references.rotate_left(earliest);
@@ -146,7 +146,7 @@ fn finding(circle: &[Visit<'_>], is_all_references: bool) -> Finding {
             without end",
         )
     };
-    for place in references.iter().skip(1).take(SHOWN) {
+    for place in references.iter().skip(1).take(MAX_LABELS) {
         finding = finding.also(*place, "the cycle continues here");
     }
     finding

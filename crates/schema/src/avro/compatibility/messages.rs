@@ -1,6 +1,6 @@
 //! Builds the messages for an incompatibility: Confluent's message, and this crate's description and help.
 
-use super::check::{Found, MAX_PLACES, MAX_STEPS, Problem, Reason, missing_symbols};
+use super::check::{Incompatibility, MAX_PATH_SEGMENTS, MAX_STEPS, Problem, Reason, missing_symbols};
 use super::location::Locations;
 use super::{Kind, Node, rules};
 use crate::avro::model::Type;
@@ -9,7 +9,7 @@ use crate::compatibility::{Difference, Direction, Rule};
 use crate::span::Place;
 
 /// The texts and source locations of a difference.
-struct Words {
+struct Messages {
     /// Java's message.
     info: String,
     /// Confluent's description.
@@ -21,7 +21,7 @@ struct Words {
 }
 
 /// The types, direction and path of an incompatibility, from which its messages are built.
-struct Case<'f, 'a> {
+struct Context<'f, 'a> {
     reader: Node<'a>,
     writer: Node<'a>,
     direction: Direction,
@@ -31,34 +31,45 @@ struct Case<'f, 'a> {
 /// Builds the difference for an incompatibility. If Java reports a missing branch although the reader has that branch,
 /// `reason` is the actual cause.
 pub(super) fn difference(
-    found: &Found<'_>,
+    found: &Incompatibility<'_>,
     reason: Option<&Reason<'_>>,
     locations: &Locations,
     direction: Direction,
 ) -> Difference {
-    let path = locations.show(found.at);
+    let path = locations.path(found.at);
     let rule = rule(&found.problem);
-    let words_of = |found: &Found<'_>| {
-        Case { reader: found.reader, writer: found.writer, direction, path: &path }.words(&found.problem)
+    let messages_of = |found: &Incompatibility<'_>| {
+        Context { reader: found.reader, writer: found.writer, direction, path: &path }.messages(&found.problem)
     };
-    let mut words = words_of(found);
+    let mut messages = messages_of(found);
     if let Some(reason) = reason {
-        words = Words { info: words.info, description: words.description, ..words_of(&reason.found) };
-        words.what += &match reason.others {
+        messages = Messages { info: messages.info, description: messages.description, ..messages_of(&reason.found) };
+        messages.what += &match reason.others {
             0 => String::new(),
             1 => ", and there is another difference beside it".to_owned(),
             others => format!(", and there are {others} other differences beside it"),
         };
     }
     let message = match found.problem {
-        Problem::SeveralFields(_) => format!("Unexpected exception during compatibility check: {}", words.description),
+        Problem::SeveralFields(_) => {
+            format!("Unexpected exception during compatibility check: {}", messages.description)
+        }
         _ => format!(
             "{{errorType:'{}', description:'{}', additionalInfo:'{}'}}",
-            rule.name, words.description, words.info
+            rule.name, messages.description, messages.info
         ),
     };
-    let (reader, writer) = (Some(words.reader), Some(words.writer));
-    Difference { rule, effect: rule.effect, path, message, what: words.what, help: Some(words.help), reader, writer }
+    let (reader, writer) = (Some(messages.reader), Some(messages.writer));
+    Difference {
+        rule,
+        effect: rule.effect,
+        path,
+        message,
+        what: messages.what,
+        help: Some(messages.help),
+        reader,
+        writer,
+    }
 }
 
 fn rule(problem: &Problem<'_>) -> &'static Rule {
@@ -74,8 +85,8 @@ fn rule(problem: &Problem<'_>) -> &'static Rule {
     }
 }
 
-impl Case<'_, '_> {
-    fn words(&self, problem: &Problem<'_>) -> Words {
+impl Context<'_, '_> {
+    fn messages(&self, problem: &Problem<'_>) -> Messages {
         match problem {
             Problem::Name => self.name(),
             Problem::FixedSize { reader, writer } => self.fixed_size(*reader, *writer),
@@ -90,14 +101,14 @@ impl Case<'_, '_> {
     }
 
     /// The display names of the new and the old type.
-    fn shown(&self) -> [String; 2] {
-        self.direction.by_age(shown(self.reader), shown(self.writer))
+    fn display_name(&self) -> [String; 2] {
+        self.direction.new_and_old(display_name(self.reader), display_name(self.writer))
     }
 
-    fn name(&self) -> Words {
+    fn name(&self) -> Messages {
         let place = |node: Node<'_>| node.named().map_or_else(|| node.place(), |named| named.place);
-        let [new, old] = self.shown();
-        Words {
+        let [new, old] = self.display_name();
+        Messages {
             info: format!("expected: {}", name_of(self.writer)),
             description: format!("The name of the schema has changed (path '{}')", self.path),
             what: format!("{new} was written as {old}"),
@@ -112,10 +123,10 @@ impl Case<'_, '_> {
         }
     }
 
-    fn fixed_size(&self, reader: u32, writer: u32) -> Words {
-        let ([new, old], [name, _]) = (self.direction.by_age(reader, writer), self.shown());
+    fn fixed_size(&self, reader: u32, writer: u32) -> Messages {
+        let ([new, old], [name, _]) = (self.direction.new_and_old(reader, writer), self.display_name());
         let [by, from] = self.direction.roles();
-        Words {
+        Messages {
             info: format!("expected: {writer}, found: {reader}"),
             description: format!(
                 "The size of FIXED type field at path '{}' in the {by} schema does not match with the {from} schema",
@@ -128,7 +139,7 @@ impl Case<'_, '_> {
         }
     }
 
-    fn symbols(&self) -> Words {
+    fn symbols(&self) -> Messages {
         let mut missing = missing_symbols(self.reader.symbols(), self.writer.symbols());
         missing.sort_by(|left, right| left.encode_utf16().cmp(right.encode_utf16()));
         let list = format!("[{}]", missing.join(", "));
@@ -137,7 +148,7 @@ impl Case<'_, '_> {
             names += ", ...";
         }
         let plural = if missing.len() == 1 { "" } else { "s" };
-        let ([by, from], [name, _]) = (self.direction.roles(), self.shown());
+        let ([by, from], [name, _]) = (self.direction.roles(), self.display_name());
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("enum {name} lacks the symbol{plural} {names}"),
@@ -148,7 +159,7 @@ impl Case<'_, '_> {
                 format!("leave out {names} until every reader has the new schema, and give the enum a `default`"),
             ),
         };
-        Words {
+        Messages {
             description: format!(
                 "The {by} schema is missing enum symbols '{list}' at path '{}' in the {from} schema",
                 self.path
@@ -161,8 +172,8 @@ impl Case<'_, '_> {
         }
     }
 
-    fn missing_default(&self, field: &Field) -> Words {
-        let ([by, from], name, record) = (self.direction.roles(), &field.name, shown(self.reader));
+    fn missing_default(&self, field: &Field) -> Messages {
+        let ([by, from], name, record) = (self.direction.roles(), &field.name, display_name(self.reader));
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("field `{name}` of record {record} is not in the data and has no default"),
@@ -177,7 +188,7 @@ impl Case<'_, '_> {
                 format!("keep `{name}`: a default, or an alias for a new name, cannot be added to the old schema"),
             ),
         };
-        Words {
+        Messages {
             info: name.to_string(),
             description: format!(
                 "The field '{name}' at path '{}' in the {by} schema has no default value and is missing in the {from} \
@@ -191,8 +202,8 @@ impl Case<'_, '_> {
         }
     }
 
-    fn several_fields(&self, field: &Field) -> Words {
-        let (name, record) = (&field.name, shown(self.writer));
+    fn several_fields(&self, field: &Field) -> Messages {
+        let (name, record) = (&field.name, display_name(self.writer));
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("field `{name}` has the names of several fields of the data"),
@@ -203,7 +214,7 @@ impl Case<'_, '_> {
                 format!("leave one field in record {record} whose name is `{name}` or one of its old `aliases`"),
             ),
         };
-        Words {
+        Messages {
             info: String::new(),
             description: format!("Reader record field {name} matches multiple fields in writer record schema {record}"),
             what,
@@ -213,29 +224,29 @@ impl Case<'_, '_> {
         }
     }
 
-    fn kinds(&self) -> Words {
+    fn kinds(&self) -> Messages {
         let (left, right) = (self.reader.kind(), self.writer.kind());
-        let ([by, from], [_, old]) = (self.direction.roles(), self.shown());
+        let ([by, from], [_, old]) = (self.direction.roles(), self.display_name());
         let help = match self.direction {
             Direction::Backward if right.reads(left) => format!("keep {old}: numbers only widen"),
             Direction::Forward if right.reads(left) => format!("keep {old} until every reader has the wider type"),
             _ => "keep the type, or add a new field with the new type and a default and leave the old one".to_owned(),
         };
-        Words {
+        Messages {
             info: format!("reader type: {} not compatible with writer type: {}", left.as_str(), right.as_str()),
             description: format!(
                 "The type (path '{}') of a field in the {by} schema does not match with the {from} schema",
                 self.path
             ),
-            what: format!("{} cannot be read as {}", shown(self.writer), shown(self.reader)),
+            what: format!("{} cannot be read as {}", display_name(self.writer), display_name(self.reader)),
             help,
             reader: self.reader.place(),
             writer: self.writer.place(),
         }
     }
 
-    fn branch(&self, branch: Node<'_>) -> Words {
-        let ([by, from], missing) = (self.direction.roles(), shown(branch));
+    fn branch(&self, branch: Node<'_>) -> Messages {
+        let ([by, from], missing) = (self.direction.roles(), display_name(branch));
         let help = match self.direction {
             Direction::Forward => format!("leave out {missing} until every reader has a branch for it"),
             Direction::Backward if branch.kind() == Kind::Null => {
@@ -244,7 +255,7 @@ impl Case<'_, '_> {
             Direction::Backward if self.writer.kind() == Kind::Union => format!("keep {missing} in the union"),
             Direction::Backward => format!("add {missing} as a branch"),
         };
-        Words {
+        Messages {
             info: format!("reader union lacking writer type: {}", branch.kind().as_str()),
             description: format!(
                 "The {by} schema is missing a type inside a union field at path '{}' in the {from} schema",
@@ -257,9 +268,9 @@ impl Case<'_, '_> {
         }
     }
 
-    fn too_large(&self) -> Words {
+    fn too_large(&self) -> Messages {
         let [by, from] = self.direction.roles();
-        Words {
+        Messages {
             info: format!("more than {MAX_STEPS} pairs of types"),
             description: format!("The {by} schema and the {from} schema are too large to compare"),
             what: format!("the schemas need more than {MAX_STEPS} comparisons of types"),
@@ -269,12 +280,12 @@ impl Case<'_, '_> {
         }
     }
 
-    fn too_deep(&self) -> Words {
+    fn too_deep(&self) -> Messages {
         let [by, from] = self.direction.roles();
-        Words {
-            info: format!("places of more than {MAX_PLACES} steps"),
+        Messages {
+            info: format!("places of more than {MAX_PATH_SEGMENTS} steps"),
             description: format!("The {by} schema and the {from} schema differ in more places than can be told"),
-            what: format!("there are more differences, whose places have more than {MAX_PLACES} steps together"),
+            what: format!("there are more differences, whose places have more than {MAX_PATH_SEGMENTS} steps together"),
             help: "fix the reported differences, or split the schema: its types are nested too deeply".to_owned(),
             reader: self.reader.place(),
             writer: self.writer.place(),
@@ -315,7 +326,7 @@ fn with_default(field: &Field, notation: Notation) -> String {
 }
 
 /// The display name of a type in messages.
-pub(super) fn shown(node: Node<'_>) -> String {
+pub(super) fn display_name(node: Node<'_>) -> String {
     match node.named() {
         Some(named) => format!("`{}`", named.name),
         None if node.kind() == Kind::Union => "a union".to_owned(),

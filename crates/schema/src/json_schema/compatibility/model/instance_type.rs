@@ -28,7 +28,7 @@ const fn since(draft: Draft, name: &'static str) -> Keyword {
     (name, draft, Draft::Draft2020)
 }
 
-const FAMILIES: &[(Primitive, &[Keyword])] = &[
+const KEYWORDS_BY_TYPE: &[(Primitive, &[Keyword])] = &[
     (
         Primitive::Object,
         &[
@@ -90,7 +90,7 @@ pub(super) fn used(node: Node<'_>) -> impl Iterator<Item = Primitive> {
             .iter()
             .any(|(name, since, until)| (*since..=*until).contains(&node.draft()) && node.get(name).is_some())
     };
-    FAMILIES.iter().filter(move |(_, keywords)| is_used(keywords)).map(|(primitive, _)| *primitive)
+    KEYWORDS_BY_TYPE.iter().filter(move |(_, keywords)| is_used(keywords)).map(|(primitive, _)| *primitive)
 }
 
 impl Primitive {

@@ -7,7 +7,7 @@ use crate::{Finding, Severity, Strictness};
 
 /// The set of checks that are errors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::avro) enum Demand {
+pub(in crate::avro) enum Validation {
     /// Everything that the specification requires.
     #[default]
     Project,
@@ -19,19 +19,19 @@ pub(in crate::avro) enum Demand {
 
 /// When Java's parser rejects a violation of the specification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Refusal {
+pub(super) enum JavaRejects {
     /// Only if validation of names and defaults is enabled.
-    IfChecked,
+    IfValidating,
     /// Java always accepts the violation.
     Never,
 }
 
-impl Demand {
+impl Validation {
     /// Lowers an error to a warning unless this level of validation enforces it.
-    pub(super) fn judge(self, refusal: Refusal, finding: Finding) -> Finding {
+    pub(super) fn adjust_severity(self, java_rejects: JavaRejects, finding: Finding) -> Finding {
         let is_error = match self {
             Self::Project => true,
-            Self::New => refusal == Refusal::IfChecked && finding.place.file == 0,
+            Self::New => java_rejects == JavaRejects::IfValidating && finding.place.file == 0,
             Self::Stored => false,
         };
         if is_error { finding } else { Finding { severity: finding.severity.min(Severity::Warning), ..finding } }
@@ -43,7 +43,7 @@ impl Demand {
     }
 }
 
-impl From<Strictness> for Demand {
+impl From<Strictness> for Validation {
     fn from(strictness: Strictness) -> Self {
         match strictness {
             Strictness::Strict => Self::New,

@@ -26,7 +26,7 @@ fn errors(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_file_says_its_first_message_and_its_imports() {
+fn a_document_has_a_record_name_imports_and_message_indexes() {
     let document = parse_with(
         "syntax = \"proto3\";\npackage a.b;\nimport \"x.proto\";\nimport \"google/protobuf/timestamp.proto\";\n\
          message M { X x = 1; google.protobuf.Timestamp at = 2; map<string, X> y = 3; message N { message O {} } } message P {}",
@@ -43,7 +43,7 @@ fn a_file_says_its_first_message_and_its_imports() {
 }
 
 #[test]
-fn a_place_is_found_by_path_in_the_schema_and_in_references() {
+fn spans_are_found_by_path_in_the_schema_and_in_references() {
     let reference = "syntax = \"proto3\"; message X { int32 ähm = 1; }".replace("ähm", "a /* ä */");
     let document = parse_with("import \"x.proto\";\nmessage M { optional X x = 1; }", &[("x.proto", &reference)]);
     let place = document.place(document.file().name(), &[4, 0, 2, 0, 3]).unwrap();
@@ -55,7 +55,7 @@ fn a_place_is_found_by_path_in_the_schema_and_in_references() {
 }
 
 #[test]
-fn an_empty_text_and_a_byte_order_mark_are_files() {
+fn empty_files_and_byte_order_marks_are_accepted() {
     assert_eq!(parse("").record_name(), None);
     assert_eq!(parse("\u{feff}syntax = \"proto3\"; message M {}").record_name().as_deref(), Some("M"));
     assert_eq!(errors("\u{feff}syntax = \"proto3\"; massage M {}").len(), 1);
@@ -68,7 +68,7 @@ fn every_syntax_error_of_every_file_is_found() {
 }
 
 #[test]
-fn every_name_that_is_taken_is_found_at_once() {
+fn all_link_errors_are_reported_in_one_run() {
     let text = "syntax = \"proto3\"; message M { /* ä */ Nope a = 1; int32 b = 1; int32 a = 2; reserved 3; bool d = 3; }\n\
                 enum E { ONE = 1; } enum F {}";
     insta::assert_snapshot!(errors(text).join("\n"));
@@ -92,7 +92,7 @@ fn a_missing_import_is_an_error_in_a_new_schema_and_a_warning_in_a_stored_one() 
 }
 
 #[test]
-fn imports_in_a_circle_are_an_error_that_shows_the_circle() {
+fn an_import_cycle_is_an_error_that_labels_every_import() {
     let source =
         source("import \"a.proto\";", &[("b.proto", "import \"a.proto\";"), ("a.proto", "import \"b.proto\";")]);
     let (document, findings) = try_parse(&source, Strictness::Lenient);
@@ -103,7 +103,7 @@ fn imports_in_a_circle_are_an_error_that_shows_the_circle() {
 }
 
 #[test]
-fn an_import_twice_is_an_error_in_a_new_schema_and_a_warning_in_a_stored_one() {
+fn a_duplicate_import_is_an_error_in_a_new_schema_and_a_warning_in_a_stored_one() {
     let text = "import \"google/protobuf/any.proto\"; import public \"google/protobuf/any.proto\";\n\
                 import public \"google/protobuf/empty.proto\";";
     let (document, _) = try_parse(&source(text, &[]), Strictness::Strict);
@@ -115,7 +115,7 @@ fn an_import_twice_is_an_error_in_a_new_schema_and_a_warning_in_a_stored_one() {
 }
 
 #[test]
-fn an_edition_in_a_comment_is_none() {
+fn an_edition_in_a_comment_is_ignored() {
     for comment in
         ["/*\nedition = \"2023\";\n*/", "// a\n// edition = \"2023\";", "/*/ edition = \"2023\"; */", "\u{feff}"]
     {
@@ -128,7 +128,7 @@ fn an_edition_in_a_comment_is_none() {
 }
 
 #[test]
-fn an_edition_is_refused_with_its_own_words() {
+fn an_edition_is_rejected_with_a_specific_message() {
     assert_eq!(
         errors("// new\nedition = \"2023\";\nmessage M {}"),
         ["schema::edition | edition `2023` is not supported | edition = \"2023\""]
@@ -136,9 +136,9 @@ fn an_edition_is_refused_with_its_own_words() {
 }
 
 #[test]
-fn what_protoc_refuses_in_a_new_file_is_refused() {
+fn new_files_that_protoc_rejects_are_rejected() {
     // Every case was checked against `protoc` 6, which rejects the first file of each pair and accepts the second.
-    for (refused, taken, expected) in [
+    for (rejected, accepted, expected) in [
         (
             "message M { reserved \"a\"; int32 a = 1; }",
             "message M { reserved \"a\"; int32 b = 1; }",
@@ -207,10 +207,10 @@ fn what_protoc_refuses_in_a_new_file_is_refused() {
         ),
     ] {
         let text = |text: &str| format!("syntax = \"proto3\"; {text}");
-        assert_eq!(errors(&text(refused)), [format!("schema::protobuf | {expected}")]);
-        assert_eq!(errors(&text(taken)), [""; 0], "{taken}");
+        assert_eq!(errors(&text(rejected)), [format!("schema::protobuf | {expected}")]);
+        assert_eq!(errors(&text(accepted)), [""; 0], "{accepted}");
         // A stored schema is already in use, so it is too late to reject it.
-        assert_eq!(findings(&text(refused), &[], Strictness::Lenient), [""; 0], "{refused}");
+        assert_eq!(findings(&text(rejected), &[], Strictness::Lenient), [""; 0], "{rejected}");
     }
     let proto2 = "syntax = \"proto2\"; message M { reserved 1 to 5; extensions 4 to 9; }";
     assert_eq!(errors(proto2), ["schema::protobuf | number 4 is in two reserved or extension ranges | 4 to 9"]);

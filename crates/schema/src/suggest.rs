@@ -7,9 +7,9 @@
 use rapidfuzz::distance::osa;
 
 /// Longer names get no suggestion, because the cost of a comparison is the product of the lengths.
-const LONGEST: usize = 256;
+const MAX_NAME_LENGTH: usize = 256;
 /// The comparison budget of a [`Search`], so that 10,000 unknown names among 10,000 candidates do not take minutes.
-const COMPARISONS: usize = 200_000;
+const MAX_COMPARISONS: usize = 200_000;
 
 /// The candidate that is most similar to `word`, if any is similar enough. A candidate that equals `word` is skipped.
 ///
@@ -32,25 +32,25 @@ pub struct Search {
 
 impl Default for Search {
     fn default() -> Self {
-        Self { comparisons_left: COMPARISONS }
+        Self { comparisons_left: MAX_COMPARISONS }
     }
 }
 
 impl Search {
     /// Like [`nearest`], but charges the comparisons to this search's budget.
     pub fn nearest<C: AsRef<str>>(&mut self, word: &str, candidates: impl IntoIterator<Item = C>) -> Option<C> {
-        if word.len() > LONGEST {
+        if word.len() > MAX_NAME_LENGTH {
             return None;
         }
-        let word_letters = letters(word);
+        let word_characters = characters(word);
         let mut best = None;
         for candidate in candidates.into_iter().take(self.comparisons_left) {
             self.comparisons_left -= 1;
             let name = candidate.as_ref();
-            if name == word || name.len() > LONGEST {
+            if name == word || name.len() > MAX_NAME_LENGTH {
                 continue;
             }
-            let edits = edits(&word_letters, &letters(name));
+            let edits = edits(&word_characters, &characters(name));
             if let Some(edits) = edits.filter(|edits| best.as_ref().is_none_or(|(least, _)| edits < least)) {
                 best = Some((edits, candidate));
             }
@@ -59,8 +59,8 @@ impl Search {
     }
 }
 
-fn letters(name: &str) -> Vec<char> {
-    name.chars().map(|letter| letter.to_ascii_lowercase()).collect()
+fn characters(name: &str) -> Vec<char> {
+    name.chars().map(|character| character.to_ascii_lowercase()).collect()
 }
 
 /// The edit distance between two names, if they are similar.
@@ -75,7 +75,7 @@ fn edits(word: &[char], name: &[char]) -> Option<usize> {
 
 /// The total length of the leading and trailing segments that the names share.
 fn shared(word: &[char], name: &[char]) -> usize {
-    let is_separator = |letter: &char| matches!(letter, '.' | '/' | ':' | '#');
+    let is_separator = |character: &char| matches!(character, '.' | '/' | ':' | '#');
     let same = word.iter().zip(name).take_while(|(one, other)| one == other).count();
     let start = word[..same].iter().rposition(is_separator).map_or(0, |separator| separator + 1);
     let (word, name) = (&word[start..], &name[start..]);
@@ -95,8 +95,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_leads_to_the_name() {
-        for (word, meant) in [
+    fn a_typo_suggests_the_intended_name() {
+        for (word, intended) in [
             ("ordres", "orders"),
             ("ORDERS", "orders"),
             ("createdAt", "created_at"),
@@ -105,12 +105,12 @@ mod tests {
             ("orders-v2", "orders-v1"),
             ("grösse", "größe"),
         ] {
-            assert_eq!(nearest(word, ["payments", meant, "x"]), Some(meant), "{word}");
+            assert_eq!(nearest(word, ["payments", intended, "x"]), Some(intended), "{word}");
         }
     }
 
     #[test]
-    fn a_name_that_shares_only_its_surroundings_is_not_meant() {
+    fn dissimilar_and_identical_names_are_not_suggested() {
         for (word, other) in [
             ("com.example.shop.Order", "com.example.shop.Item"),
             ("https://example.com/order.json", "https://example.com/customer.json"),
@@ -125,12 +125,12 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_wins_and_the_first_among_equals() {
+    fn the_closest_candidate_wins_and_ties_go_to_the_first() {
         assert_eq!(nearest("order", ["orders-", "orders", "ordera"]), Some("orders"));
     }
 
     #[test]
-    fn searches_of_one_run_share_their_bound() {
+    fn lookups_of_one_search_share_a_budget() {
         let mut search = Search { comparisons_left: 3 };
         assert_eq!(search.nearest("ordres", ["a", "b", "orders", "payments"]), Some("orders"));
         assert_eq!(search.nearest("ordres", ["orders"]), None);

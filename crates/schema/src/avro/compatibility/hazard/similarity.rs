@@ -4,44 +4,44 @@
 
 use crate::avro::Field;
 use crate::avro::model::Type;
-use crate::near::distance;
+use crate::suggest::distance;
 
 /// A longer name is never considered similar to another name.
-const LONGEST: usize = 64;
+const MAX_NAME_LENGTH: usize = 64;
 
-pub(super) struct Likeness {
+pub(super) struct FieldSignature {
     /// The name in lower case, without underscores.
-    letters: [u8; LONGEST],
+    normalized_name: [u8; MAX_NAME_LENGTH],
     /// The length of the normalized name, or 0 if the name is too long.
     len: usize,
     /// A hash of the field's type, which is equal for equal types.
     shape: u64,
 }
 
-impl Likeness {
+impl FieldSignature {
     pub(super) fn of(field: &Field) -> Self {
-        let mut likeness = Self { letters: [0; LONGEST], len: 0, shape: shape(&field.schema) };
-        if field.name.len() <= LONGEST {
+        let mut signature = Self { normalized_name: [0; MAX_NAME_LENGTH], len: 0, shape: shape(&field.schema) };
+        if field.name.len() <= MAX_NAME_LENGTH {
             for byte in field.name.bytes().filter(|byte| *byte != b'_') {
-                likeness.letters[likeness.len] = byte.to_ascii_lowercase();
-                likeness.len += 1;
+                signature.normalized_name[signature.len] = byte.to_ascii_lowercase();
+                signature.len += 1;
             }
         }
-        likeness
+        signature
     }
 
-    pub(super) fn may_have_the_type_of(&self, other: &Self) -> bool {
+    pub(super) fn may_have_same_type(&self, other: &Self) -> bool {
         self.shape == other.shape
     }
 
     /// Whether the edit distance between the names is at most a third of the shorter name's length.
-    pub(super) fn has_a_name_like(&self, other: &Self) -> bool {
+    pub(super) fn has_similar_name(&self, other: &Self) -> bool {
         let limit = self.len.min(other.len) / 3;
-        self.len > 0 && other.len > 0 && distance(self.letters(), other.letters(), limit).is_some()
+        self.len > 0 && other.len > 0 && distance(self.normalized_name(), other.normalized_name(), limit).is_some()
     }
 
-    fn letters(&self) -> &[u8] {
-        &self.letters[..self.len]
+    fn normalized_name(&self) -> &[u8] {
+        &self.normalized_name[..self.len]
     }
 }
 

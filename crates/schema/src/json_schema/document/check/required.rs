@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::super::Node;
 use crate::Finding;
 use crate::json::{Json, JsonKind, Member};
-use crate::near::nearest;
+use crate::suggest::nearest;
 
 /// The keywords that can declare a property outside `properties`.
-const ELSEWHERE: [&str; 11] = [
+const DECLARING_KEYWORDS: [&str; 11] = [
     "$ref",
     "$dynamicRef",
     "$recursiveRef",
@@ -23,18 +23,18 @@ const ELSEWHERE: [&str; 11] = [
 ];
 
 /// The maximum number of names to report for one schema.
-const MOST: usize = 20;
+const MAX_FINDINGS: usize = 20;
 
 /// Checks a schema, unless another keyword could declare the properties.
 pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     let Some(JsonKind::Object(properties)) = node.get("properties").map(|json| &json.kind) else { return };
     let Some(required) = node.get("required").and_then(Json::as_array) else { return };
-    if ELSEWHERE.iter().any(|keyword| node.get(keyword).is_some()) {
+    if DECLARING_KEYWORDS.iter().any(|keyword| node.get(keyword).is_some()) {
         return;
     }
     let known: BTreeSet<&str> = properties.iter().map(|member| &*member.key).collect();
     let unknown = required.iter().filter_map(|json| Some((json, json.as_str()?)));
-    let unknown = unknown.filter(|(_, name)| !known.contains(name)).take(MOST);
+    let unknown = unknown.filter(|(_, name)| !known.contains(name)).take(MAX_FINDINGS);
     findings.extend(unknown.map(|(json, name)| undeclared(node, json, name, properties)));
 }
 
@@ -49,7 +49,7 @@ fn undeclared(node: Node<'_>, json: &Json, name: &str, properties: &[Member]) ->
     let finding =
         Finding::warning("schema::undeclared-property", node.place_of(json), message).label("required here").note(note);
     finding.help(match nearest(name, properties.iter().map(|member| &*member.key)) {
-        Some(near) => format!("did you mean `{near}`?"),
+        Some(suggestion) => format!("did you mean `{suggestion}`?"),
         None => format!("describe `{name}` in `properties`, with `true` if it can be anything"),
     })
 }

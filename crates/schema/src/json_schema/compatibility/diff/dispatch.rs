@@ -4,7 +4,7 @@ use super::{annotation, array, combined, conditional, enumeration, negation, num
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::{Findings, Outcome, Places, Wanted};
 use crate::json_schema::compatibility::model::{Aspect, Combined, Criterion, Kind, Part, Schema};
-use crate::json_schema::compatibility::rule::{combination, describing, own};
+use crate::json_schema::compatibility::rule::{combination, extra, general};
 use crate::span::Place;
 
 /// Compares two schemas. The paths of the differences are relative to them.
@@ -63,7 +63,7 @@ impl<'a> Pair<'_, 'a> {
         }
         if self.reader.is_typed && !self.writer.is_typed {
             let what = format!("the reader accepts only {}, and the writer names no `type`", self.reader.describe());
-            out.add(own::TYPE_ADDED, "/type", places_of("type", from, to), what);
+            out.add(extra::TYPE_ADDED, "/type", places_of("type", from, to), what);
         }
     }
 
@@ -72,13 +72,13 @@ impl<'a> Pair<'_, 'a> {
     fn one_to_several(&self, context: &mut Comparison<'a>, out: &mut Findings, reader: &Combined<'a>) {
         if let [single] = reader.parts.as_slice() {
             let outcome = context.compare(self.whole_writer(), *single);
-            return out.absorb("", &outcome);
+            return out.merge("", &outcome);
         }
         let branches = reader.parts.iter().map(|part| (self.whole_writer(), *part));
         let Some(outcome) = best(context, branches.collect()).filter(|_| reader.criterion != Criterion::All) else {
             return self.type_changed(out);
         };
-        out.absorb("", &outcome);
+        out.merge("", &outcome);
         let what = format!("the reader accepts {} alternatives, the writer's among them", reader.parts.len());
         out.add(combination::SUM_TYPE_EXTENDED, "", self.places(), what);
         combined::check_overlap(context, out, self.places(), reader);
@@ -88,14 +88,14 @@ impl<'a> Pair<'_, 'a> {
     fn several_to_one(&self, context: &mut Comparison<'a>, out: &mut Findings, writer: &Combined<'a>) {
         if let [single] = writer.parts.as_slice() {
             let outcome = context.compare(*single, self.whole_reader());
-            return out.absorb("", &outcome);
+            return out.merge("", &outcome);
         }
         if writer.criterion != Criterion::All {
             return self.type_changed(out);
         }
         let branches = writer.parts.iter().map(|part| (*part, self.whole_reader())).collect();
         let Some(outcome) = best(context, branches) else { return self.type_changed(out) };
-        out.absorb("", &outcome);
+        out.merge("", &outcome);
         let what = format!("of {} only {} is left to the reader", writer.describe(), self.reader.describe());
         out.add(combination::PRODUCT_TYPE_NARROWED, "", self.places(), what);
     }
@@ -106,7 +106,7 @@ impl<'a> Pair<'_, 'a> {
         let help =
             format!("accept both for a while, by `anyOf` of {old} and {new}, or add a property under a new name");
         let forward = format!("keep {new}, or add a property under a new name");
-        out.add_with_help(describing::TYPE_CHANGED, String::new(), self.places(), [what, help, forward]);
+        out.add_with_help(general::TYPE_CHANGED, String::new(), self.places(), [what, help, forward]);
     }
 
     fn unknown(&self, out: &mut Findings) {
@@ -119,7 +119,7 @@ impl<'a> Pair<'_, 'a> {
             Some(reference) => format!("`{reference}` cannot be found, so what it stands for is not compared"),
             None => format!("the writer has {} and the reader {}", self.writer.describe(), self.reader.describe()),
         };
-        out.add(own::REFERENCE_NOT_RESOLVED, "", self.places(), what);
+        out.add(extra::REFERENCE_NOT_RESOLVED, "", self.places(), what);
     }
 
     fn places(&self) -> Places {
@@ -127,16 +127,16 @@ impl<'a> Pair<'_, 'a> {
     }
 
     fn whole_writer(&self) -> Part<'a> {
-        settled(self.from, self.writer)
+        without_annotations(self.from, self.writer)
     }
 
     fn whole_reader(&self) -> Part<'a> {
-        settled(self.to, self.reader)
+        without_annotations(self.to, self.reader)
     }
 }
 
 /// The part without its annotations, which have already been compared.
-fn settled<'a>(part: Part<'a>, schema: &Schema<'a>) -> Part<'a> {
+fn without_annotations<'a>(part: Part<'a>, schema: &Schema<'a>) -> Part<'a> {
     match part.aspect {
         Aspect::Whole => schema.part(),
         _ => part,
