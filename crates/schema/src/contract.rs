@@ -263,7 +263,7 @@ impl Rule {
         let mode = self.mode.as_ref()?;
         let fits = migrates == (list == "migrationRules");
         (known && !fits)
-            .then(|| format!("the rule '{name}' of {list} has the mode {}: it takes {expected}", mode.as_str()))
+            .then(|| format!("the rule '{name}' of {list} has the mode {}, but must have {expected}", mode.as_str()))
     }
 }
 

@@ -256,7 +256,7 @@ fn read(file: usize, name: &str, (text, notation): (&Arc<str>, Notation), findin
     if text.len() > MAX_BYTES {
         let place = Place { file, span: crate::Span::default() };
         let message = format!("schema of {} bytes; the limit is {MAX_BYTES}", text.len());
-        findings.push(Finding::error("schema::too-large", place, message).label("this text"));
+        findings.push(Finding::error("schema::too-large", place, message).label("this schema"));
         return None;
     }
     read_tree((file, name), text, (notation, Duplicates::LastWins), findings)

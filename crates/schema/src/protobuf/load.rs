@@ -66,7 +66,7 @@ fn edition(text: &str, file: usize) -> Option<Finding> {
     let place = Place { file, span: edition.span };
     Some(
         Finding::error("schema::edition", place, format!("edition `{}` is not supported", edition.name))
-            .label("the edition is chosen here")
+            .label("the edition is declared here")
             .note(
                 "Editions replace proto2 and proto3 with per-field features, which the compiler does not support \
                 yet.",

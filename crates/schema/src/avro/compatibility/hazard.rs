@@ -156,7 +156,7 @@ impl<'a> Walk<'a> {
         }
         let at = self.locations.child(at, Step::Key("name"));
         let [new, old] = self.direction.new_and_old(&left.name, &right.name);
-        let what = format!("`{new}` was `{old}`, and is taken for it because only the namespace differs");
+        let what = format!("type `{old}` is renamed to `{new}`, and still matches because only the namespace differs");
         let help = Some(match self.direction {
             Direction::Backward => format!("keep the name `{old}`, or add `\"aliases\": [\"{old}\"]`"),
             Direction::Forward => format!("keep the name `{old}`"),
@@ -289,7 +289,7 @@ impl<'a> Walk<'a> {
         let more = new.count();
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
         let what = format!(
-            "enum {} has the new symbol `{}`{more}, and no default before it",
+            "enum {} has the new symbol `{}`{more}, and the old schema has no enum default",
             display_name(reader),
             first.name
         );

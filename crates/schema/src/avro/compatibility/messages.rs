@@ -46,8 +46,8 @@ pub(super) fn difference(
         messages = Messages { info: messages.info, description: messages.description, ..messages_of(&reason.found) };
         messages.what += &match reason.others {
             0 => String::new(),
-            1 => ", and there is another difference beside it".to_owned(),
-            others => format!(", and there are {others} other differences beside it"),
+            1 => ", and the same type has another difference".to_owned(),
+            others => format!(", and the same type has {others} other differences"),
         };
     }
     let message = match found.problem {
@@ -155,7 +155,7 @@ impl Context<'_, '_> {
                 "keep the symbols, or give the enum a `default`, which readers use for unknown symbols".to_owned(),
             ),
             Direction::Forward => (
-                format!("enum {name} has the new symbol{plural} {names}, and no default before"),
+                format!("enum {name} has the new symbol{plural} {names}, and the old schema has no enum default"),
                 format!("leave out {names} until every reader has the new schema, and give the enum a `default`"),
             ),
         };
@@ -184,7 +184,7 @@ impl Context<'_, '_> {
                 ),
             ),
             Direction::Forward => (
-                format!("field `{name}` of record {record} is gone, and had no default"),
+                format!("field `{name}` of record {record} is removed, and has no default in the old schema"),
                 format!("keep `{name}`: a default, or an alias for a new name, cannot be added to the old schema"),
             ),
         };
@@ -206,11 +206,11 @@ impl Context<'_, '_> {
         let (name, record) = (&field.name, display_name(self.writer));
         let (what, help) = match self.direction {
             Direction::Backward => (
-                format!("field `{name}` has the names of several fields of the data"),
+                format!("field `{name}` matches several fields of the data by its name and aliases"),
                 format!("change the name or `aliases` of `{name}` so that only one field of the writer matches"),
             ),
             Direction::Forward => (
-                format!("several fields of the data have a name that field `{name}` of the old schema has"),
+                format!("several fields of the data match the name or aliases of the old field `{name}`"),
                 format!("leave one field in record {record} whose name is `{name}` or one of its old `aliases`"),
             ),
         };
@@ -228,7 +228,7 @@ impl Context<'_, '_> {
         let (left, right) = (self.reader.kind(), self.writer.kind());
         let ([by, from], [_, old]) = (self.direction.roles(), self.display_name());
         let help = match self.direction {
-            Direction::Backward if right.reads(left) => format!("keep {old}: numbers only widen"),
+            Direction::Backward if right.reads(left) => format!("keep {old}: Avro promotes numbers only to wider types"),
             Direction::Forward if right.reads(left) => format!("keep {old} until every reader has the wider type"),
             _ => "keep the type, or add a new field with the new type and a default and leave the old one".to_owned(),
         };
@@ -274,7 +274,7 @@ impl Context<'_, '_> {
             info: format!("more than {MAX_STEPS} pairs of types"),
             description: format!("The {by} schema and the {from} schema are too large to compare"),
             what: format!("the schemas need more than {MAX_STEPS} comparisons of types"),
-            help: "split the schema: unions of many records that hold each other are compared pair by pair".to_owned(),
+            help: "split the schema: unions of many mutually recursive records are compared pair by pair".to_owned(),
             reader: self.reader.place(),
             writer: self.writer.place(),
         }
@@ -283,9 +283,9 @@ impl Context<'_, '_> {
     fn too_deep(&self) -> Messages {
         let [by, from] = self.direction.roles();
         Messages {
-            info: format!("places of more than {MAX_PATH_SEGMENTS} steps"),
-            description: format!("The {by} schema and the {from} schema differ in more places than can be told"),
-            what: format!("there are more differences, whose places have more than {MAX_PATH_SEGMENTS} steps together"),
+            info: format!("more than {MAX_PATH_SEGMENTS} path segments"),
+            description: format!("The {by} schema and the {from} schema differ in more places than can be reported"),
+            what: format!("further differences are omitted, because their paths exceed {MAX_PATH_SEGMENTS} segments in total"),
             help: "fix the reported differences, or split the schema: its types are nested too deeply".to_owned(),
             reader: self.reader.place(),
             writer: self.writer.place(),

@@ -61,7 +61,7 @@ pub(super) const MISSING_ENUM_SYMBOLS: Rule = Rule {
     fix: "Keep the symbols, or give the reader's enum a `default`. Readers must have the default before any producer \
         writes a new symbol.",
     forward_fix: Some(
-        "Leave the new symbols out until every reader has the new schema. Give the enum a `default`, so that the next symbol can be read.",
+        "Leave the new symbols out until every reader has the new schema. Give the enum a `default`, so that later symbols are safe to add.",
     ),
 };
 
@@ -104,8 +104,8 @@ pub(super) const SEVERAL_WRITER_FIELDS: Rule = Rule {
     effect: Effect::Breaking,
     what: "A field of the reader matches several fields of the writer.",
     why: "Its name and aliases match more than one field, and Avro rejects the ambiguity.",
-    fix: "Leave one of the matching names in the field and its `aliases`.",
-    forward_fix: Some("Leave one field whose name is the name or an alias of the field in the old schema."),
+    fix: "Change the field's name or `aliases`, so that only one field of the writer matches.",
+    forward_fix: Some("Keep only one field that matches the name or an alias of the field in the old schema."),
 };
 
 pub(super) const TOO_LARGE_TO_COMPARE: Rule = Rule {
@@ -115,7 +115,7 @@ pub(super) const TOO_LARGE_TO_COMPARE: Rule = Rule {
     what: "Comparing the two schemas, or reporting their differences, exceeds the limits.",
     why: "Nested unions of many records are compared pair by pair, and each difference records its full path. \
         Compatibility cannot be guaranteed for the parts that were not compared.",
-    fix: "Split the schema into several, or give the branches names that differ in fewer places.",
+    fix: "Split the schema, or change fewer union branches at a time.",
     forward_fix: None,
 };
 
@@ -213,7 +213,7 @@ pub(super) const LOSSY_PROMOTION: Rule = Rule {
     what: "Integers are read as floating-point numbers.",
     why: "A `float` has 24 bits of precision and a `double` 53: larger values are silently rounded.",
     fix: "Keep the integer type, or use a type that can represent every value.",
-    forward_fix: Some("Keep the floating-point type: readers of the old schema read the data as one."),
+    forward_fix: Some("Keep the floating-point type: readers of the old schema read the data as floating-point numbers."),
 };
 
 pub(super) const BYTES_READ_AS_STRING: Rule = Rule {

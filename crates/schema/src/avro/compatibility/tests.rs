@@ -273,7 +273,7 @@ fn a_forward_reason_describes_the_new_schema() {
     let text = |symbols: &str| format!(r#"["null",{{"type":"enum","name":"K","symbols":[{symbols}]}}]"#);
     let (old, new) = (document(&text(r#""A""#)), document(&text(r#""A","B""#)));
     let found = differences(&new, &old, Direction::Forward, Policy::Strict).unwrap();
-    assert_eq!(found[0].what, "enum `K` has the new symbol `B`, and no default before");
+    assert_eq!(found[0].what, "enum `K` has the new symbol `B`, and the old schema has no enum default");
     assert!(found[0].suggestion(Direction::Forward).starts_with("leave out `B` until every reader"), "{found:?}");
 }
 
@@ -285,7 +285,7 @@ fn further_reasons_are_counted_and_a_removed_branch_has_no_reason() {
         format!(r#"["null",{}]"#, record("A", &fields.join(",")))
     };
     let what = |reader: &str, writer: &str| differences(reader, writer).remove(0).what;
-    assert!(what(&text(&["x", "y", "z"]), &text(&[])).ends_with(", and there are 2 other differences beside it"));
+    assert!(what(&text(&["x", "y", "z"]), &text(&[])).ends_with(", and the same type has 2 other differences"));
     assert_eq!(what(r#"["null"]"#, &text(&[])), "no branch of the union reads `A`");
     assert_eq!(what(r#"["null",{"type":"array","items":"int"}]"#, &text(&[])), "no branch of the union reads `A`");
 }

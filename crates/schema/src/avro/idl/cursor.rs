@@ -136,7 +136,7 @@ impl<'t> Cursor<'t> {
     pub(super) fn report_dangling_docs(&mut self) {
         for span in std::mem::take(&mut self.dangling_docs) {
             let finding = super::advice(self.place(span), "documentation comment is not attached to a declaration")
-                .label("ignored: another one follows")
+                .label("ignored, because another documentation comment follows")
                 .help("begin it with `/*` and a space, or join it with the one that follows");
             self.findings.push(finding);
         }

@@ -132,7 +132,7 @@ impl Cursor<'_> {
         let message = format!("type `{name}` has the name of a built-in Avro IDL type");
         self.findings.push(
             Finding::error("schema::name", self.place(span), message)
-                .label("this name is taken")
+                .label("this name is reserved")
                 .note("A reference to this name would resolve to the built-in type.")
                 .help("rename the type"),
         );
@@ -143,7 +143,7 @@ impl Cursor<'_> {
         if let Some(problem) = dotted_name_problem(&name).filter(|_| !name.is_empty()) {
             let message = format!("namespace `{name}` is not an Avro name: it {problem}");
             self.findings.push(
-                Finding::error("schema::name", self.place(span), message).label("not a name").note(
+                Finding::error("schema::name", self.place(span), message).label("not a valid name").note(
                     "Avro allows names of the form `[A-Za-z_][A-Za-z0-9_]*`, so that every language can use them.",
                 ),
             );

@@ -96,7 +96,7 @@ impl Parser<'_> {
                 scope.place(json.span),
                 format!("{what} `{name}` is not an Avro name: it {problem}"),
             )
-            .label("not a name")
+            .label("not a valid name")
             .note("Avro allows names of the form `[A-Za-z_][A-Za-z0-9_]*`, so that every language can use them.");
             // Java validates only the part of an alias after the last dot.
             let is_unchecked_by_java =

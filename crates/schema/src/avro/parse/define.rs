@@ -101,7 +101,7 @@ impl Parser<'_> {
             scope.place(name.span),
             format!("type `{text}` has the name of a primitive type"),
         )
-        .label("this name is taken")
+        .label("this name is reserved")
         .note("A reference to this name would resolve to the primitive type, even inside a namespace.")
         .help("rename the type");
         let is_full_name = full_name(json, scope).is_none_or(|name| name.namespace.is_none());
@@ -153,7 +153,7 @@ impl Parser<'_> {
                     scope.place(schema.span),
                     format!("`{kind}` needs an object of its own"),
                 )
-                .label("not a type without its attributes")
+                .label("this type needs its attributes")
                 .help(format!("put the type into braces: `\"type\": {{\"type\": \"{kind}\", ...}}`"));
                 self.report(finding);
                 Type::Null

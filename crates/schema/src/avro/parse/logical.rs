@@ -53,7 +53,7 @@ impl Parser<'_> {
         if json.get("type").and_then(Json::as_str) == Some(base) {
             return Type::Logical(logical);
         }
-        self.ignored(written, format!("logical type `{name}` is for `{base}`"), scope);
+        self.ignored(written, format!("logical type `{name}` requires the type `{base}`"), scope);
         primitive
     }
 
@@ -67,7 +67,7 @@ impl Parser<'_> {
                 if precision <= limit {
                     return Some(FixedLogical::Decimal { precision, scale });
                 }
-                self.ignored(written, format!("{precision} digits do not fit {size} bytes; {limit} do"), scope);
+                self.ignored(written, format!("a fixed of {size} bytes holds at most {limit} digits, not {precision}"), scope);
             }
             "duration" if size == 12 => return Some(FixedLogical::Duration),
             "duration" => self.ignored(written, format!("a duration has 12 bytes, not {size}"), scope),

@@ -151,7 +151,7 @@ impl<'a> Comparison<'a> {
     pub(super) fn spend(&mut self, steps: usize, places: Places) -> bool {
         self.steps = self.steps.saturating_add(steps);
         if self.steps > MAX_STEPS {
-            self.exceed(places, || format!("the comparison did not come to an end within {MAX_STEPS} steps"));
+            self.exceed(places, || format!("the comparison did not finish within {MAX_STEPS} steps"));
         }
         !self.is_exceeded()
     }
@@ -235,7 +235,7 @@ impl<'a> Comparison<'a> {
         if active.instance_depth == self.instance_depth && !self.are_identical(writer.node, reader.node) {
             // The cycle never descends into the instance, so the schema is defined only in terms of itself.
             let mut out = self.findings();
-            let what = "a schema refers to itself in a circle that does not lead into the value";
+            let what = "a reference cycle applies a schema to the same value without end";
             let help = "point one of the references to a concrete schema, or move it under a keyword such as \
                 `properties` or `items`";
             let places = Places::new(writer.place(), reader.place());

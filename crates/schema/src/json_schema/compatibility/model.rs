@@ -328,7 +328,7 @@ impl Combined<'_> {
         match self.keyword {
             Some("type") => format!("any of {count} type{}", plural(count)),
             Some(keyword) => format!("`{keyword}` of {count} schema{}", plural(count)),
-            None => format!("{count} conditions at once"),
+            None => format!("a combination of {count} constraints"),
         }
     }
 }

@@ -33,7 +33,7 @@ impl Comparison<'_> {
         self.patterns.matches += 1;
         if self.patterns.matches > MAX_MATCHES {
             self.exceed(Places::default(), || {
-                format!("more than {MAX_MATCHES} names would be held against regular expressions")
+                format!("more than {MAX_MATCHES} names would be matched against regular expressions")
             });
             return None;
         }

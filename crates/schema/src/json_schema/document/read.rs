@@ -69,7 +69,7 @@ fn too_large(text: &str, file: usize, severity: Severity) -> Finding {
     let place = Place { file, span: Span::new(0, 0) };
     let message = format!("the JSON Schema has {} bytes; the limit is {MAX_BYTES}", text.len());
     Finding::new(severity, "schema::too-large", place, message)
-        .label("this text")
+        .label("this schema")
         .note("A registry stores a schema in one record, and brokers reject records of this size.")
         .help("split the schema and refer to the parts")
 }

@@ -55,7 +55,7 @@ impl Comparison<'_> {
         if names.differ() {
             let ([field, _], [new, old]) = (self.new_and_old(fields.map(display_name)), self.new_and_old(names));
             let what = format!("field {field} is `{new}` in JSON and was `{old}`");
-            let help = format!("keep the name in JSON by `[json_name = \"{old}\"]`");
+            let help = format!("keep the JSON name with `[json_name = \"{old}\"]`");
             self.report(Kind::FieldJsonNameChanged, path, what).help(help).at(&fields.map(Locator::name));
         }
     }
@@ -211,7 +211,7 @@ fn label_name(field: &FieldDescriptor) -> &'static str {
         Cardinality::Repeated => "`repeated`",
         Cardinality::Required => "`required`",
         Cardinality::Optional if has_label(field) => "`optional`",
-        Cardinality::Optional => "a single field without a label",
+        Cardinality::Optional => "a singular field without a label",
     }
 }
 

@@ -31,7 +31,7 @@ impl Comparison<'_> {
         self.compare_reserved_names(path, &reserved, &messages.map(Locator::message));
         let extensions = messages.map(|message| sorted(message.extension_ranges().map(|range| widen(&range))));
         for range in not_covered(&extensions.writer, &extensions.reader) {
-            let what = format!("numbers {} are not set aside for extensions any more", range_text(&range));
+            let what = format!("numbers {} are no longer in an extension range", range_text(&range));
             let help = format!("keep `extensions {};`", range_text(&range));
             let places = messages.map(Locator::message);
             self.report(Kind::ExtensionRangeRemoved, path, what).help(help).at(&places);

@@ -153,7 +153,7 @@ rules! {
     FieldJsonNameChanged "FIELD_JSON_NAME_CHANGED" Risky:
         "The JSON name of a field has changed.",
         "JSON readers ignore or reject the other name, and generated code changes.",
-        "Keep the old name by `[json_name = ..]`, or rename everywhere at once.";
+        "Keep the old name with `[json_name = ..]`, or rename everywhere at once.";
     FieldScalarTypeChanged "FIELD_SCALAR_TYPE_CHANGED" Risky:
         "A field has changed to a scalar type with the same encoding.",
         "The bytes can be read, but values outside the range of the reader's type are truncated or rejected. The \

@@ -198,7 +198,7 @@ fn new_files_that_protoc_rejects_are_rejected() {
         (
             "enum E { option allow_alias = true; A = 0; }",
             "enum E { option allow_alias = true; A = 0; B = 0; }",
-            "enum `E` has no aliases to allow or forbid | enum E { option allow_alias = true; A = 0; }",
+            "`allow_alias` has no effect on enum `E` | enum E { option allow_alias = true; A = 0; }",
         ),
         (
             "message M { reserved \"a\"; reserved \"a\"; }",

@@ -22,7 +22,7 @@ impl Check<'_> {
         if value(options, "jstype").is_some_and(|kind| kind != "JS_NORMAL") && !(field.type_name.is_none() && is_long) {
             self.reject(path, format!("field `{}` cannot have a `jstype`", field.name()), |finding| {
                 finding
-                    .label("its type is chosen here")
+                    .label("`jstype` is set here")
                     .note(
                         "`jstype` selects the JavaScript representation of 64-bit integers, and does not apply to \
                         other types.",
@@ -61,7 +61,7 @@ impl Check<'_> {
             given => given.is_some(),
         };
         if has_no_effect {
-            self.reject(path, format!("enum `{}` has no aliases to allow or forbid", enum_type.name()), |finding| {
+            self.reject(path, format!("`allow_alias` has no effect on enum `{}`", enum_type.name()), |finding| {
                 finding
                     .label("declared here")
                     .note(

@@ -39,7 +39,7 @@ fn unique(out: &mut Findings, from: Node<'_>, to: Node<'_>) {
             out.add(array::UNIQUE_ITEMS_ADDED, "/uniqueItems", places, "the reader rejects repeated items");
         }
         (true, false) => {
-            out.add(array::UNIQUE_ITEMS_REMOVED, "/uniqueItems", places, "the reader takes repeated items");
+            out.add(array::UNIQUE_ITEMS_REMOVED, "/uniqueItems", places, "the reader accepts repeated items");
         }
         _ => {}
     }
@@ -51,7 +51,7 @@ fn contains<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Side<'
     bound::compare(out, from, to, Bounds::CONTAINS);
     let Some(new) = new.contains else { return };
     let what = match old.contains {
-        None => "the reader asks for an item that matches `contains`, and the writer does not",
+        None => "the reader requires an item that matches `contains`, and the writer does not",
         Some(old) if !context.compare_inside(old, new).is_safe() => {
             "`contains` may match fewer items than the writer's"
         }
@@ -59,7 +59,7 @@ fn contains<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: Side<'
             "`contains` may match more items than the writer's, and `maxContains` bounds them"
         }
         Some(_) if has_zero_min_contains(from) && !has_zero_min_contains(to) => {
-            "the reader asks for an item that matches `contains`; the writer's `minContains` is 0"
+            "the reader requires an item that matches `contains`; the writer's `minContains` is 0"
         }
         Some(_) => return,
     };

@@ -37,12 +37,12 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
             Some((_, new)) => {
                 let [looser, tighter] = if bound.is_upper { ["higher", "lower"] } else { ["lower", "higher"] };
                 let help = match old {
-                    Some((_, old)) => format!("keep `{keyword}` {old} or a {looser} one"),
+                    Some((_, old)) => format!("keep `{keyword}` at {old} or {looser}"),
                     None => format!("leave out `{keyword}`"),
                 };
                 let help = format!("{help}, and enforce the new bound on new data in the application");
                 let forward =
-                    format!("keep `{keyword}` {new} or a {tighter} one until every reader has the new schema");
+                    format!("keep `{keyword}` at {new} or {tighter} until every reader has the new schema");
                 out.add_with_help(rule, path, places, [what, help, forward]);
             }
             None => out.add(rule, path, places, what),

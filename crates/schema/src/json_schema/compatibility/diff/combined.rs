@@ -139,7 +139,7 @@ fn subschemas_changed<'a>(
     let outcome = context.probe(old, new);
     let others = match count {
         1 => String::new(),
-        _ => format!(", and {} others of the combined schemas do not fit", count - 1),
+        _ => format!(", and {count} subschemas in total have no counterpart"),
     };
     match outcome.cause() {
         Some(cause) => out.add_with_cause(rule, cause, Places::new(old.place(), new.place()), &others),

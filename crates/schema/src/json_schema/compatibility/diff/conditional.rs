@@ -14,15 +14,15 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
     if let (Some(old), Some(new)) = (Part::under(writer, "if"), Part::under(reader, "if"))
         && !(context.compare(old, new).is_safe() && context.compare(new, old).is_safe())
     {
-        changed("if", "is not the same, so other values fall under it");
+        changed("if", "has changed, so it may select different values");
     }
     for keyword in ["then", "else"] {
         match (Part::under(writer, keyword), Part::under(reader, keyword)) {
             (_, None) => {}
-            (None, Some(_)) => changed(keyword, "is absent from the writer's schema, and may ask for more"),
+            (None, Some(_)) => changed(keyword, "is absent from the writer's schema, and may be stricter"),
             (Some(old), Some(new)) => {
                 if !context.compare(old, new).is_safe() {
-                    changed(keyword, "may ask for more than the writer's");
+                    changed(keyword, "may be stricter than the writer's");
                 }
             }
         }

@@ -27,14 +27,14 @@ fn arrays(out: &mut Findings, writer: &Object<'_>, reader: &Object<'_>) {
                 } else {
                     object::DEPENDENCY_ARRAY_CHANGED
                 };
-                (rule, format!("the reader requires {} beside `{name}` and the writer {}", listed(new), listed(old)))
+                (rule, format!("with `{name}`, the reader requires {} and the writer {}", listed(new), listed(old)))
             }
             (None, Some((new, _))) => {
-                (object::DEPENDENCY_ARRAY_ADDED, format!("the reader requires {} beside `{name}`", listed(new)))
+                (object::DEPENDENCY_ARRAY_ADDED, format!("with `{name}`, the reader requires {}", listed(new)))
             }
             (Some((old, _)), None) => (
                 object::DEPENDENCY_ARRAY_REMOVED,
-                format!("the reader does not require {} beside `{name}`", listed(old)),
+                format!("with `{name}`, the reader does not require {}", listed(old)),
             ),
             (None, None) => continue,
         };
@@ -54,11 +54,11 @@ fn schemas<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: &Object
                 out.merge(&path, &outcome);
             }
             (None, Some(new)) => {
-                let what = format!("objects with `{name}` must match a further schema of the reader's");
+                let what = format!("objects with `{name}` must match a dependent schema that only the reader has");
                 out.add(object::DEPENDENCY_SCHEMA_ADDED, path, Places::new(None, new.place), what);
             }
             (Some(old), None) => {
-                let what = format!("objects with `{name}` need not match a further schema of the writer's");
+                let what = format!("objects with `{name}` need not match a dependent schema that only the writer has");
                 out.add(object::DEPENDENCY_SCHEMA_REMOVED, path, Places::new(old.place, None), what);
             }
             (None, None) => {}

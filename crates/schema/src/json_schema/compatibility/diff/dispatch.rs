@@ -62,7 +62,7 @@ impl<'a> Pair<'_, 'a> {
             _ => return self.type_changed(out),
         }
         if self.reader.is_typed && !self.writer.is_typed {
-            let what = format!("the reader accepts only {}, and the writer names no `type`", self.reader.describe());
+            let what = format!("the reader accepts only {}, and the writer has no `type`", self.reader.describe());
             out.add(extra::TYPE_ADDED, "/type", places_of("type", from, to), what);
         }
     }
@@ -96,7 +96,7 @@ impl<'a> Pair<'_, 'a> {
         let branches = writer.parts.iter().map(|part| (*part, self.whole_reader())).collect();
         let Some(outcome) = best(context, branches) else { return self.type_changed(out) };
         out.merge("", &outcome);
-        let what = format!("of {} only {} is left to the reader", writer.describe(), self.reader.describe());
+        let what = format!("the writer has {} and the reader only {}", writer.describe(), self.reader.describe());
         out.add(combination::PRODUCT_TYPE_NARROWED, "", self.places(), what);
     }
 
@@ -104,7 +104,7 @@ impl<'a> Pair<'_, 'a> {
         let what = format!("the writer has {} and the reader {}", self.writer.describe(), self.reader.describe());
         let (old, new) = (self.writer.describe(), self.reader.describe());
         let help =
-            format!("accept both for a while, by `anyOf` of {old} and {new}, or add a property under a new name");
+            format!("accept both during the migration with an `anyOf` of {old} and {new}, or add a property under a new name");
         let forward = format!("keep {new}, or add a property under a new name");
         out.add_with_help(general::TYPE_CHANGED, String::new(), self.places(), [what, help, forward]);
     }
@@ -116,7 +116,7 @@ impl<'a> Pair<'_, 'a> {
             return;
         }
         let what = match new.or(old) {
-            Some(reference) => format!("`{reference}` cannot be found, so what it stands for is not compared"),
+            Some(reference) => format!("`{reference}` cannot be resolved, so its target is not compared"),
             None => format!("the writer has {} and the reader {}", self.writer.describe(), self.reader.describe()),
         };
         out.add(extra::REFERENCE_NOT_RESOLVED, "", self.places(), what);

@@ -29,7 +29,7 @@ pub(super) fn compare<'a>(
     }
     if olds.is_empty() && !news.is_empty() && !matches!(old.additional, Rest::Allowed) {
         let places = places_of("additionalItems", writer.0, reader.0);
-        let what = "the writer's `additionalItems` means nothing, because its `items` is no list";
+        let what = "the writer's `additionalItems` has no effect, because its `items` is not a list";
         out.add(extra::ITEMS_BECAME_TUPLE, "/items", places, what);
     }
 }
@@ -43,11 +43,11 @@ fn all<'a>(context: &mut Comparison<'a>, out: &mut Findings, (from, old): Side<'
         }
         (None, Some(part)) => {
             let description = context.load(part).describe();
-            let what = format!("the reader asks of each item to be {description}, and the writer does not");
+            let what = format!("the reader requires each item to be {description}, and the writer does not");
             out.add(general::SCHEMA_ADDED, "/items", places, what);
         }
         (Some(_), None) => {
-            out.add(general::SCHEMA_REMOVED, "/items", places, "the reader asks nothing of all items");
+            out.add(general::SCHEMA_REMOVED, "/items", places, "the reader has no schema for all items");
         }
         (None, None) => {}
     }

@@ -35,9 +35,9 @@ fn multiple_of(out: &mut Findings, writer: Node<'_>, reader: Node<'_>) {
     const KEYWORD: &str = "multipleOf";
     let (rule, what) = match (bound::limit(writer, KEYWORD), bound::limit(reader, KEYWORD)) {
         (None, None) => return,
-        (None, Some((_, new))) => (scalar::MULTIPLE_OF_ADDED, format!("the reader takes multiples of {new} alone")),
+        (None, Some((_, new))) => (scalar::MULTIPLE_OF_ADDED, format!("the reader accepts only multiples of {new}")),
         (Some((_, old)), None) => {
-            (scalar::MULTIPLE_OF_REMOVED, format!("the reader takes numbers that are no multiples of {old}"))
+            (scalar::MULTIPLE_OF_REMOVED, format!("the reader accepts numbers that are not multiples of {old}"))
         }
         (Some((old, from)), Some((new, to))) => {
             let divides = |value: &Decimal, divisor: &Decimal| value.is_multiple_of(divisor) == Some(true);

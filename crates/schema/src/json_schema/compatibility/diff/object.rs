@@ -62,7 +62,7 @@ pub(super) fn unevaluated<'a>(context: &mut Comparison<'a>, out: &mut Findings, 
     let [from, to] = nodes;
     let is_combining = nodes.iter().any(|node| COMBINING.iter().any(|keyword| node.get(keyword).is_some()));
     if is_combining && !context.are_identical(from, to) {
-        let what = format!("what `{keyword}` leaves over depends on combined schemas, which are compared one by one");
+        let what = format!("the effect of `{keyword}` depends on combined schemas, which are compared one by one");
         out.add(extra::UNEVALUATED_NOT_COMPARED, format!("/{keyword}"), places_of(keyword, from, to), what);
     }
 }

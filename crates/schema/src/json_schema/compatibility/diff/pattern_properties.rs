@@ -17,8 +17,8 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
             continue;
         }
         let (rule, what) = match old {
-            Some(_) => (extra::PATTERN_PROPERTY_CHANGED, "does not accept all that the writer accepts"),
-            None => (extra::PATTERN_PROPERTY_ADDED, "checks what the writer does not check like this"),
+            Some(_) => (extra::PATTERN_PROPERTY_CHANGED, "does not accept every value that the writer accepts"),
+            None => (extra::PATTERN_PROPERTY_ADDED, "is not in the writer's schema, and may reject its values"),
         };
         let places = Places::new(old.map(|declared| declared.place), new.place);
         out.add(rule, path(pattern), places, format!("the schema for names that match `{pattern}` {what}"));

@@ -77,7 +77,7 @@ fn add<'a>(
         }
         Rest::Allowed if !added.accepts_everything => {
             let what = format!(
-                "the reader declares `{name}`, which no pattern of the writer matches and which it allows with any value"
+                "the reader declares `{name}`, for which the writer allows any value because none of its patterns matches"
             );
             out.add(extra::PROPERTY_ADDED_BESIDE_PATTERNS, path.clone(), places, what);
         }
@@ -122,7 +122,7 @@ impl AddedPropertyRules {
 fn added_to_open(out: &mut Findings, (name, path): (&str, String), places: Places, added: &AddedPropertyRules) {
     let description = &added.description;
     if added.accepts_everything {
-        let what = format!("the reader declares `{name}` and accepts any value of it, as the writer does");
+        let what = format!("the reader declares `{name}` and accepts any value for it, as the writer does");
         return out.add(property::PROPERTY_WITH_EMPTY_SCHEMA_ADDED_TO_OPEN_CONTENT_MODEL, path, places, what);
     }
     let (rule, word) = match (added.is_required, added.has_default) {
@@ -159,7 +159,7 @@ fn removed<'a>(
     let path = format!("/properties/{name}");
     match undeclared_constraint(context, reader, name) {
         Rest::Allowed => {
-            let what = format!("the reader does not declare `{name}` and takes it unchecked");
+            let what = format!("the reader does not declare `{name}` and accepts any value for it");
             out.add(property::PROPERTY_REMOVED_FROM_OPEN_CONTENT_MODEL, path, places, what);
         }
         Rest::Checked(new) => {
@@ -185,7 +185,7 @@ fn removed<'a>(
         }
         Rest::Forbidden => {
             let what =
-                format!("the reader rejects every object with `{name}`, because it does not declare it and is closed");
+                format!("the reader rejects every object with `{name}`, because its closed content model does not declare that property");
             let help = format!(
                 "keep `{name}` in `properties` without requiring it, and say in its `description` that it is not used; \
                  or set the compatibility policy of the subject to `lenient` if no reader validates"

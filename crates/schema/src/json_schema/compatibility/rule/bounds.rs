@@ -38,7 +38,7 @@ macro_rules! rule {
     (added $name:ident $keyword:literal $side:ident $measured:literal) => {
         Rule::new(concat!(stringify!($name), "_ADDED"), Format::Json, Breaking, &[
             concat!("The reader has ", word!($side with_article), " bound `", $keyword, "` and the writer has none."),
-            concat!("The writer does not enforce it: ", $measured, " ", word!($side beyond), " the bound may be in the data."),
+            concat!("The writer does not enforce it, so the data may have ", $measured, " ", word!($side beyond), " the bound."),
             concat!("Remove `", $keyword, "` again, or check the bound in the application for new data only."),
             concat!("Keep the reader's `", $keyword, "` or a ", word!($side tighter), " one until every reader has the new schema."),
         ])
@@ -94,8 +94,8 @@ macro_rules! bounds {
 }
 
 bounds! {
-    MAX_LENGTH "maxLength" upper "a length of a string";
-    MIN_LENGTH "minLength" lower "a length of a string";
+    MAX_LENGTH "maxLength" upper "a string length";
+    MIN_LENGTH "minLength" lower "a string length";
     MAXIMUM "maximum" upper "a number";
     MINIMUM "minimum" lower "a number";
     EXCLUSIVE_MAXIMUM "exclusiveMaximum" upper "a number";

@@ -26,8 +26,8 @@ rules! {
     COMBINED_TYPE_CHANGED Breaking [
         "The schemas are combined with a different keyword (`allOf`, `anyOf`, `oneOf`).",
         "A value that matches some of the schemas may have to match all of them, or exactly one.",
-        "Keep the combination. From `oneOf` or `allOf` to `anyOf` is allowed.",
-        "Keep the combination. From `anyOf` to `oneOf` or `allOf` is allowed.",
+        "Keep the combination. A change from `oneOf` or `allOf` to `anyOf` is allowed.",
+        "Keep the combination. A change from `anyOf` to `oneOf` or `allOf` is allowed.",
     ]
     PRODUCT_TYPE_EXTENDED Breaking [
         "Values must match more schemas at once.",

@@ -36,15 +36,15 @@ rules! {
     ]
     PATTERN_PROPERTY_ADDED Risky [
         "The reader checks properties whose names match a pattern, and the writer has no such pattern.",
-        "Confluent does not compare `patternProperties`. The writer's properties with such names were never checked like this.",
+        "Confluent does not compare `patternProperties`. The writer's properties with such names were never validated against this schema.",
         "Remove the pattern, or make it match new names only.",
         "Keep the pattern with its schema.",
     ]
     PATTERN_PROPERTY_CHANGED Risky [
         "The schema for properties whose names match a pattern does not accept every previously accepted value.",
         "Confluent does not compare what is inside `patternProperties`. Properties with such names may be rejected.",
-        "Accept under this pattern every previously accepted value.",
-        "Accept under this pattern no more than was accepted.",
+        "Make the pattern's schema accept every previously accepted value.",
+        "Make the pattern's schema accept no more than before.",
     ]
     PATTERN_PROPERTY_REMOVED Risky [
         "A pattern is removed, and the reader rejects properties that it allowed.",
@@ -92,15 +92,15 @@ rules! {
     ]
     CONDITION_CHANGED Risky [
         "`if`, `then` or `else` has changed and may be stricter.",
-        "Confluent does not compare conditions. Data that meets the writer's may not meet the reader's.",
+        "Confluent does not compare conditions. Data that satisfies the writer's conditions may not satisfy the reader's.",
         "Change conditions only so that `if` stays and `then` and `else` accept no less.",
         "Change conditions only so that `if` stays and `then` and `else` accept no more.",
     ]
     CONTAINS_CHANGED Risky [
         "`contains` may be stricter.",
         "Confluent does not compare `contains`. Arrays without a matching item are rejected, and with `maxContains` those with too many.",
-        "Accept under `contains` every previously accepted value.",
-        "Keep `contains`, and accept under it no more than was accepted.",
+        "Make `contains` accept every previously accepted value.",
+        "Keep `contains`, and make it accept no more than before.",
     ]
     ITEMS_BECAME_TUPLE Risky [
         "The reader declares positions, and the writer has `additionalItems` without positions.",

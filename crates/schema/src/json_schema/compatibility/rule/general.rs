@@ -46,7 +46,7 @@ rules! {
     TYPE_CHANGED Breaking [
         "The writer and the reader have schemas of different kinds here.",
         "Values of the writer are of a type that the reader does not accept, or the comparison cannot show that they are accepted: each rejected record stops its consumer or is skipped.",
-        "Accept both for a while: `\"anyOf\"` with the old schema and the new one. Or add a property under a new name.",
+        "Accept both during the migration with an `anyOf` of the old and the new schema, or add a property under a new name.",
         "Keep the type, or add a property under a new name.",
     ]
 }

@@ -62,7 +62,7 @@ fn a_reference_to_itself_is_a_hazard_and_not_a_loop() {
     let cycle = r##"{"type":"object","properties":{"a":{"anyOf":[{"$ref":"#/properties/a"},{"maxLength":1}]}}}"##;
     let found = strict(cycle, &cycle.replace("Length\":1", "Length\":2"));
     let cycle = found.iter().find(|difference| difference.rule.name == "REFERENCE_NOT_RESOLVED").unwrap();
-    assert!(cycle.what.contains("in a circle"), "{}", cycle.what);
+    assert!(cycle.what.contains("a reference cycle"), "{}", cycle.what);
     assert!(cycle.help.as_deref().unwrap().contains("to a concrete schema"), "{cycle:?}");
 }
 

@@ -78,7 +78,7 @@ fn other_draft(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Findi
     let since = if draft < known.since { "only since" } else { "only until" };
     let other = if draft < known.since { known.since } else { known.until };
     let finding = warning(node, member, format!("{draft} ignores `{}`", member.key))
-        .label(format!("known {since} {other}"))
+        .label(format!("defined {since} {other}"))
         .note("Values that this keyword was meant to reject are accepted.");
     Some(finding.help(match replacement(known.name, draft < known.since) {
         Some(replacement) => format!("write `{replacement}`"),
@@ -91,10 +91,10 @@ fn replacement(name: &str, is_too_new: bool) -> Option<&'static str> {
     Some(match (name, is_too_new) {
         ("$id", true) => "id",
         ("id", false) => "$id",
-        ("const", true) => "enum` with one value and not `const",
+        ("const", true) => "enum` with one value instead of `const",
         ("dependentRequired" | "dependentSchemas", true) => "dependencies",
         ("dependencies", false) => "dependentRequired` or `dependentSchemas",
-        ("prefixItems", true) => "items` with a list of schemas and not `prefixItems",
+        ("prefixItems", true) => "items` with a list of schemas instead of `prefixItems",
         ("additionalItems", false) => "items` beside `prefixItems",
         ("$recursiveRef", false) => "$dynamicRef",
         ("$recursiveAnchor", false) => "$dynamicAnchor",

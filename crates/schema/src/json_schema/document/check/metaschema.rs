@@ -178,7 +178,7 @@ fn display(json: &Json) -> String {
 fn expectation(name: &str, draft: Draft) -> &'static str {
     match name {
         "type" => {
-            "one of `array`, `boolean`, `integer`, `null`, `number`, `object`, `string`, or a list of them without repetition"
+            "one of `array`, `boolean`, `integer`, `null`, `number`, `object`, `string`, or a list of them without duplicates"
         }
         "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" | "minContains"
         | "maxContains" => "a non-negative integer",
@@ -186,9 +186,9 @@ fn expectation(name: &str, draft: Draft) -> &'static str {
         "exclusiveMaximum" | "exclusiveMinimum" if draft == Draft::Draft4 => "a boolean beside the limit",
         "minimum" | "maximum" | "exclusiveMaximum" | "exclusiveMinimum" => "a number",
         "uniqueItems" | "readOnly" | "writeOnly" | "deprecated" | "$recursiveAnchor" => "a boolean",
-        "required" if draft == Draft::Draft4 => "a list of at least one name without repetition",
-        "required" => "a list of names without repetition",
-        "enum" if draft <= Draft::Draft6 => "a list of at least one value without repetition",
+        "required" if draft == Draft::Draft4 => "a list of at least one name without duplicates",
+        "required" => "a list of names without duplicates",
+        "enum" if draft <= Draft::Draft6 => "a list of at least one value without duplicates",
         "enum" | "examples" => "a list of values",
         "allOf" | "anyOf" | "oneOf" | "prefixItems" => "a list of at least one schema",
         "items" if draft < Draft::Draft2020 => "a schema or a list of schemas",
