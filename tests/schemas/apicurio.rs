@@ -99,12 +99,12 @@ impl Apicurio {
                         let at = next.fetch_add(1, Ordering::Relaxed);
                         pairs.get(at).zip(verdicts.get(at))
                     } {
-                        verdict.set(self.verdict_for(kind, pair)).expect("each position is taken once");
+                        verdict.set(self.verdict_for(kind, pair)).expect("each index is claimed once");
                     }
                 });
             }
         });
-        verdicts.into_iter().map(|verdict| verdict.into_inner().expect("every pair was taken")).collect()
+        verdicts.into_iter().map(|verdict| verdict.into_inner().expect("every pair has a verdict")).collect()
     }
 
     fn verdict_for(&self, kind: &str, pair: &Pair) -> Verdict {
@@ -133,8 +133,8 @@ impl Apicurio {
 
 impl Drop for Apicurio {
     fn drop(&mut self) {
-        self.process.kill().expect("it was not waited for");
-        self.process.wait().expect("it was killed");
+        self.process.kill().expect("the process has not been reaped");
+        self.process.wait().expect("the process was killed");
     }
 }
 
@@ -151,7 +151,7 @@ fn install_dir() -> PathBuf {
     let install_dir = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
     let complete = install_dir.join("complete");
     if !complete.exists() {
-        std::fs::create_dir_all(&install_dir).expect("the target folder is writable");
+        std::fs::create_dir_all(&install_dir).expect("the target directory is writable");
         let output = Command::new("mvn")
             .args(["-B", "-q", "-ntp", "dependency:unpack"])
             // Maven writes marker files to the current directory.
@@ -161,7 +161,7 @@ fn install_dir() -> PathBuf {
             .output()
             .expect("Maven is needed to fetch Apicurio Registry");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-        std::fs::write(complete, "").expect("the target folder is writable");
+        std::fs::write(complete, "").expect("the target directory is writable");
     }
     install_dir
 }

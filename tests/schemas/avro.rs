@@ -38,21 +38,21 @@ fn parse(text: &str, references: &[String], strictness: Strictness) -> Result<Do
 }
 
 fn avro(document: &Document) -> &Avro {
-    let Document::Avro(document) = document else { panic!("it is Avro") };
+    let Document::Avro(document) = document else { panic!("expected an Avro schema") };
     document
 }
 
 /// Describes how this implementation and Java disagree about a schema, if they do.
 fn disagreement(text: &str, references: &[String], java: &Value) -> Option<String> {
     let strict = parse(text, references, Strictness::Strict);
-    let java_strict = java["strict"].as_str().expect("every schema is judged");
+    let java_strict = java["strict"].as_str().expect("the oracle validates every schema");
     // This implementation validates references as stored schemas, whereas Java validates them as new ones.
     let is_comparable = references.iter().all(|text| parse(text, &[], Strictness::Strict).is_ok());
     if is_comparable && strict.is_ok() != java_strict.is_empty() {
         return Some(format!("strict: {strict:?}\n  java: {java_strict}", strict = strict.err()));
     }
     let lenient = parse(text, references, Strictness::Lenient);
-    let java_lenient = java["lenient"].as_str().expect("every schema is judged");
+    let java_lenient = java["lenient"].as_str().expect("the oracle validates every schema");
     let document = match lenient {
         Ok(document) => document,
         // Java turns a number into a symbol without a name, which no data can contain.
@@ -63,7 +63,7 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
     };
     // Java accepted such an undefined name before 1.12, so stored schemas may have one.
     if !java_lenient.is_empty() && !java_lenient.starts_with("Undefined schema") {
-        return Some(format!("lenient: taken\n  java: {java_lenient}"));
+        return Some(format!("lenient: accepted\n  java: {java_lenient}"));
     }
     if !java_lenient.is_empty() {
         return None;
@@ -83,7 +83,7 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
 
 /// The breaking differences, in the format of the Java oracle.
 fn breaking_differences(reader: &str, writer: &str) -> Vec<Value> {
-    let document = |text| parse(text, &[], Strictness::Lenient).expect("Java takes it");
+    let document = |text| parse(text, &[], Strictness::Lenient).expect("Java accepts the schema");
     let differences = compare(&document(reader), &document(writer), Policy::Strict).expect("both are Avro");
     let breaking = differences.iter().filter(|difference| difference.effect == Effect::Breaking);
     breaking
@@ -129,7 +129,7 @@ fn agrees_with_java_on_validity_and_printing() {
     });
     assert_none("schemas", &disagreements.collect::<Vec<_>>(), cases.len());
     let accepted = responses.iter().filter(|response| response["strict"] == "").count();
-    assert!(accepted > cases.len() / 4 && accepted < cases.len() * 9 / 10, "{accepted} of {} are schemas", cases.len());
+    assert!(accepted > cases.len() / 4 && accepted < cases.len() * 9 / 10, "{accepted} of {} are valid", cases.len());
 }
 
 #[test]
@@ -166,5 +166,9 @@ fn agrees_with_java_on_compatibility() {
     }
     assert_none("pairs", &disagreements, pairs.len());
     let compatible = responses.iter().filter(|response| response["differences"] == json!([])).count();
-    assert!(compatible > pairs.len() / 10 && compatible < pairs.len() * 9 / 10, "{compatible} of {} fit", pairs.len());
+    assert!(
+        compatible > pairs.len() / 10 && compatible < pairs.len() * 9 / 10,
+        "{compatible} of {} are compatible",
+        pairs.len()
+    );
 }

@@ -37,7 +37,7 @@ impl Syntax {
             Self::Json => json_schema::sample,
         };
         let mut texts = (0..).map(|more| sample(seed + 10_000 * more));
-        texts.find(|text| self.read(text, Strictness::Lenient).0.is_some()).expect("most samples are read")
+        texts.find(|text| self.read(text, Strictness::Lenient).0.is_some()).expect("most samples are valid")
     }
 
     fn tokens(self) -> &'static [&'static str] {
@@ -213,7 +213,7 @@ fn corrupted_schemas_are_parsed_or_rejected() {
             read += usize::from(syntax.read(&text, Strictness::Lenient).0.is_some());
         }
         // The test would prove little if the corruption were always fatal or always harmless.
-        assert!(read > 10 && read < 450, "{syntax:?}: {read} of {INPUTS} were read");
+        assert!(read > 10 && read < 450, "{syntax:?}: {read} of {INPUTS} were valid");
     }
 }
 

@@ -17,27 +17,23 @@ const FILES: u64 = 700;
 const EXPLAINED: &[(&str, &str)] = &[
     (
         "found an unexpected character",
-        "Java's lexer skips characters that it does not know, and says so on the error stream only. A typing error is \
-         told to a person.",
+        "Java's lexer skips unknown characters with only a message on stderr, but a typo should be an error.",
     ),
-    ("found an unterminated comment", "Java's lexer skips what opens the comment, as any other such character."),
+    ("found an unterminated comment", "Java's lexer skips the opening `/*` like any other unknown characters."),
     (
         "found a backquote that encloses no name",
-        "Java allows dashes between backquotes. Only the name of a protocol can have them, which no schema has.",
+        "Java allows dashes between backquotes. Only a protocol name can have them, and it is not part of a schema.",
     ),
     (
         "symbol `größe` is not an Avro name",
-        "Java checks the symbols of an enum in JSON and not in IDL: its own parser refuses what it prints.",
+        "Java checks the symbols of an enum in JSON but not in IDL, so its parser rejects its own output.",
     ),
     (
         "does not fit its type",
-        "Java does not check defaults of IDL as it checks those of JSON: what it prints for `array<float> a = [NaN]` \
-         or `float? a = NaN`, and for a union's default that is of a later branch, its own parser refuses.",
+        "Java validates defaults less strictly in IDL than in JSON. Its parser rejects its own output for \
+         `array<float> a = [NaN]`, `float? a = NaN`, and a union default that matches a later branch.",
     ),
-    (
-        "schema::no-type",
-        "Java reads a text without a type as a file that has none; there is nothing that could be registered.",
-    ),
+    ("schema::no-type", "Java accepts a file without a type, but such a file has nothing to register."),
 ];
 
 /// A generated IDL file.
@@ -69,11 +65,11 @@ fn disagreement(ours: &Result<Document, String>, java: &Value) -> Option<String>
     let theirs = java["main"].as_str().or_else(|| java["types"].as_object()?.values().next()?.as_str());
     match (ours, java["refused"].as_str()) {
         (Err(_), Some(_)) => None,
-        (Ok(ours), Some(java)) => Some(format!("ours: {}\njava refuses: {java}", ours.canonical())),
+        (Ok(ours), Some(java)) => Some(format!("ours: {}\njava rejects: {java}", ours.canonical())),
         (Ok(ours), None) if theirs == Some(&ours.canonical()) => None,
         (Ok(ours), None) => Some(format!("ours: {}\njava: {java}", ours.canonical())),
         // This is a disagreement unless every error has an entry in `EXPLAINED`.
-        (Err(ours), None) => Some(format!("ours refuses: {ours}"))
+        (Err(ours), None) => Some(format!("ours rejects: {ours}"))
             .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(fragment, _)| error.contains(fragment)))),
     }
 }
@@ -103,5 +99,5 @@ fn agrees_with_java_on_validity_and_the_resulting_schema() {
         assert!(is_seen, "nothing needs the explanation of `{fragment}` any more");
     }
     let read = ours.iter().filter(|ours| ours.is_ok()).count();
-    assert!(read > cases.len() / 3 && read < cases.len() * 9 / 10, "{read} of {} are read", cases.len());
+    assert!(read > cases.len() / 3 && read < cases.len() * 9 / 10, "{read} of {} are valid", cases.len());
 }

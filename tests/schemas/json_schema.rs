@@ -106,7 +106,7 @@ fn agrees_with_apicurio_except_in_known_cases() {
     let mut used: BTreeSet<&str> = BTreeSet::new();
     let mut unexplained = Vec::new();
     for (pair, verdict) in pairs.iter().zip(&verdicts) {
-        let found = differences(pair).expect("only schemas are asked about");
+        let found = differences(pair).expect("every pair consists of valid schemas");
         // The schema `false` has no instances, so nothing can break and there is no difference to report.
         let is_empty = pair.writer == "false" && found.is_empty();
         match reasons(&found, verdict) {
@@ -120,7 +120,12 @@ fn agrees_with_apicurio_except_in_known_cases() {
         }
     }
     let shown = unexplained.iter().take(8).cloned().collect::<Vec<_>>().join("\n\n");
-    assert!(unexplained.is_empty(), "{} of {} pairs are judged otherwise:\n\n{shown}", unexplained.len(), pairs.len());
+    assert!(
+        unexplained.is_empty(),
+        "{} of {} pairs have an unexplained verdict:\n\n{shown}",
+        unexplained.len(),
+        pairs.len()
+    );
     let rows = REJECTED.iter().chain(ACCEPTED).chain(FAILED).map(|(name, _)| *name);
     let unused: Vec<_> = rows.filter(|name| !used.contains(name)).collect();
     assert!(unused.is_empty(), "nothing needs the explanation of {unused:?} any more");
@@ -140,7 +145,7 @@ fn the_python_library_accepts_the_same_schemas() {
     let mut random = Random::new(5);
     let mut schemas: Vec<Value> = Vec::new();
     for seed in 0..VALUES {
-        let schema: Value = serde_json::from_str(&sample(seed)).expect("it is JSON");
+        let schema: Value = serde_json::from_str(&sample(seed)).expect("the value is valid JSON");
         for mut schema in [broken(&mut random, &schema), schema] {
             if let Value::Object(members) = &mut schema {
                 members.insert("$schema".to_owned(), json!(random.pick(&DRAFTS)));
@@ -173,7 +178,7 @@ fn the_python_library_accepts_the_same_schemas() {
     );
     assert!(
         rejected > schemas.len() / 5 && rejected < schemas.len() * 4 / 5,
-        "{rejected} of {} are refused",
+        "{rejected} of {} are rejected",
         schemas.len()
     );
 }

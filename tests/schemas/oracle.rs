@@ -31,13 +31,14 @@ fn exchange(mut command: Command, requests: &[Value]) -> Vec<Value> {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap_or_else(|error| panic!("{command:?} cannot be started: {error}"));
-    let mut input = process.stdin.take().expect("it was asked for");
+    let mut input = process.stdin.take().expect("stdin is piped");
     let text: String = requests.iter().map(|request| format!("{request}\n")).collect();
     let writing = std::thread::spawn(move || input.write_all(text.as_bytes()));
-    let output = process.wait_with_output().expect("the oracle ends");
+    let output = process.wait_with_output().expect("the oracle exits");
     let written = writing.join().expect("writing does not panic");
     let responses = String::from_utf8(output.stdout).expect("the oracle writes UTF-8");
-    let responses: Vec<Value> = responses.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+    let responses: Vec<Value> =
+        responses.lines().map(|line| serde_json::from_str(line).expect("the value is valid JSON")).collect();
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(responses.len(), requests.len(), "{command:?} ended early: {}, {written:?}\n{stderr}", output.status);
     responses

@@ -76,7 +76,7 @@ fn agrees_with_apicurio_except_in_known_cases() {
     let verdicts = Apicurio::shared().verdicts_for("PROTOBUF", &pairs);
     let (mut wrong, mut agreed, mut decided) = (Vec::new(), 0, 0);
     for (pair, verdict) in pairs.iter().zip(&verdicts) {
-        let found = differences(pair).unwrap_or_else(|| panic!("{pair:?} is not read"));
+        let found = differences(pair).unwrap_or_else(|| panic!("{pair:?} is invalid"));
         let peer = match verdict {
             Verdict::Accepts => Expected::Accepts,
             Verdict::Rejects(_) => Expected::Rejects,
@@ -92,8 +92,8 @@ fn agrees_with_apicurio_except_in_known_cases() {
         }
     }
     let shown = wrong.iter().take(4).cloned().collect::<Vec<_>>().join("\n\n");
-    assert!(wrong.is_empty(), "{} of {} pairs are not as the table says:\n\n{shown}", wrong.len(), pairs.len());
+    assert!(wrong.is_empty(), "{} of {} pairs contradict the table:\n\n{shown}", wrong.len(), pairs.len());
     // The rules differ, so the verdicts often do too, but the table must predict most of Apicurio's.
     assert!(agreed > pairs.len() / 3, "the verdicts agree on {agreed} of {}", pairs.len());
-    assert!(decided > pairs.len() * 3 / 4, "the table decides {decided} of {}", pairs.len());
+    assert!(decided > pairs.len() * 3 / 4, "the table predicts {decided} of {}", pairs.len());
 }

@@ -47,7 +47,7 @@ impl Generator {
     /// Serializes a schema in one of several formatting styles.
     pub(crate) fn text(&mut self, schema: &Value) -> String {
         match self.below(4) {
-            0 => serde_json::to_string_pretty(schema).expect("it is JSON"),
+            0 => serde_json::to_string_pretty(schema).expect("the value is valid JSON"),
             1 => format!(" /* a comment */ {schema}\n"),
             _ => schema.to_string(),
         }

@@ -125,7 +125,7 @@ fn times(syntax: Syntax, writer: &str, reader: &str) -> [(&'static str, Duration
     let _ = compare(&reader, &writer, Policy::Strict);
     marks.push(cpu_time());
     let step = |position: usize| marks[position + 1].saturating_sub(marks[position]);
-    [("reading", step(0)), ("canonical", step(1)), ("normalized", step(2)), ("comparing", step(3))]
+    [("parsing", step(0)), ("canonical", step(1)), ("normalized", step(2)), ("comparing", step(3))]
 }
 
 #[test]

@@ -113,7 +113,7 @@ impl Generator {
 
     fn enumeration(&mut self, name: &str) -> Enum {
         let prefix = name.to_uppercase();
-        let values = 0..2 + i32::try_from(self.random.below(3)).expect("it is small");
+        let values = 0..2 + i32::try_from(self.random.below(3)).expect("the number is below 3");
         let values = values.map(|number| (format!("{prefix}_{number}"), number)).collect();
         let mut enum_type = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
         if self.random.one_in(4) {

@@ -21,15 +21,15 @@ pub(crate) type Row = (&'static str, [&'static str; 2], Expected, &'static str);
 
 /// The reason why Apicurio rejects a change that Confluent accepts and this implementation warns about.
 const ONLY_APICURIO_REJECTS: &str =
-    "Apicurio refuses what is a warning of ours: bytes can still be read, so Confluent accepts it.";
+    "The data can still be read, so Confluent accepts the change and this is a warning.";
 /// The reason why Apicurio accepts a change that Confluent rejects.
-const ONLY_CONFLUENT_REJECTS: &str = "Confluent refuses it, and Apicurio has no rule for it.";
+const ONLY_CONFLUENT_REJECTS: &str = "Confluent rejects the change, and Apicurio has no rule for it.";
 /// The reason why Apicurio may reject a removal although the number and the name are reserved.
-const RESERVED: &str = "Apicurio wants the number and the name to be reserved, and only finds that in a message that had \
-                        reservations before.";
+const RESERVED: &str = "Apicurio requires the number and the name to be reserved, but sees the reservation \
+                        only if the message already had one.";
 /// The reason why Apicurio's verdict depends on labels rather than on the rule.
-const LABELS: &str = "Apicurio compares labels as words: `optional` that is written on one side alone is a change, \
-                      though nothing changes in the bytes.";
+const LABELS: &str = "Apicurio compares labels literally: an explicit `optional` on only one side is a change, \
+                      although the encoding is the same.";
 
 pub(crate) const ROWS: &[Row] = &[
     ("PACKAGE_CHANGED", ["package a; message M {}", "package b; message M {}"], Accepts, ONLY_CONFLUENT_REJECTS),
@@ -44,7 +44,7 @@ pub(crate) const ROWS: &[Row] = &[
         "ENUM_CONST_REMOVED",
         ["enum E { A = 0; B = 1; }", "enum E { A = 0; reserved 1; reserved \"B\"; }"],
         Rejects,
-        "Apicurio refuses it even if number and name are reserved; data holds the number, which Confluent accepts.",
+        "Apicurio rejects this despite the reservations. Only the number is encoded, so Confluent accepts it.",
     ),
     ("FIELD_ADDED", ["message M {}", "message M { int32 a = 1; }"], Accepts, ""),
     ("FIELD_REMOVED", ["message M { int32 a = 1; }", "message M { reserved 1; reserved \"a\"; }"], Either, RESERVED),
@@ -52,7 +52,7 @@ pub(crate) const ROWS: &[Row] = &[
         "FIELD_NAME_CHANGED",
         ["message M { int32 a = 1; }", "message M { int32 b = 1 [json_name = \"a\"]; }"],
         Rejects,
-        "A lock file holds names; data holds numbers, so Confluent accepts it.",
+        "A lock file records names, but only numbers are encoded, so Confluent accepts the change.",
     ),
     ("FIELD_KIND_CHANGED", ["message M { int32 a = 1; }", "message M { M a = 1; }"], Rejects, ""),
     ("FIELD_SCALAR_KIND_CHANGED", ["message M { int32 a = 1; }", "message M { string a = 1; }"], Rejects, ""),
@@ -66,7 +66,7 @@ pub(crate) const ROWS: &[Row] = &[
         "FIELD_STRING_OR_BYTES_LABEL_CHANGED",
         ["message M { optional string a = 1; }", "message M { repeated string a = 1; }"],
         Rejects,
-        "The last of several strings is read, which Confluent takes to be meant.",
+        "A reader keeps the last of several strings, which Confluent assumes to be intended.",
     ),
     (
         "FIELD_NUMERIC_LABEL_CHANGED",
@@ -146,7 +146,7 @@ pub(crate) const ROWS: &[Row] = &[
         "FIELD_JSON_NAME_CHANGED",
         ["message M { int32 a = 1; }", "message M { int32 a = 1 [json_name = \"b\"]; }"],
         Accepts,
-        "Neither Confluent nor Apicurio looks at it: a warning of ours.",
+        "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
     (
         "FIELD_SCALAR_TYPE_CHANGED",
@@ -182,7 +182,7 @@ pub(crate) const ROWS: &[Row] = &[
             "syntax = \"proto2\"; message M { optional int32 a = 1 [default = 2]; }",
         ],
         Accepts,
-        "Neither Confluent nor Apicurio looks at it: a warning of ours.",
+        "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
     (
         "FIELD_ENUM_CHANGED",
@@ -200,7 +200,7 @@ pub(crate) const ROWS: &[Row] = &[
             "message M { oneof o { int32 b = 2; } oneof p { int32 a = 1; } }",
         ],
         Accepts,
-        "Neither Confluent nor Apicurio looks at it: a warning of ours.",
+        "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
     (
         "ENUM_VALUE_REMOVED_WITHOUT_RESERVED",
@@ -213,13 +213,13 @@ pub(crate) const ROWS: &[Row] = &[
         "ENUM_DEFAULT_CHANGED",
         ["syntax = \"proto2\"; enum E { A = 0; B = 1; }", "syntax = \"proto2\"; enum E { B = 1; A = 0; }"],
         Accepts,
-        "Neither Confluent nor Apicurio looks at it: a warning of ours.",
+        "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
     (
         "EXTENSION_RANGE_REMOVED",
         ["syntax = \"proto2\"; message M { extensions 100 to 199; }", "syntax = \"proto2\"; message M {}"],
         Accepts,
-        "Neither Confluent nor Apicurio looks at it: a warning of ours.",
+        "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
     (
         "SERVICE_REMOVED",

@@ -17,19 +17,19 @@ const FILES: u64 = 400;
 /// Known cases that only `protoc` rejects: a fragment of its error, and the reason. None affects the wire format, other
 /// registries accept them, and `protox` does not check them.
 const ACCEPTED: &[(&str, &str)] = &[
-    ("Expected type name.", "An empty statement in a oneof, which the grammar had for long, and Wire reads."),
-    ("if you ignore case and strip out the enum name prefix", "A rule for languages that strip prefixes."),
-    ("must define 0 as the first value", "proto2 alone: what an absent value of a map is, no byte says."),
+    ("Expected type name.", "An empty statement in a oneof, which the grammar long allowed and Wire accepts."),
+    ("if you ignore case and strip out the enum name prefix", "This matters only for languages that strip the prefix."),
+    ("must define 0 as the first value", "Only in proto2: the default of a map value is not encoded."),
 ];
 
 /// Known cases that only `protoc` accepts: a fragment of this implementation's error, and the reason.
 const REJECTED: &[(&str, &str)] = &[
-    ("schema::edition", "Editions are not supported, which the finding says."),
-    ("invalid identifier", "`protoc` warns of a reserved name that nothing can have; it reserves nothing."),
-    ("a field with JSON name", "`protoc` warns of it in proto2: in JSON one of the two fields is lost."),
-    ("string is not valid utf-8", "`protoc` holds bytes where text belongs; JSON of such a file cannot be written."),
-    ("name `M._a` is defined twice", "`protoc` invents another name for the oneof that `optional` stands for."),
-    ("numbers must be between 1 and 536870911", "Reserving a number that no field can have is a slip."),
+    ("schema::edition", "Editions are not supported, and the finding says so."),
+    ("invalid identifier", "`protoc` only warns about a reserved name that is not an identifier."),
+    ("a field with JSON name", "In proto2 `protoc` only warns, but JSON loses one of the two fields."),
+    ("string is not valid utf-8", "`protoc` allows arbitrary bytes in a string, which JSON cannot represent."),
+    ("name `M._a` is defined twice", "`protoc` picks another name for the synthetic oneof of an `optional` field."),
+    ("numbers must be between 1 and 536870911", "Reserving a number that no field can have is a mistake."),
 ];
 
 fn parse(text: &str) -> Result<Document, String> {
@@ -120,7 +120,7 @@ fn protoc_accepts_the_same_files() {
     assert!(unexplained.is_empty(), "{} of {} texts differ:\n\n{shown}", unexplained.len(), cases.len());
     let unused: Vec<_> = ACCEPTED.iter().chain(REJECTED).filter(|(fragment, _)| !used.contains(fragment)).collect();
     assert!(unused.is_empty(), "nothing needs these explanations any more: {unused:?}");
-    assert!(rejected > cases.len() / 5 && rejected < cases.len() * 4 / 5, "{rejected} of {} are refused", cases.len());
+    assert!(rejected > cases.len() / 5 && rejected < cases.len() * 4 / 5, "{rejected} of {} are rejected", cases.len());
 }
 
 #[test]

@@ -170,7 +170,7 @@ impl Document {
 
     /// The JSON of the top-level type.
     pub(super) fn tree(&self) -> &Json {
-        self.schemas().tree(0).and_then(Tree::root).expect("a text that defines nothing is no document")
+        self.schemas().tree(0).and_then(Tree::root).expect("a document has a main schema")
     }
 
     /// IDL imports refer to files rather than subjects, so an IDL schema is registered with its references inlined.

@@ -22,7 +22,7 @@ const IS_NAME_BYTE: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = 0;
     while byte < table.len() {
-        #[expect(clippy::cast_possible_truncation, reason = "there are 256 bytes")]
+        #[expect(clippy::cast_possible_truncation, reason = "the index is below 256")]
         let is_in = (byte as u8).is_ascii_alphanumeric() || byte as u8 == b'_';
         table[byte] = is_in;
         byte += 1;

@@ -53,8 +53,8 @@ fn reported(format: Format, pairs: &[Pair]) -> Vec<Reported> {
         for [old, new] in [[first, second], [second, first]] {
             let documents = [document(format, new), document(format, old)];
             for direction in DIRECTIONS {
-                let found =
-                    differences(&documents[0], &documents[1], direction, Policy::Strict).expect("of one format");
+                let found = differences(&documents[0], &documents[1], direction, Policy::Strict)
+                    .expect("both schemas have the same format");
                 let found = found.into_iter().filter(|difference| difference.effect > Effect::Safe);
                 reported.extend(found.map(|difference| Reported {
                     direction,

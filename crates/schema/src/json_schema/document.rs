@@ -65,7 +65,7 @@ impl Document {
     /// The root of the schema (file 0) or of one of its references.
     fn text(&self, file: usize) -> Node<'_> {
         let json = &self.index.texts[file];
-        let resource = self.index.resource_at(Place { file, span: json.span }).expect("every text is a resource");
+        let resource = self.index.resource_at(Place { file, span: json.span }).expect("every file is a resource");
         Node { index: &self.index, json, file, resource, referenced_from: None }
     }
 

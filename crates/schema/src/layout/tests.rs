@@ -6,7 +6,7 @@ use super::{braces, json};
 use crate::json::read;
 
 fn formatted(text: &str) -> String {
-    json(text, &read(text).expect("it is JSON"))
+    json(text, &read(text).expect("the value is valid JSON"))
 }
 
 #[test]

@@ -87,7 +87,7 @@ impl Document {
     /// Prints the unlinked file. It must be parsed again, because linking has replaced its names and options.
     fn print(&self, without_extensions: bool) -> String {
         let text = self.printed.as_ref().unwrap_or(&self.source.text);
-        let written = load::parse(self.file.name(), text, 0).expect("it was parsed before");
+        let written = load::parse(self.file.name(), text, 0).expect("this source has been parsed before");
         let info = written.source_code_info.as_ref();
         let is_proto2 = written.syntax().is_empty() || written.syntax() == "proto2";
         let printer = Printer { linked: None, info, normalized: false, is_proto2, without_extensions };

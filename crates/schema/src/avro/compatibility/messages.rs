@@ -228,7 +228,9 @@ impl Context<'_, '_> {
         let (left, right) = (self.reader.kind(), self.writer.kind());
         let ([by, from], [_, old]) = (self.direction.roles(), self.display_name());
         let help = match self.direction {
-            Direction::Backward if right.reads(left) => format!("keep {old}: Avro promotes numbers only to wider types"),
+            Direction::Backward if right.reads(left) => {
+                format!("keep {old}: Avro promotes numbers only to wider types")
+            }
             Direction::Forward if right.reads(left) => format!("keep {old} until every reader has the wider type"),
             _ => "keep the type, or add a new field with the new type and a default and leave the old one".to_owned(),
         };
@@ -285,7 +287,9 @@ impl Context<'_, '_> {
         Messages {
             info: format!("more than {MAX_PATH_SEGMENTS} path segments"),
             description: format!("The {by} schema and the {from} schema differ in more places than can be reported"),
-            what: format!("further differences are omitted, because their paths exceed {MAX_PATH_SEGMENTS} segments in total"),
+            what: format!(
+                "further differences are omitted, because their paths exceed {MAX_PATH_SEGMENTS} segments in total"
+            ),
             help: "fix the reported differences, or split the schema: its types are nested too deeply".to_owned(),
             reader: self.reader.place(),
             writer: self.writer.place(),

@@ -213,7 +213,9 @@ pub(super) const LOSSY_PROMOTION: Rule = Rule {
     what: "Integers are read as floating-point numbers.",
     why: "A `float` has 24 bits of precision and a `double` 53: larger values are silently rounded.",
     fix: "Keep the integer type, or use a type that can represent every value.",
-    forward_fix: Some("Keep the floating-point type: readers of the old schema read the data as floating-point numbers."),
+    forward_fix: Some(
+        "Keep the floating-point type: readers of the old schema read the data as floating-point numbers.",
+    ),
 };
 
 pub(super) const BYTES_READ_AS_STRING: Rule = Rule {

@@ -118,7 +118,7 @@ fn a_duplicate_key_keeps_its_first_position_and_last_value() {
     let text = r#"{"fields":[],"type":"record","b":1,"name":"A","b":2,"fields":[{"name":"x","type":
         {"type":"record","name":"B","fields":[{"name":"y","type":{"type":"fixed","name":"F","size":1}}]}}]}"#;
     let parsed = Document::parse(&Source::new(Format::Avro, text), Strictness::Strict);
-    let document = parsed.document.expect("duplicate keys are no error for Java");
+    let document = parsed.document.expect("Java accepts duplicate keys");
     assert_eq!(parsed.findings.iter().map(|finding| finding.severity).collect::<Vec<_>>(), [Severity::Warning; 2]);
     let inner = r#"{"type":"record","name":"B","fields":[{"name":"y","type":{"type":"fixed","name":"F","size":1}}]}"#;
     let expected = format!(r#"{{"type":"record","name":"A","fields":[{{"name":"x","type":{inner}}}],"b":2}}"#);

@@ -108,7 +108,7 @@ fn hexadecimal(text: &str) -> Option<f64> {
         return None;
     }
     let mantissa = if digits.is_empty() { 0 } else { i64::from_str_radix(digits, 16).ok()? };
-    #[expect(clippy::cast_precision_loss, reason = "13 hexadecimal digits are 52 bits, which a double holds")]
+    #[expect(clippy::cast_precision_loss, reason = "13 hexadecimal digits are 52 bits, which fit in a double")]
     let mantissa = mantissa as f64;
     let shift = exponent.checked_sub(i32::try_from(4 * fraction.len()).ok()?)?;
     Some(mantissa * 2_f64.powi(shift))

@@ -67,7 +67,11 @@ impl Parser<'_> {
                 if precision <= limit {
                     return Some(FixedLogical::Decimal { precision, scale });
                 }
-                self.ignored(written, format!("a fixed of {size} bytes holds at most {limit} digits, not {precision}"), scope);
+                self.ignored(
+                    written,
+                    format!("a fixed of {size} bytes holds at most {limit} digits, not {precision}"),
+                    scope,
+                );
             }
             "duration" if size == 12 => return Some(FixedLogical::Duration),
             "duration" => self.ignored(written, format!("a duration has 12 bytes, not {size}"), scope),

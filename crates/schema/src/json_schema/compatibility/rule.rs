@@ -24,7 +24,7 @@ pub(super) mod object;
 pub(super) mod property;
 pub(super) mod array;
 pub(super) mod combination;
-#[expect(dead_code, reason = "they are explained and not found")]
+#[expect(dead_code, reason = "these rules are documented, but the comparison never reports them")]
 mod registry_only;
 pub(super) mod extra;
 

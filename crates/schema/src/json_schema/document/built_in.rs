@@ -20,7 +20,7 @@ fn texts() -> Vec<File> {
 }
 
 fn text(value: &Value) -> File {
-    let json = json::read(&value.to_string()).expect("what serde_json writes is JSON");
+    let json = json::read(&value.to_string()).expect("`serde_json` writes valid JSON");
     File { names: other_scheme(&json).into_iter().collect(), json }
 }
 

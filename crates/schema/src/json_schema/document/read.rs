@@ -31,7 +31,7 @@ pub(super) fn index(source: &Source, strictness: Strictness, findings: &mut Vec<
 }
 
 fn named(source: &Source, texts: Vec<Json>) -> Vec<File> {
-    let root = texts.first().expect("the schema itself was read");
+    let root = texts.first().expect("the schema itself was parsed");
     let draft = index::declared_draft(root).unwrap_or(Draft::Draft7);
     let base = identifier(root, draft).and_then(|id| uri::join(None, id));
     let names = source.references.iter().map(|reference| names(&reference.name, base.as_deref()));

@@ -162,7 +162,7 @@ impl<'a> Comparison<'a> {
             reader: None,
             writer: None,
         });
-        let difference = self.found.last_mut().expect("it was pushed just now");
+        let difference = self.found.last_mut().expect("a difference was just pushed");
         DifferenceBuilder { difference, documents: self.documents }
     }
 }

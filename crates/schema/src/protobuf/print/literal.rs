@@ -16,7 +16,7 @@ pub(super) fn text(bytes: &[u8]) -> String {
         }
     }
     literal.push(b'"');
-    String::from_utf8(literal).expect("what is not UTF-8 was escaped")
+    String::from_utf8(literal).expect("invalid UTF-8 was escaped")
 }
 
 /// A float literal that parses back to the same value.

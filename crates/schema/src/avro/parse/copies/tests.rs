@@ -25,7 +25,7 @@ fn record(name: &str, types: &[&str]) -> String {
 }
 
 fn text(schemas: &Schemas, file: usize) -> String {
-    schemas.self_contained(schemas.root(file).expect("the file is whole"))
+    schemas.self_contained(schemas.root(file).expect("the file has a root"))
 }
 
 #[test]

@@ -41,8 +41,7 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
                     None => format!("leave out `{keyword}`"),
                 };
                 let help = format!("{help}, and enforce the new bound on new data in the application");
-                let forward =
-                    format!("keep `{keyword}` at {new} or {tighter} until every reader has the new schema");
+                let forward = format!("keep `{keyword}` at {new} or {tighter} until every reader has the new schema");
                 out.add_with_help(rule, path, places, [what, help, forward]);
             }
             None => out.add(rule, path, places, what),

@@ -103,8 +103,9 @@ impl<'a> Pair<'_, 'a> {
     fn type_changed(&self, out: &mut Findings) {
         let what = format!("the writer has {} and the reader {}", self.writer.describe(), self.reader.describe());
         let (old, new) = (self.writer.describe(), self.reader.describe());
-        let help =
-            format!("accept both during the migration with an `anyOf` of {old} and {new}, or add a property under a new name");
+        let help = format!(
+            "accept both during the migration with an `anyOf` of {old} and {new}, or add a property under a new name"
+        );
         let forward = format!("keep {new}, or add a property under a new name");
         out.add_with_help(general::TYPE_CHANGED, String::new(), self.places(), [what, help, forward]);
     }

@@ -31,7 +31,8 @@ pub(super) fn compare<'a>(
         (true, false) => (combination::ENUM_ARRAY_EXTENDED, format!("the reader also accepts {}", listed(&added))),
         (false, true) => (combination::ENUM_ARRAY_NARROWED, format!("the reader does not accept {}", listed(&removed))),
         (false, false) => {
-            let what = format!("the reader does not accept {}, and accepts {} instead", listed(&removed), listed(&added));
+            let what =
+                format!("the reader does not accept {}, and accepts {} instead", listed(&removed), listed(&added));
             (combination::ENUM_ARRAY_CHANGED, what)
         }
     };

@@ -12,15 +12,17 @@ pub(super) fn compare<'a>(context: &mut Comparison<'a>, out: &mut Findings, writ
     let excluded = context.compare(reader, writer);
     match excluded.effect {
         Effect::Breaking => {
-            let why =
-                excluded.cause().map_or(String::new(), |cause| format!(" (with reader and writer swapped: {})", cause.what));
+            let why = excluded
+                .cause()
+                .map_or(String::new(), |cause| format!(" (with reader and writer swapped: {})", cause.what));
             let what = format!("the reader excludes values that the writer allowed{why}");
             out.add(combination::NOT_TYPE_EXTENDED, "/not", places, what);
         }
         Effect::Risky => {
             let cause = excluded.cause().map_or("it is not compared completely", |cause| &cause.what);
-            let what =
-                format!("the reader may exclude values that the writer allowed (with reader and writer swapped: {cause})");
+            let what = format!(
+                "the reader may exclude values that the writer allowed (with reader and writer swapped: {cause})"
+            );
             out.add(extra::NOT_TYPE_UNCERTAIN, "/not", places, what);
         }
         Effect::Safe if !context.compare(writer, reader).is_safe() => {

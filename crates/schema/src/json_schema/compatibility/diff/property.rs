@@ -184,8 +184,9 @@ fn removed<'a>(
             out.add(property::PROPERTY_WITH_FALSE_REMOVED_FROM_CLOSED_CONTENT_MODEL, path, places, what);
         }
         Rest::Forbidden => {
-            let what =
-                format!("the reader rejects every object with `{name}`, because its closed content model does not declare that property");
+            let what = format!(
+                "the reader rejects every object with `{name}`, because its closed content model does not declare that property"
+            );
             let help = format!(
                 "keep `{name}` in `properties` without requiring it, and say in its `description` that it is not used; \
                  or set the compatibility policy of the subject to `lenient` if no reader validates"

@@ -133,7 +133,7 @@ fn finding(cycle: &[Frame<'_>], is_all_references: bool) -> Finding {
     let mut references: Vec<Place> = edges.filter(|edge| edge.is_reference).map(|edge| edge.place).collect();
     let earliest = (0..references.len()).min_by_key(|&position| references[position]).unwrap_or_default();
     references.rotate_left(earliest);
-    let first = *references.first().expect("no schema is a part of itself, so a reference leads back");
+    let first = *references.first().expect("JSON is a tree, so every cycle contains a reference");
     let mut finding = if is_all_references {
         let severity = if first.file == 0 { Severity::Error } else { Severity::Warning };
         let message = "references form a cycle that contains no schema";

@@ -10,8 +10,8 @@ const DRAFTS: [Draft; 5] = Draft::ALL;
 fn resolve_reference(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<String> {
     let (document, _) = parse(&source(text, references), Strictness::Lenient);
     let document = document.expect("a readable schema");
-    let node = document.resolve_pointer(pointer).expect("the pointer leads somewhere");
-    let member = node.references().next().expect("a reference is there");
+    let node = document.resolve_pointer(pointer).expect("the pointer resolves");
+    let member = node.references().next().expect("the schema has a reference");
     let target = node.resolve(member.value.as_str()?)?;
     Some(target.json().to_string())
 }
@@ -32,20 +32,14 @@ fn valid_references_resolve_in_every_draft() {
     let target = r#"{"title": "here"}"#;
     let cases = [
         ("a pointer", r##""properties": {"a": {"$ref": "#/definitions/b"}}, "definitions": {"b": @}"##),
-        (
-            "a pointer to a container of no version",
-            r##""properties": {"a": {"$ref": "#/x-parts/b"}}, "x-parts": {"b": @}"##,
-        ),
+        ("a pointer into an unknown keyword", r##""properties": {"a": {"$ref": "#/x-parts/b"}}, "x-parts": {"b": @}"##),
         ("an index", r##""properties": {"a": {"$ref": "#/allOf/1"}}, "allOf": [{}, @]"##),
         (
             "escapes",
             r##""properties": {"a": {"$ref": "#/definitions/x~1y~0z%25%20q"}}, "definitions": {"x/y~z% q": @}"##,
         ),
-        (
-            "a blank that should be escaped",
-            r##""properties": {"a": {"$ref": "#/definitions/x y"}}, "definitions": {"x y": @}"##,
-        ),
-        ("letters beyond ASCII", r##""properties": {"a": {"$ref": "#/definitions/%C3%A4"}}, "definitions": {"ä": @}"##),
+        ("an unescaped space", r##""properties": {"a": {"$ref": "#/definitions/x y"}}, "definitions": {"x y": @}"##),
+        ("non-ASCII characters", r##""properties": {"a": {"$ref": "#/definitions/%C3%A4"}}, "definitions": {"ä": @}"##),
         ("an empty key", r##""properties": {"a": {"$ref": "#/definitions/"}}, "definitions": {"": @}"##),
         ("the root", r##""title": "here", "properties": {"a": {"$ref": "#"}}"##),
         (
@@ -65,7 +59,7 @@ fn valid_references_resolve_in_every_draft() {
             r#""$id": "http://x.y/s.json", "properties": {"a": {"$ref": "t.json"}}, "definitions": {"b": {"$id": "t.json", "title": "here"}}"#,
         ),
         (
-            "an inner URI without an outer",
+            "an inner URI without a root URI",
             r#""properties": {"a": {"$ref": "t.json"}}, "definitions": {"b": {"$id": "t.json", "title": "here"}}"#,
         ),
         (
@@ -84,15 +78,15 @@ fn valid_references_resolve_in_every_draft() {
             "a URN",
             r#""$id": "urn:uuid:deadbeef-1234", "properties": {"a": {"$ref": "urn:uuid:deadbeef-1234#/definitions/b"}}, "definitions": {"b": @}"#,
         ),
-        ("another text by name", r#""properties": {"a": {"$ref": "other.json"}}"#),
-        ("another text by name and pointer", r#""properties": {"a": {"$ref": "./other.json#/definitions/deep"}}"#),
+        ("another file by name", r#""properties": {"a": {"$ref": "other.json"}}"#),
+        ("another file by name and pointer", r#""properties": {"a": {"$ref": "./other.json#/definitions/deep"}}"#),
         (
-            "another text relative to the URI",
+            "another file relative to the URI",
             r#""$id": "http://x.y/s.json", "properties": {"a": {"$ref": "http://x.y/other.json"}}"#,
         ),
-        ("another text by name under a URI", r#""$id": "urn:x:s", "properties": {"a": {"$ref": "other.json"}}"#),
-        ("another text by its own URI", r#""properties": {"a": {"$ref": "http://own.z/its.json"}}"#),
-        ("another text by a name that is no URI", r#""properties": {"a": {"$ref": "a b^c"}}"#),
+        ("another file by name under a URI", r#""$id": "urn:x:s", "properties": {"a": {"$ref": "other.json"}}"#),
+        ("another file by its own URI", r#""properties": {"a": {"$ref": "http://own.z/its.json"}}"#),
+        ("another file by a name that is not a URI", r#""properties": {"a": {"$ref": "a b^c"}}"#),
     ];
     for draft in DRAFTS {
         for (name, rest) in cases {
@@ -111,15 +105,12 @@ fn valid_references_resolve_in_every_draft() {
 fn invalid_references_are_unresolved_in_every_draft() {
     let cases = [
         ("no such key", r##""properties": {"a": {"$ref": "#/definitions/b"}}, "definitions": {"c": {}}"##),
-        ("an index with a zero before it", r##""properties": {"a": {"$ref": "#/allOf/00"}}, "allOf": [{}]"##),
+        ("an index with a leading zero", r##""properties": {"a": {"$ref": "#/allOf/00"}}, "allOf": [{}]"##),
         ("an index after the end", r##""properties": {"a": {"$ref": "#/allOf/1"}}, "allOf": [{}]"##),
-        ("a text", r##""title": "t", "properties": {"a": {"$ref": "#/title"}}"##),
+        ("a string", r##""title": "t", "properties": {"a": {"$ref": "#/title"}}"##),
         ("a pointer without a slash", r##""properties": {"a": {"$ref": "#definitions/b"}}, "definitions": {"b": {}}"##),
-        (
-            "bytes that are no text",
-            r##""properties": {"a": {"$ref": "#/definitions/%FF"}}, "definitions": {"%FF": {}}"##,
-        ),
-        ("an unknown text", r#""properties": {"a": {"$ref": "other.json"}}"#),
+        ("invalid UTF-8", r##""properties": {"a": {"$ref": "#/definitions/%FF"}}, "definitions": {"%FF": {}}"##),
+        ("an unknown file", r#""properties": {"a": {"$ref": "other.json"}}"#),
         ("a URI in an enum", r#""properties": {"a": {"$ref": "t.json"}}, "enum": [{"$id": "t.json"}]"#),
         (
             "a URI below an unknown keyword",
@@ -127,7 +118,7 @@ fn invalid_references_are_unresolved_in_every_draft() {
         ),
         ("a property called $id", r#""properties": {"a": {"$ref": "t.json"}, "$id": {"const": "t.json"}}"#),
         (
-            "the whole text from an inner URI",
+            "the whole file from an inner URI",
             r##""properties": {"a": {"$id": "t.json", "allOf": [{"$ref": "#/definitions/b"}]}}, "definitions": {"b": {}}"##,
         ),
     ];
@@ -201,7 +192,7 @@ fn built_in_metaschemas_are_located_at_their_reference() {
     for uri in ["http://json-schema.org/draft-07/schema#", "https://json-schema.org/draft-07/schema"] {
         let document = lenient(&format!(r#"{{"items": {{"$ref": "{uri}"}}}}"#));
         let node = document.resolve_pointer("/items").unwrap();
-        let metaschema = node.resolve(uri).expect("it is built in");
+        let metaschema = node.resolve(uri).expect("the metaschema is built in");
         assert_eq!(metaschema.get("title").and_then(|json| json.as_str()), Some("Core schema meta-schema"));
         assert!(metaschema.is_built_in());
         let inner = metaschema.children().find_map(|child| child.resolve(child.reference()?)).unwrap();

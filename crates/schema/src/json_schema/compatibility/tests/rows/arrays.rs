@@ -10,7 +10,7 @@ pub(super) const ROWS: &[Row] = &[
         &["SCHEMA_REMOVED #/items"],
     ),
     (
-        "items are compared where they are",
+        "the item schema changes",
         [r#"{"type":"array","items":{"type":"integer"}}"#, r#"{"type":"array","items":{"type":"number"}}"#],
         &["TYPE_EXTENDED #/items"],
         &["TYPE_NARROWED #/items"],
@@ -25,13 +25,13 @@ pub(super) const ROWS: &[Row] = &[
         &["ITEM_REMOVED_FROM_OPEN_CONTENT_MODEL #/items/1"],
     ),
     (
-        "a position in an open tuple that takes everything",
+        "a position that accepts every value, in an open tuple",
         [r#"{"type":"array","items":[{"type":"null"}]}"#, r#"{"type":"array","items":[{"type":"null"},true]}"#],
         &["ITEM_WITH_EMPTY_SCHEMA_ADDED_TO_OPEN_CONTENT_MODEL #/items/1"],
         &["ITEM_REMOVED_FROM_OPEN_CONTENT_MODEL #/items/1"],
     ),
     (
-        "a position in a closed tuple, by the keywords of 2020-12",
+        "a position in a closed tuple, with the keywords of 2020-12",
         [
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"array","prefixItems":[{}],"items":false}"#,
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"array","prefixItems":[{},{"type":"null"}],"items":false}"#,
@@ -40,7 +40,7 @@ pub(super) const ROWS: &[Row] = &[
         &["ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL #/items/1"],
     ),
     (
-        "a position that had to be empty",
+        "a position with the schema `false`",
         [
             r#"{"type":"array","items":[{},false],"additionalItems":false}"#,
             r#"{"type":"array","items":[{}],"additionalItems":false}"#,
@@ -49,7 +49,7 @@ pub(super) const ROWS: &[Row] = &[
         &["ITEM_ADDED_TO_CLOSED_CONTENT_MODEL #/items/1"],
     ),
     (
-        "a position that further items cover",
+        "a position that additional items cover",
         [
             r#"{"type":"array","items":[{}],"additionalItems":{"type":"null"}}"#,
             r#"{"type":"array","items":[{},{"type":"null"}],"additionalItems":{"type":"null"}}"#,
@@ -58,7 +58,7 @@ pub(super) const ROWS: &[Row] = &[
         &["ITEM_REMOVED_IS_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL #/items/1"],
     ),
     (
-        "a position that further items do not cover",
+        "a position that additional items do not cover",
         [
             r#"{"type":"array","items":[{}],"additionalItems":{"type":"null"}}"#,
             r#"{"type":"array","items":[{},{"type":"string"}],"additionalItems":{"type":"null"}}"#,
@@ -67,13 +67,13 @@ pub(super) const ROWS: &[Row] = &[
         &["TYPE_CHANGED #/items/1", "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL #/items/1"],
     ),
     (
-        "further items are forbidden",
+        "additional items are forbidden",
         [r#"{"type":"array","items":[{}]}"#, r#"{"type":"array","items":[{}],"additionalItems":false}"#],
         &["ADDITIONAL_ITEMS_REMOVED #/additionalItems"],
         &["ADDITIONAL_ITEMS_ADDED #/additionalItems"],
     ),
     (
-        "further items are checked",
+        "additional items are checked",
         [r#"{"type":"array","items":[{}]}"#, r#"{"type":"array","items":[{}],"additionalItems":{"type":"null"}}"#],
         &["ADDITIONAL_ITEMS_NARROWED #/additionalItems"],
         &["ADDITIONAL_ITEMS_EXTENDED #/additionalItems"],
@@ -97,7 +97,7 @@ pub(super) const ROWS: &[Row] = &[
         &["UNEVALUATED_ITEMS_EXTENDED #/unevaluatedItems"],
     ),
     (
-        "without positions, `additionalItems` means nothing",
+        "without positions, `additionalItems` has no effect",
         [
             r#"{"type":"array","additionalItems":false}"#,
             r#"{"type":"array","items":[{"type":"null"}],"additionalItems":false}"#,
@@ -118,7 +118,7 @@ pub(super) const ROWS: &[Row] = &[
         &[],
     ),
     (
-        "`minContains: 0` makes `contains` mean nothing; without it, one item must match",
+        "`minContains: 0` disables `contains`; without it, one item must match",
         [
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","contains":{"type":"null"},"minContains":0,"maxContains":3}"#,
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","contains":{"type":"null"},"maxContains":2}"#,

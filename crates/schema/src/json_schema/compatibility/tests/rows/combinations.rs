@@ -22,25 +22,25 @@ pub(super) const ROWS: &[Row] = &[
         &["ENUM_ARRAY_CHANGED #/const"],
     ),
     (
-        "a type beside an enumeration is a second condition",
+        "`type` next to `enum` is a second constraint",
         [r#"{"type":"string","enum":["a"]}"#, r#"{"type":"string"}"#],
         &["PRODUCT_TYPE_NARROWED #/"],
         &["TYPE_CHANGED #/"],
     ),
     (
-        "an alternative more, told apart by its type",
+        "an added alternative of a distinct type",
         [r#"{"type":"string"}"#, r#"{"oneOf":[{"type":"null"},{"type":"string"}]}"#],
         &["SUM_TYPE_EXTENDED #/"],
         &["TYPE_CHANGED #/"],
     ),
     (
-        "alternatives that a value may match both",
+        "overlapping alternatives",
         [r#"{"oneOf":[{"type":"integer"}]}"#, r#"{"oneOf":[{"type":"integer"},{"type":"number"}]}"#],
         &["SUM_TYPE_EXTENDED #/", "SUM_TYPE_MAY_OVERLAP #/"],
         &["SUM_TYPE_NARROWED #/"],
     ),
     (
-        "alternatives that a constant tells apart",
+        "alternatives with a discriminator",
         [
             r#"{"oneOf":[{"type":"object","properties":{"k":{"const":"a"}},"required":["k"]}]}"#,
             r#"{"oneOf":[{"type":"object","properties":{"k":{"const":"a"}},"required":["k"]},
@@ -50,19 +50,19 @@ pub(super) const ROWS: &[Row] = &[
         &["SUM_TYPE_NARROWED #/"],
     ),
     (
-        "types in a list are alternatives, in whichever order",
+        "types in a list are alternatives, in any order",
         [r#"{"type":["null","string"]}"#, r#"{"type":["string","null","integer"]}"#],
         &["SUM_TYPE_EXTENDED #/"],
         &["SUM_TYPE_NARROWED #/"],
     ),
     (
-        "one condition more",
+        "an added `allOf` subschema",
         [r#"{"allOf":[{"type":"string"}]}"#, r#"{"allOf":[{"enum":["a"]},{"type":"string"}]}"#],
         &["PRODUCT_TYPE_EXTENDED #/"],
         &["PRODUCT_TYPE_NARROWED #/"],
     ),
     (
-        "`anyOf` takes what `oneOf` takes",
+        "`anyOf` accepts everything that `oneOf` accepts",
         [r#"{"oneOf":[{"type":"string"},{"type":"null"}]}"#, r#"{"anyOf":[{"type":"string"},{"type":"null"}]}"#],
         &["COMBINED_TYPE_EXTENDED #/"],
         &["COMBINED_TYPE_CHANGED #/"],
@@ -80,7 +80,7 @@ pub(super) const ROWS: &[Row] = &[
         &["NOT_TYPE_EXTENDED #/not"],
     ),
     (
-        "what is excluded is known only in part",
+        "a risky change inside `not`",
         [r#"{"not":{"type":"string","format":"date"}}"#, r#"{"not":{"type":"string"}}"#],
         &["NOT_TYPE_UNCERTAIN #/not"],
         &["NOT_TYPE_NARROWED #/not"],
@@ -92,7 +92,7 @@ pub(super) const ROWS: &[Row] = &[
         &[],
     ),
     (
-        "another version of JSON Schema is another language",
+        "the draft changes",
         [
             r#"{"$schema":"http://json-schema.org/draft-07/schema#","type":"string"}"#,
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"string"}"#,
@@ -101,7 +101,7 @@ pub(super) const ROWS: &[Row] = &[
         &["SCHEMA_VERSION_CHANGED #/$schema"],
     ),
     (
-        "a schema that moves behind a reference is the same schema",
+        "moving a schema behind a reference changes nothing",
         [r##"{"$ref":"#/definitions/s","definitions":{"s":{"type":"string"}}}"##, r#"{"type":"string"}"#],
         &[],
         &[],

@@ -4,19 +4,19 @@ use super::Row;
 
 pub(super) const ROWS: &[Row] = &[
     (
-        "what was undeclared is forbidden",
+        "additional properties become forbidden",
         [r#"{"type":"object"}"#, r#"{"type":"object","additionalProperties":false}"#],
         &["ADDITIONAL_PROPERTIES_REMOVED #/additionalProperties"],
         &["ADDITIONAL_PROPERTIES_ADDED #/additionalProperties"],
     ),
     (
-        "what was unchecked is checked",
+        "additional properties get a schema",
         [r#"{"type":"object"}"#, r#"{"type":"object","additionalProperties":{"type":"string"}}"#],
         &["ADDITIONAL_PROPERTIES_NARROWED #/additionalProperties"],
         &["ADDITIONAL_PROPERTIES_EXTENDED #/additionalProperties"],
     ),
     (
-        "the same by `unevaluatedProperties`",
+        "unevaluated properties become forbidden",
         [
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"object"}"#,
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"object","unevaluatedProperties":false}"#,
@@ -25,7 +25,7 @@ pub(super) const ROWS: &[Row] = &[
         &["UNEVALUATED_PROPERTIES_ADDED #/unevaluatedProperties"],
     ),
     (
-        "and by a schema for them",
+        "unevaluated properties get a schema",
         [
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"object"}"#,
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","type":"object","unevaluatedProperties":{"type":"null"}}"#,
@@ -34,7 +34,7 @@ pub(super) const ROWS: &[Row] = &[
         &["UNEVALUATED_PROPERTIES_EXTENDED #/unevaluatedProperties"],
     ),
     (
-        "a property that moves out of an `allOf` is unevaluated: no keyword alone shows it",
+        "a property that moves out of an `allOf` becomes unevaluated, which no single keyword shows",
         [
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","allOf":[{"properties":{"a":true}}],"unevaluatedProperties":false}"#,
             r#"{"$schema":"https://json-schema.org/draft/2020-12/schema","allOf":[{"properties":{}}],"unevaluatedProperties":false}"#,
@@ -49,13 +49,13 @@ pub(super) const ROWS: &[Row] = &[
         ],
     ),
     (
-        "a property that may be absent is required",
+        "an optional property becomes required",
         [r#"{"properties":{"a":{"type":"null"}}}"#, r#"{"properties":{"a":{"type":"null"}},"required":["a"]}"#],
         &["REQUIRED_ATTRIBUTE_ADDED #/required/a"],
         &["REQUIRED_ATTRIBUTE_REMOVED #/required/a"],
     ),
     (
-        "a default does not make it valid",
+        "a default does not satisfy `required`",
         [
             r#"{"properties":{"a":{"type":"null","default":null}}}"#,
             r#"{"properties":{"a":{"type":"null","default":null}},"required":["a"]}"#,
@@ -64,7 +64,7 @@ pub(super) const ROWS: &[Row] = &[
         &["REQUIRED_ATTRIBUTE_REMOVED #/required/a"],
     ),
     (
-        "Confluent does not look at names that nobody declares",
+        "Confluent ignores required names that are not declared",
         [r#"{"type":"object"}"#, r#"{"type":"object","required":["a"]}"#],
         &["REQUIRED_UNDECLARED_PROPERTY_ADDED #/required/a"],
         &[],
@@ -82,7 +82,7 @@ pub(super) const ROWS: &[Row] = &[
         &["MAX_PROPERTIES_REMOVED #/maxProperties", "MIN_PROPERTIES_DECREASED #/minProperties"],
     ),
     (
-        "dependencies that come and go",
+        "dependencies are added and removed",
         [r#"{"dependencies":{"a":["b"]}}"#, r#"{"dependencies":{"b":["a"]}}"#],
         &["DEPENDENCY_ARRAY_REMOVED #/dependencies/a", "DEPENDENCY_ARRAY_ADDED #/dependencies/b"],
         &["DEPENDENCY_ARRAY_ADDED #/dependencies/a", "DEPENDENCY_ARRAY_REMOVED #/dependencies/b"],
@@ -94,7 +94,7 @@ pub(super) const ROWS: &[Row] = &[
         &["DEPENDENCY_ARRAY_NARROWED #/dependencies/a", "DEPENDENCY_ARRAY_CHANGED #/dependencies/x"],
     ),
     (
-        "dependencies on schemas, by their later name",
+        "schema dependencies, written as `dependentSchemas`",
         [
             r#"{"$schema":"https://json-schema.org/draft/2019-09/schema","type":"object"}"#,
             r#"{"$schema":"https://json-schema.org/draft/2019-09/schema","type":"object","dependentSchemas":{"a":{"minProperties":2}}}"#,

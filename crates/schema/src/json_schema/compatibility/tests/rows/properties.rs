@@ -25,13 +25,13 @@ pub(super) const ROWS: &[Row] = &[
         &["PROPERTY_REMOVED_FROM_OPEN_CONTENT_MODEL #/properties/b"],
     ),
     (
-        "open, and whatever is there is taken",
+        "open, and the new property accepts any value",
         [r#"{"properties":{}}"#, r#"{"properties":{"b":true}}"#],
         &["PROPERTY_WITH_EMPTY_SCHEMA_ADDED_TO_OPEN_CONTENT_MODEL #/properties/b"],
         &["PROPERTY_REMOVED_FROM_OPEN_CONTENT_MODEL #/properties/b"],
     ),
     (
-        "open, whatever is there is taken, but something must be there",
+        "open, and the new property accepts any value but is required",
         [r#"{"properties":{}}"#, r#"{"properties":{"b":true},"required":["b"]}"#],
         &[
             "PROPERTY_WITH_EMPTY_SCHEMA_ADDED_TO_OPEN_CONTENT_MODEL #/properties/b",
@@ -67,7 +67,7 @@ pub(super) const ROWS: &[Row] = &[
         &["PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL #/properties/b"],
     ),
     (
-        "what was forbidden by name is forbidden as undeclared",
+        "a property that was forbidden by name stays forbidden as an undeclared one",
         [r#"{"properties":{"b":false},"additionalProperties":false}"#, r#"{"additionalProperties":false}"#],
         &["PROPERTY_WITH_FALSE_REMOVED_FROM_CLOSED_CONTENT_MODEL #/properties/b"],
         &["OPTIONAL_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL #/properties/b"],
@@ -116,7 +116,7 @@ pub(super) const ROWS: &[Row] = &[
         &["PATTERN_PROPERTY_CHANGED #/patternProperties/^x"],
     ),
     (
-        "a new pattern checks what was open; a pattern that is gone leaves its names to the closed rest",
+        "a pattern is added, and the names of a removed pattern become forbidden",
         [
             r#"{"patternProperties":{"^x":{"type":"string"}},"additionalProperties":false}"#,
             r#"{"patternProperties":{"^y":{"type":"number"}},"additionalProperties":false}"#,

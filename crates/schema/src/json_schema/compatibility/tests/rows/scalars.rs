@@ -4,15 +4,15 @@ use super::Row;
 
 pub(super) const ROWS: &[Row] = &[
     (
-        "annotations ask for nothing",
+        "annotations impose no constraint",
         [r#"{"$id":"a","title":"a","description":"a","default":1}"#, r#"{"$id":"b","title":"b","description":"b"}"#],
         &["ID_CHANGED #/", "TITLE_CHANGED #/", "DESCRIPTION_CHANGED #/", "DEFAULT_CHANGED #/"],
         &["ID_CHANGED #/", "TITLE_CHANGED #/", "DESCRIPTION_CHANGED #/", "DEFAULT_CHANGED #/"],
     ),
     ("everything is accepted by the empty schema", [r#"{"type":"object"}"#, "{}"], &[], &["TYPE_CHANGED #/"]),
-    ("nothing is written by the false schema", ["false", r#"{"type":"object"}"#], &[], &["TYPE_CHANGED #/"]),
+    ("the schema `false` has no instances", ["false", r#"{"type":"object"}"#], &[], &["TYPE_CHANGED #/"]),
     (
-        "a string is no number",
+        "a string is not a number",
         [r#"{"type":"string"}"#, r#"{"type":"number"}"#],
         &["TYPE_CHANGED #/"],
         &["TYPE_CHANGED #/"],
@@ -24,19 +24,19 @@ pub(super) const ROWS: &[Row] = &[
         &["TYPE_NARROWED #/"],
     ),
     (
-        "without `type`, `maxLength` speaks of strings only",
+        "without `type`, `maxLength` constrains only strings",
         [r#"{"maxLength":5}"#, r#"{"type":"string","maxLength":5}"#],
         &["TYPE_ADDED #/type"],
         &[],
     ),
     (
-        "a lower maximal length rejects long strings",
+        "a lower maximum length rejects long strings",
         [r#"{"type":"string","maxLength":5}"#, r#"{"type":"string","maxLength":8}"#],
         &["MAX_LENGTH_INCREASED #/maxLength"],
         &["MAX_LENGTH_DECREASED #/maxLength"],
     ),
     (
-        "a bound that was not there rejects what is beyond it",
+        "an added bound rejects values beyond it",
         [r#"{"type":"string","minLength":2}"#, r#"{"type":"string"}"#],
         &["MIN_LENGTH_REMOVED #/minLength"],
         &["MIN_LENGTH_ADDED #/minLength"],
@@ -48,7 +48,7 @@ pub(super) const ROWS: &[Row] = &[
         &["PATTERN_CHANGED #/pattern"],
     ),
     (
-        "a pattern that was not there rejects strings",
+        "an added pattern rejects strings",
         [r#"{"type":"string","pattern":"a"}"#, r#"{"type":"string"}"#],
         &["PATTERN_REMOVED #/pattern"],
         &["PATTERN_ADDED #/pattern"],
@@ -60,7 +60,7 @@ pub(super) const ROWS: &[Row] = &[
         &["FORMAT_ADDED #/format"],
     ),
     (
-        "nor formats that change, nor encodings",
+        "Confluent does not compare changed formats or encodings",
         [
             r#"{"type":"string","format":"date","contentEncoding":"base64"}"#,
             r#"{"type":"string","format":"time","contentEncoding":"base32"}"#,
@@ -81,13 +81,13 @@ pub(super) const ROWS: &[Row] = &[
         &["EXCLUSIVE_MAXIMUM_DECREASED #/exclusiveMaximum"],
     ),
     (
-        "an exclusive bound is another keyword",
+        "an exclusive minimum is a different keyword",
         [r#"{"type":"number","exclusiveMinimum":5}"#, r#"{"type":"number","minimum":5}"#],
         &["MINIMUM_ADDED #/minimum", "EXCLUSIVE_MINIMUM_REMOVED #/exclusiveMinimum"],
         &["MINIMUM_REMOVED #/minimum", "EXCLUSIVE_MINIMUM_ADDED #/exclusiveMinimum"],
     ),
     (
-        "and so is the upper one",
+        "an exclusive maximum is a different keyword",
         [r#"{"type":"number","exclusiveMaximum":5}"#, r#"{"type":"number","maximum":5}"#],
         &["MAXIMUM_ADDED #/maximum", "EXCLUSIVE_MAXIMUM_REMOVED #/exclusiveMaximum"],
         &["MAXIMUM_REMOVED #/maximum", "EXCLUSIVE_MAXIMUM_ADDED #/exclusiveMaximum"],
@@ -102,7 +102,7 @@ pub(super) const ROWS: &[Row] = &[
         &["BOUND_BECAME_EXCLUSIVE #/exclusiveMaximum"],
     ),
     (
-        "a flag says nothing where the bound moves away",
+        "a flag is not reported if the bound also changes",
         [
             r#"{"$schema":"http://json-schema.org/draft-04/schema#","type":"number","minimum":5,"exclusiveMinimum":true}"#,
             r#"{"$schema":"http://json-schema.org/draft-04/schema#","type":"number","minimum":6}"#,
@@ -117,13 +117,13 @@ pub(super) const ROWS: &[Row] = &[
         &["MULTIPLE_OF_EXPANDED #/multipleOf"],
     ),
     (
-        "0.3 is a multiple of 0.1, and of nothing that is near it",
+        "neither 0.3 nor 0.2 is a multiple of the other",
         [r#"{"type":"number","multipleOf":0.3}"#, r#"{"type":"number","multipleOf":0.2}"#],
         &["MULTIPLE_OF_CHANGED #/multipleOf"],
         &["MULTIPLE_OF_CHANGED #/multipleOf"],
     ),
     (
-        "any number was allowed before there were steps",
+        "without `multipleOf`, any number is allowed",
         [r#"{"type":"number","multipleOf":10}"#, r#"{"type":"number"}"#],
         &["MULTIPLE_OF_REMOVED #/multipleOf"],
         &["MULTIPLE_OF_ADDED #/multipleOf"],
