@@ -28,8 +28,7 @@ pub(crate) struct Pair {
 pub(crate) enum Verdict {
     /// The reader's schema is a compatible successor of the writer's.
     Accepts,
-    /// The schemas are incompatible, for these reasons, each with its path. Protobuf always has a single generic
-    /// reason.
+    /// The reasons for incompatibility, each with its path. Protobuf always has a single generic reason.
     Rejects(Vec<String>),
     /// Apicurio rejected one of the schemas or failed, with this message.
     Fails(String),

@@ -77,8 +77,7 @@ fn pairs() -> Vec<Pair> {
     pairs
 }
 
-/// The entries in `disagreements` that explain a different verdict from Apicurio, or `None` if there is no explanation. The list
-/// is empty if the verdicts agree.
+/// The known disagreements that explain Apicurio's verdict: empty if it agrees, and `None` if it is unexplained.
 fn reasons(found: &[Difference], verdict: &Verdict) -> Option<Vec<&'static str>> {
     let rules = |filter: fn(&Difference) -> bool| found.iter().filter(move |one| filter(one)).map(|one| one.rule.name);
     let known =

@@ -51,8 +51,7 @@ impl Document {
         Parsed { document, findings }
     }
 
-    /// Parses an Avro schema whose files may be IDL. `notations` lists the schema first and then its references. Other
-    /// formats ignore `notations`.
+    /// Like [`Self::parse`], but Avro files may be IDL. `notations` lists the schema first, and then its references.
     pub fn parse_notations(source: &Source, notations: &[avro::Notation], strictness: Strictness) -> Parsed {
         if source.format != Format::Avro {
             return Self::parse(source, strictness);
@@ -89,8 +88,7 @@ impl Document {
         }
     }
 
-    /// The text that Confluent's registry stores with `normalize=true`. It is equal for schemas that differ only in
-    /// notation.
+    /// The text that Confluent's registry stores with `normalize=true`, which ignores differences in notation.
     pub fn normalized(&self) -> String {
         match self {
             Self::Avro(document) => document.normalized(),

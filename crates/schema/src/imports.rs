@@ -16,22 +16,21 @@ pub struct Import {
 
 /// The imports of an Avro IDL file, without duplicates.
 pub fn of_idl(text: &str) -> Vec<Import> {
-    let found = avro::imports(text).into_iter();
-    let mut seen = std::collections::BTreeSet::new();
-    let found = found.filter(|import| seen.insert(import.name.clone()));
-    found.map(|import| Import { name: import.name, span: import.span }).collect()
+    distinct(avro::imports(text))
 }
 
 /// The imports of a schema, without duplicates. Avro's JSON has none, because it references types by name.
 pub fn of(format: Format, text: &str) -> Vec<Import> {
-    let mut found = match format {
+    match format {
         Format::Avro => Vec::new(),
-        Format::Protobuf => protobuf(text),
-        Format::Json => json_refs(text),
-    };
+        Format::Protobuf => distinct(protobuf(text)),
+        Format::Json => distinct(json_refs(text)),
+    }
+}
+
+fn distinct(imports: Vec<Import>) -> Vec<Import> {
     let mut seen = std::collections::BTreeSet::new();
-    found.retain(|import| seen.insert(import.name.clone()));
-    found
+    imports.into_iter().filter(|import| seen.insert(import.name.clone())).collect()
 }
 
 fn protobuf(text: &str) -> Vec<Import> {

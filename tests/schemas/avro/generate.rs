@@ -55,19 +55,9 @@ impl Generator {
 
     /// The schema with one string replaced by an arbitrary value, which usually makes it invalid.
     pub(crate) fn broken(&mut self, schema: &Value) -> String {
+        #[rustfmt::skip]
         const VALUES: [&str; 13] = [
-            "null",
-            "7",
-            "-1",
-            "[]",
-            "{}",
-            "\"\"",
-            "\"record\"",
-            "\"int\"",
-            "\"T1\"",
-            "1.5",
-            "true",
-            "\"a b\"",
+            "null", "7", "-1", "[]", "{}", "\"\"", "\"record\"", "\"int\"", "\"T1\"", "1.5", "true", "\"a b\"",
             "[\"null\",\"int\"]",
         ];
         let text = schema.to_string();

@@ -115,11 +115,11 @@ impl Generator {
         let prefix = name.to_uppercase();
         let values = 0..2 + i32::try_from(self.random.below(3)).expect("the number is below 3");
         let values = values.map(|number| (format!("{prefix}_{number}"), number)).collect();
-        let mut enum_type = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
+        let mut target = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
         if self.random.one_in(4) {
-            enum_type.reserved.numbers = vec![40];
+            target.reserved.numbers = vec![40];
         }
-        enum_type
+        target
     }
 
     /// The file with one or two changes of the kinds that the rules are about.
@@ -162,16 +162,15 @@ impl Generator {
         }
     }
 
-    fn change_enum(&mut self, enum_type: &mut Enum) {
+    fn change_enum(&mut self, target: &mut Enum) {
         let number = self.unique();
         match self.random.below(4) {
-            0 if enum_type.values.len() > 1 => drop(enum_type.values.pop()),
+            0 if target.values.len() > 1 => drop(target.values.pop()),
             1 => {
-                enum_type.values.last_mut().expect("an enum has values").0 =
-                    format!("{}_RENAMED_{number}", enum_type.name)
+                target.values.last_mut().expect("an enum has values").0 = format!("{}_RENAMED_{number}", target.name);
             }
-            2 if !enum_type.reserved.numbers.is_empty() => enum_type.reserved.numbers.clear(),
-            _ => enum_type.values.push((format!("{}_ADDED_{number}", enum_type.name), number)),
+            2 if !target.reserved.numbers.is_empty() => target.reserved.numbers.clear(),
+            _ => target.values.push((format!("{}_ADDED_{number}", target.name), number)),
         }
     }
 

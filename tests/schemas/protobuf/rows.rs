@@ -20,10 +20,9 @@ use Expected::{Accepts, Either, Rejects};
 pub(crate) type Row = (&'static str, [&'static str; 2], Expected, &'static str);
 
 /// The reason why Apicurio rejects a change that Confluent accepts and this implementation warns about.
-const ONLY_APICURIO_REJECTS: &str =
-    "The data can still be read, so Confluent accepts the change and this is a warning.";
+const STRICTER: &str = "The data can still be read, so Confluent accepts the change and this is a warning.";
 /// The reason why Apicurio accepts a change that Confluent rejects.
-const ONLY_CONFLUENT_REJECTS: &str = "Confluent rejects the change, and Apicurio has no rule for it.";
+const NO_RULE: &str = "Confluent rejects the change, and Apicurio has no rule for it.";
 /// The reason why Apicurio may reject a removal although the number and the name are reserved.
 const RESERVED: &str = "Apicurio requires the number and the name to be reserved, but sees the reservation \
                         only if the message already had one.";
@@ -32,14 +31,14 @@ const LABELS: &str = "Apicurio compares labels literally: an explicit `optional`
                       although the encoding is the same.";
 
 pub(crate) const ROWS: &[Row] = &[
-    ("PACKAGE_CHANGED", ["package a; message M {}", "package b; message M {}"], Accepts, ONLY_CONFLUENT_REJECTS),
+    ("PACKAGE_CHANGED", ["package a; message M {}", "package b; message M {}"], Accepts, NO_RULE),
     ("MESSAGE_ADDED", ["message M {}", "message M {} message N {}"], Accepts, ""),
     ("MESSAGE_REMOVED", ["message M {} message N { int32 a = 1; }", "message M {}"], Rejects, ""),
     ("MESSAGE_MOVED", ["message M {} message N {}", "message N {} message M {}"], Accepts, ""),
     ("ENUM_ADDED", ["message M {}", "message M {} enum E { A = 0; }"], Accepts, ""),
     ("ENUM_REMOVED", ["message M {} enum E { A = 0; }", "message M {}"], Accepts, ""),
     ("ENUM_CONST_ADDED", ["enum E { A = 0; }", "enum E { A = 0; B = 1; }"], Accepts, ""),
-    ("ENUM_CONST_CHANGED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Rejects, ONLY_APICURIO_REJECTS),
+    ("ENUM_CONST_CHANGED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Rejects, STRICTER),
     (
         "ENUM_CONST_REMOVED",
         ["enum E { A = 0; B = 1; }", "enum E { A = 0; reserved 1; reserved \"B\"; }"],
@@ -116,31 +115,31 @@ pub(crate) const ROWS: &[Row] = &[
         "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
         ["message M { int32 a = 1; int32 b = 2; }", "message M { oneof o { int32 a = 1; int32 b = 2; } }"],
         Either,
-        ONLY_CONFLUENT_REJECTS,
+        NO_RULE,
     ),
     (
         "FIELD_MOVED_TO_EXISTING_ONEOF",
         ["message M { int32 a = 1; oneof o { int32 b = 2; } }", "message M { oneof o { int32 b = 2; int32 a = 1; } }"],
         Either,
-        ONLY_CONFLUENT_REJECTS,
+        NO_RULE,
     ),
     (
         "FIELD_REMOVED_WITHOUT_RESERVED",
         ["message M { int32 a = 1; int32 b = 2; }", "message M { int32 b = 2; }"],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "RESERVED_NUMBER_USED",
         ["message M { reserved 1; int32 b = 2; }", "message M { int32 a = 1; int32 b = 2; }"],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "RESERVED_NAME_USED",
         ["message M { reserved \"a\"; int32 b = 2; }", "message M { int32 a = 1; int32 b = 2; }"],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "FIELD_JSON_NAME_CHANGED",
@@ -148,23 +147,13 @@ pub(crate) const ROWS: &[Row] = &[
         Accepts,
         "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
-    (
-        "FIELD_SCALAR_TYPE_CHANGED",
-        ["message M { int32 a = 1; }", "message M { int64 a = 1; }"],
-        Rejects,
-        ONLY_APICURIO_REJECTS,
-    ),
-    (
-        "FIELD_LABEL_CHANGED",
-        ["message M { int32 a = 1; }", "message M { repeated int32 a = 1; }"],
-        Rejects,
-        ONLY_APICURIO_REJECTS,
-    ),
+    ("FIELD_SCALAR_TYPE_CHANGED", ["message M { int32 a = 1; }", "message M { int64 a = 1; }"], Rejects, STRICTER),
+    ("FIELD_LABEL_CHANGED", ["message M { int32 a = 1; }", "message M { repeated int32 a = 1; }"], Rejects, STRICTER),
     (
         "FIELD_PRESENCE_CHANGED",
         ["message M { int32 a = 1; }", "message M { optional int32 a = 1; }"],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "FIELD_REQUIRED_CHANGED",
@@ -173,7 +162,7 @@ pub(crate) const ROWS: &[Row] = &[
             "syntax = \"proto2\"; message M { required int32 a = 1; }",
         ],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "FIELD_DEFAULT_CHANGED",
@@ -191,7 +180,7 @@ pub(crate) const ROWS: &[Row] = &[
             "message M { F a = 1; } enum E { A = 0; } enum F { B = 0; }",
         ],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "ONEOF_FIELD_MOVED",
@@ -202,13 +191,8 @@ pub(crate) const ROWS: &[Row] = &[
         Accepts,
         "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
-    (
-        "ENUM_VALUE_REMOVED_WITHOUT_RESERVED",
-        ["enum E { A = 0; B = 1; }", "enum E { A = 0; }"],
-        Rejects,
-        ONLY_APICURIO_REJECTS,
-    ),
-    ("ENUM_VALUE_RENAMED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Rejects, ONLY_APICURIO_REJECTS),
+    ("ENUM_VALUE_REMOVED_WITHOUT_RESERVED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; }"], Rejects, STRICTER),
+    ("ENUM_VALUE_RENAMED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }"], Rejects, STRICTER),
     (
         "ENUM_DEFAULT_CHANGED",
         ["syntax = \"proto2\"; enum E { A = 0; B = 1; }", "syntax = \"proto2\"; enum E { B = 1; A = 0; }"],
@@ -221,12 +205,7 @@ pub(crate) const ROWS: &[Row] = &[
         Accepts,
         "Neither Confluent nor Apicurio checks this, so it is a warning.",
     ),
-    (
-        "SERVICE_REMOVED",
-        ["message M {} service S { rpc A(M) returns (M); }", "message M {}"],
-        Rejects,
-        ONLY_APICURIO_REJECTS,
-    ),
+    ("SERVICE_REMOVED", ["message M {} service S { rpc A(M) returns (M); }", "message M {}"], Rejects, STRICTER),
     (
         "RPC_REMOVED",
         [
@@ -234,7 +213,7 @@ pub(crate) const ROWS: &[Row] = &[
             "message M {} service S { rpc A(M) returns (M); }",
         ],
         Rejects,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
     (
         "RPC_SIGNATURE_CHANGED",
@@ -243,6 +222,6 @@ pub(crate) const ROWS: &[Row] = &[
             "message M {} message N {} service S { rpc A(N) returns (M); }",
         ],
         Either,
-        ONLY_APICURIO_REJECTS,
+        STRICTER,
     ),
 ];

@@ -58,31 +58,11 @@ fn cases() -> Vec<String> {
 
 /// The file with one word removed, doubled or replaced.
 fn broken(random: &mut Random, text: &str) -> String {
+    #[rustfmt::skip]
     const WORDS: [&str; 24] = [
-        ";",
-        "{",
-        "}",
-        "=",
-        "0",
-        "-1",
-        "19000",
-        "536870912",
-        "int32",
-        "string",
-        "repeated",
-        "optional",
-        "required",
-        "reserved",
-        "oneof",
-        "enum",
-        "message",
-        "stream",
-        "[packed = true]",
-        "map<Kind, int32>",
-        "group",
-        "extensions",
-        "max",
-        "\"\"",
+        ";", "{", "}", "=", "0", "-1", "19000", "536870912", "int32", "string", "repeated", "optional", "required",
+        "reserved", "oneof", "enum", "message", "stream", "[packed = true]", "map<Kind, int32>", "group", "extensions",
+        "max", "\"\"",
     ];
     let mut words: Vec<String> = text.split_inclusive([' ', '\n']).map(str::to_owned).collect();
     let at = random.below(words.len());

@@ -22,6 +22,7 @@ mod protocol;
 mod tests;
 
 use super::tree::{Notation, Tree};
+use crate::imports::Import;
 use crate::json::{Json, JsonKind, Member, Text};
 use crate::{Finding, Severity, Span};
 use cursor::Cursor;
@@ -48,14 +49,8 @@ pub(super) fn read(file: usize, text: &str, findings: &mut Vec<Finding>) -> Opti
     }
 }
 
-/// The path in an `import` statement. The span includes the quotes.
-pub(crate) struct Imported {
-    pub(crate) name: String,
-    pub(crate) span: Span,
-}
-
 /// The imports of a file, up to its first syntax error.
-pub(crate) fn imports(text: &str) -> Vec<Imported> {
+pub(crate) fn imports(text: &str) -> Vec<Import> {
     let mut cursor = Cursor::new(0, text);
     // Syntax errors are reported later, when the file is parsed for its types.
     let _read = cursor.file();

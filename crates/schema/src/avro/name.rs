@@ -6,8 +6,7 @@ use super::model::FullName;
 pub(super) const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 
 impl FullName {
-    /// Resolves a name in the enclosing namespace. A dotted name is already a full name, and an empty namespace is the
-    /// null namespace.
+    /// Resolves a simple name in `namespace`; a dotted name is already full. An empty namespace is the null namespace.
     pub fn resolve(written: &str, namespace: Option<&str>) -> Self {
         let (namespace, name) = match written.rsplit_once('.') {
             Some((namespace, name)) => (Some(namespace), name),

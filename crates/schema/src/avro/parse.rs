@@ -30,7 +30,7 @@ pub(super) use strictness::Validation;
 
 use super::model::{FullName, NamedType, Place, Schemas, Type, TypeId};
 use super::tree::{Duplicates, Notation, Tree, read_tree};
-use crate::json::{DuplicateKey, Json, JsonError, Text};
+use crate::json::{Json, JsonError, Text};
 use crate::{Finding, Severity, Span};
 
 /// One `.avsc`, `.avdl` or `.avpr` file.
@@ -119,18 +119,6 @@ fn declare<'a>(trees: &'a [Option<Tree>], distinct: &[usize], validation: Valida
         }
     }
     parser
-}
-
-pub(super) fn duplicate_finding(file: usize, duplicate: &DuplicateKey<'_>) -> Finding {
-    Finding::error(
-        "schema::duplicate-key",
-        Place { file, span: duplicate.again },
-        format!("key `{}` is given twice", duplicate.key),
-    )
-    .label("given again here")
-    .also(Place { file, span: duplicate.first }, "given first here")
-    .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
-    .help("remove one of the two")
 }
 
 pub(super) fn syntax_finding(file: usize, name: &str, error: &JsonError) -> Finding {

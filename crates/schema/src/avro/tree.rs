@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use super::idl;
-use super::parse::{duplicate_finding, syntax_finding};
+use super::parse::syntax_finding;
 use crate::json::{Comments, Json, JsonKind, ReadOutput, read_with_details};
 use crate::{Finding, Severity, Span};
 
@@ -116,11 +116,10 @@ pub(super) fn read_tree(
 }
 
 fn resolve_duplicates(item: &mut Json, file: usize, duplicates: Duplicates, findings: &mut Vec<Finding>) {
-    let found: Vec<Finding> = item.duplicate_keys().iter().map(|key| duplicate_finding(file, key)).collect();
+    let severity = if duplicates == Duplicates::LastWins { Severity::Warning } else { Severity::Error };
+    let found = item.duplicate_keys();
+    findings.extend(found.iter().map(|key| key.finding(file, severity)));
     if duplicates == Duplicates::LastWins && !found.is_empty() {
-        findings.extend(found.into_iter().map(|finding| Finding { severity: Severity::Warning, ..finding }));
         item.keep_last_of_duplicates();
-    } else {
-        findings.extend(found);
     }
 }

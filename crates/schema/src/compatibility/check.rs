@@ -57,10 +57,7 @@ pub fn compare(reader: &Document, writer: &Document, policy: Policy) -> Option<V
 ///
 /// Returns `None` if the schemas have different formats, which no level allows.
 pub fn differences(new: &Document, old: &Document, direction: Direction, policy: Policy) -> Option<Vec<Difference>> {
-    let (reader, writer) = match direction {
-        Direction::Backward => (new, old),
-        Direction::Forward => (old, new),
-    };
+    let [reader, writer] = direction.reader_writer(new, old);
     match (reader, writer) {
         (Document::Avro(reader), Document::Avro(writer)) => {
             Some(avro::compatibility::compare(reader, writer, direction))
@@ -92,10 +89,7 @@ fn search(
     policy: Policy,
     sought: Search,
 ) -> Option<Vec<Difference>> {
-    let (reader, writer) = match direction {
-        Direction::Backward => (new, old),
-        Direction::Forward => (old, new),
-    };
+    let [reader, writer] = direction.reader_writer(new, old);
     match (reader, writer) {
         (Document::Avro(reader), Document::Avro(writer)) if sought == Search::Failures => {
             Some(avro::compatibility::failures(reader, writer, direction))

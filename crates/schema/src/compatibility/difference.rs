@@ -30,8 +30,7 @@ pub struct Rule {
     pub why: &'static str,
     /// The fix if the new schema is the reader's, in the imperative.
     pub fix: &'static str,
-    /// The fix if the new schema is the writer's, where it differs from `fix`. Only the new schema can still be
-    /// changed.
+    /// The fix if the new schema is the writer's, where that differs. Only the new schema can still be changed.
     pub forward_fix: Option<&'static str>,
 }
 
@@ -82,8 +81,7 @@ impl Difference {
         self.help.as_deref().unwrap_or_else(|| self.rule.fix(direction))
     }
 
-    /// Whether the reader interprets the same number differently: a decimal with another scale, or a time in another
-    /// unit.
+    /// Whether the reader interprets the same number differently, because a decimal scale or time unit changed.
     pub fn changes_unit(&self) -> bool {
         avro::compatibility::changes_unit(self)
     }

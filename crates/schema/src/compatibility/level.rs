@@ -49,6 +49,11 @@ impl Direction {
             Self::Forward => [writer, reader],
         }
     }
+
+    /// Orders a new and an old value as `[reader, writer]`.
+    pub(crate) fn reader_writer<T>(self, new: T, old: T) -> [T; 2] {
+        self.new_and_old(new, old)
+    }
 }
 
 /// How JSON Schemas are compared (`compatibilityPolicy`).

@@ -103,8 +103,8 @@ fn objects<'t>(text: &'t str, verbs: &[&str]) -> Vec<&'t str> {
     let mut found = Vec::new();
     for clause in text.split([';', ':', '.']).flat_map(|part| part.split(", ")).flat_map(|part| part.split(" or ")) {
         let clause = clause.trim();
-        let is_meant = verbs.iter().any(|verb| clause.to_ascii_lowercase().starts_with(verb));
-        if let (true, Some(name)) = (is_meant, clause.split('`').nth(1)) {
+        let has_verb = verbs.iter().any(|verb| clause.to_ascii_lowercase().starts_with(verb));
+        if let (true, Some(name)) = (has_verb, clause.split('`').nth(1)) {
             found.push(name);
         }
     }

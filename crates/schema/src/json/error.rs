@@ -1,8 +1,8 @@
-//! JSON syntax errors, and their conversion to findings.
+//! JSON syntax errors, and the findings for them and for duplicate keys.
 
 use thiserror::Error;
 
-use super::MAX_DEPTH;
+use super::{DuplicateKey, MAX_DEPTH};
 use crate::span::Place;
 use crate::{Finding, Severity, Span};
 
@@ -54,5 +54,16 @@ impl JsonError {
             Some(span) => finding.also(Place { file, span }, "opened here"),
             None => finding,
         }
+    }
+}
+
+impl DuplicateKey<'_> {
+    pub(crate) fn finding(&self, file: usize, severity: Severity) -> Finding {
+        let message = format!("key `{}` is given twice", self.key);
+        Finding::new(severity, "schema::duplicate-key", Place { file, span: self.again }, message)
+            .label("given again here")
+            .also(Place { file, span: self.first }, "given first here")
+            .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
+            .help("remove one of the two")
     }
 }

@@ -13,8 +13,7 @@ pub(super) fn plain_length(bytes: &[u8]) -> usize {
     words.len() * 8 + tail.unwrap_or(rest.len())
 }
 
-/// Sets the high bit of the first special byte. The bits of later bytes may be wrong, because the subtractions borrow
-/// from them.
+/// Sets the high bit of the first special byte. Later bytes may be marked wrongly, because subtractions borrow.
 const fn special(word: u64) -> u64 {
     const fn eight(byte: u8) -> u64 {
         u64::MAX / 0xff * byte as u64

@@ -33,7 +33,7 @@ use comparison::Comparison;
 use finding::Wanted;
 pub use rule::RULES;
 #[cfg(test)]
-pub(crate) use tests::rows::ROWS;
+pub(crate) use tests::{rows::ROWS, table::BOUNDS};
 
 /// Every difference between the reader's and the writer's schema.
 pub(crate) fn compare(reader: &Document, writer: &Document, policy: Policy, direction: Direction) -> Vec<Difference> {

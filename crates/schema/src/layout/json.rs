@@ -72,8 +72,7 @@ impl Layout<'_> {
         self.output.push(close);
     }
 
-    /// Tries to write a value on one line. Returns `false` if the output grows beyond `end`, or if the nesting would be
-    /// hard to read on one line.
+    /// Tries to write a value on one line. Returns `false` if the output passes `end`, or is too nested to read.
     fn inline(&mut self, value: &Json, end: usize) -> bool {
         match &value.kind {
             JsonKind::Array(items) => {

@@ -19,8 +19,7 @@ pub struct Document {
     /// The generated source text, if the schema was submitted as a serialized descriptor.
     printed: Option<Arc<str>>,
     file: FileDescriptor,
-    /// The spans of each file, computed on demand by parsing it again. Most comparisons find no difference and need
-    /// none.
+    /// The spans of each file. They are computed on demand by reparsing, because most comparisons need none.
     spans: Arc<Vec<OnceLock<Spans>>>,
 }
 

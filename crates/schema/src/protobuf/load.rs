@@ -191,8 +191,7 @@ impl Loader<'_> {
         for &unit in order {
             let unit = &self.units[unit];
             if pool.add_file_descriptor_proto(unit.descriptor.clone()).is_err() {
-                // The failure left the pool unchanged. Locating errors is slow, so only a file that fails is linked
-                // again.
+                // The pool is unchanged. Locating errors is slow, so only a file that fails is linked again.
                 self.findings.extend(link_errors(&mut pool, unit));
                 return None;
             }

@@ -87,8 +87,7 @@ impl Check<'_> {
         self.ranges(ranges.collect());
     }
 
-    /// Checks reserved names. `lists` holds the descriptor field numbers of the named elements and of the reserved
-    /// names.
+    /// `lists` holds the descriptor field numbers of the named elements and of the reserved names.
     fn reserved_names<'n>(
         &mut self,
         path: &[i32],

@@ -74,8 +74,7 @@ pub(super) enum Problem<'a> {
     MissingDefault(&'a Field),
     SeveralFields(&'a Field),
     Kinds,
-    /// No branch of the reader's union can read this writer type. The index is that of the first trial in the event
-    /// log.
+    /// No branch of the reader's union can read this writer type. The index is the first trial's event.
     Branch(Node<'a>, usize),
     TooLarge,
     /// The remaining differences are omitted, because their paths exceed `MAX_PATH_SEGMENTS`.
@@ -409,8 +408,7 @@ pub(super) fn is_name_accepted(reader: &NamedType, writer: &FullName) -> bool {
     reader.name.name == writer.name || is_alias(reader, writer)
 }
 
-/// Whether `writer` is an alias of the reader's type. As in Java, an alias in the null namespace never matches if the
-/// type itself has a namespace.
+/// Whether `writer` is an alias of the reader. As in Java, a null-namespace alias of a namespaced type never matches.
 pub(super) fn is_alias(reader: &NamedType, writer: &FullName) -> bool {
     let namespace = reader.name.namespace.as_deref();
     if reader.aliases.is_empty() {

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use super::check::{MAX_PATH_SEGMENTS, is_alias};
 use super::fields::{FieldMatch, Lookup};
 use super::location::{Location, Locations, Step};
-use super::messages::display_name;
+use super::messages::display;
 use super::{Kind, Node, rules};
 use crate::avro::model::{FixedLogical, Logical, NamedKind, Symbol, Type, TypeId};
 use crate::avro::{Document, Field, NamedType};
@@ -224,8 +224,7 @@ impl<'a> Walk<'a> {
                 && (*other == position || signature.has_similar_name(old))
                 && node.has_same_json(*was)
         };
-        // Schema resolution uses only the reader's aliases, so an old reader loses the value even if the new field has
-        // an alias.
+        // Only the reader's aliases apply, so an old reader loses the value even if the new field has an alias.
         let has_alias = |(_, (_, written, _)): &&(FieldSignature, IndexedField<'a>)| {
             self.direction == Direction::Forward && written.aliases.iter().any(|alias| **alias == *field.name)
         };
@@ -267,7 +266,7 @@ impl<'a> Walk<'a> {
         if let (Some(now), Some(before)) = (first(left.1), first(right.1)) {
             let are_same_size = left.1.branches().len() == right.1.branches().len();
             if !is_same_branch(now, before) && are_same_size {
-                let [new, old] = self.direction.new_and_old(display_name(now), display_name(before));
+                let [new, old] = self.direction.new_and_old(display(now), display(before));
                 let what = format!("the union starts with {new} and started with {old}");
                 let help = Some(format!("keep {old} first: the default is a value of that type"));
                 let (reader, writer) = (now.place(), before.place());
@@ -290,7 +289,7 @@ impl<'a> Walk<'a> {
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
         let what = format!(
             "enum {} has the new symbol `{}`{more}, and the old schema has no enum default",
-            display_name(reader),
+            display(reader),
             first.name
         );
         let help =
@@ -307,7 +306,7 @@ impl<'a> Walk<'a> {
         let before = written.iter().filter(|symbol| left.contains(&*symbol.name));
         let Some((now, before)) = now.zip(before).find(|(now, before)| now.name != before.name) else { return };
         let [new, old] = self.direction.new_and_old(&now.name, &before.name);
-        let what = format!("enum {} has `{new}` where `{old}` was", display_name(reader));
+        let what = format!("enum {} has `{new}` where `{old}` was", display(reader));
         let help = Some("leave the symbols in their order and add new ones at the end".to_owned());
         self.report(&rules::ENUM_SYMBOLS_REORDERED, at, Hazard { what, help, reader: now.place, writer: before.place });
     }
@@ -318,8 +317,8 @@ impl<'a> Walk<'a> {
             (Kind::String, Kind::Bytes) => &rules::BYTES_READ_AS_STRING,
             _ => return,
         };
-        let what = format!("{} is read as {}", display_name(writer), display_name(reader));
-        let [_, old] = self.direction.new_and_old(display_name(reader), display_name(writer));
+        let what = format!("{} is read as {}", display(writer), display(reader));
+        let [_, old] = self.direction.new_and_old(display(reader), display(writer));
         let help = Some(format!("keep {old}"));
         self.report(rule, at, Hazard { what, help, reader: reader.place(), writer: writer.place() });
     }
@@ -332,8 +331,8 @@ impl<'a> Walk<'a> {
         let place = |node: Node<'_>| node.place();
         if let (Some(new), Some(old)) = decimals {
             if new != old {
-                let display_name = |(precision, scale)| format!("decimal({precision}, {scale})");
-                let [now, before] = self.direction.new_and_old(display_name(new), display_name(old));
+                let display = |(precision, scale)| format!("decimal({precision}, {scale})");
+                let [now, before] = self.direction.new_and_old(display(new), display(old));
                 let what = format!("the value is {now} and was {before}");
                 let help = Some(format!("keep {before}"));
                 let (reader, writer) = (place(reader), place(writer));
@@ -346,9 +345,9 @@ impl<'a> Walk<'a> {
         if new == old {
             return;
         }
-        let display_name =
-            |node: Node<'_>, name: Option<&str>| name.map_or_else(|| display_name(node), |name| format!("`{name}`"));
-        let [now, before] = self.direction.new_and_old(display_name(reader, new), display_name(writer, old));
+        let display =
+            |node: Node<'_>, name: Option<&str>| name.map_or_else(|| display(node), |name| format!("`{name}`"));
+        let [now, before] = self.direction.new_and_old(display(reader, new), display(writer, old));
         let what = format!("the value is {now} and was {before}");
         let help = Some(format!("keep {before}"));
         let (reader, writer) = (place(reader), place(writer));
@@ -356,8 +355,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Implements [`Difference::changes_unit`] by parsing the descriptions that `logical` writes, because a difference does
-/// not retain its types.
+/// Implements [`Difference::changes_unit`] by parsing the text from `logical`, because a difference has no types.
 pub(crate) fn changes_unit(difference: &Difference) -> bool {
     let sides = difference.what.strip_prefix("the value is ").and_then(|sides| sides.split_once(" and was "));
     let Some((now, before)) = sides else { return false };

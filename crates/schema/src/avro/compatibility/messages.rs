@@ -101,13 +101,13 @@ impl Context<'_, '_> {
     }
 
     /// The display names of the new and the old type.
-    fn display_name(&self) -> [String; 2] {
-        self.direction.new_and_old(display_name(self.reader), display_name(self.writer))
+    fn display(&self) -> [String; 2] {
+        self.direction.new_and_old(display(self.reader), display(self.writer))
     }
 
     fn name(&self) -> Messages {
         let place = |node: Node<'_>| node.named().map_or_else(|| node.place(), |named| named.place);
-        let [new, old] = self.display_name();
+        let [new, old] = self.display();
         Messages {
             info: format!("expected: {}", name_of(self.writer)),
             description: format!("The name of the schema has changed (path '{}')", self.path),
@@ -124,7 +124,7 @@ impl Context<'_, '_> {
     }
 
     fn fixed_size(&self, reader: u32, writer: u32) -> Messages {
-        let ([new, old], [name, _]) = (self.direction.new_and_old(reader, writer), self.display_name());
+        let ([new, old], [name, _]) = (self.direction.new_and_old(reader, writer), self.display());
         let [by, from] = self.direction.roles();
         Messages {
             info: format!("expected: {writer}, found: {reader}"),
@@ -148,7 +148,7 @@ impl Context<'_, '_> {
             names += ", ...";
         }
         let plural = if missing.len() == 1 { "" } else { "s" };
-        let ([by, from], [name, _]) = (self.direction.roles(), self.display_name());
+        let ([by, from], [name, _]) = (self.direction.roles(), self.display());
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("enum {name} lacks the symbol{plural} {names}"),
@@ -173,7 +173,7 @@ impl Context<'_, '_> {
     }
 
     fn missing_default(&self, field: &Field) -> Messages {
-        let ([by, from], name, record) = (self.direction.roles(), &field.name, display_name(self.reader));
+        let ([by, from], name, record) = (self.direction.roles(), &field.name, display(self.reader));
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("field `{name}` of record {record} is not in the data and has no default"),
@@ -203,7 +203,7 @@ impl Context<'_, '_> {
     }
 
     fn several_fields(&self, field: &Field) -> Messages {
-        let (name, record) = (&field.name, display_name(self.writer));
+        let (name, record) = (&field.name, display(self.writer));
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("field `{name}` matches several fields of the data by its name and aliases"),
@@ -226,7 +226,7 @@ impl Context<'_, '_> {
 
     fn kinds(&self) -> Messages {
         let (left, right) = (self.reader.kind(), self.writer.kind());
-        let ([by, from], [_, old]) = (self.direction.roles(), self.display_name());
+        let ([by, from], [_, old]) = (self.direction.roles(), self.display());
         let help = match self.direction {
             Direction::Backward if right.reads(left) => {
                 format!("keep {old}: Avro promotes numbers only to wider types")
@@ -240,7 +240,7 @@ impl Context<'_, '_> {
                 "The type (path '{}') of a field in the {by} schema does not match with the {from} schema",
                 self.path
             ),
-            what: format!("{} cannot be read as {}", display_name(self.writer), display_name(self.reader)),
+            what: format!("{} cannot be read as {}", display(self.writer), display(self.reader)),
             help,
             reader: self.reader.place(),
             writer: self.writer.place(),
@@ -248,7 +248,7 @@ impl Context<'_, '_> {
     }
 
     fn branch(&self, branch: Node<'_>) -> Messages {
-        let ([by, from], missing) = (self.direction.roles(), display_name(branch));
+        let ([by, from], missing) = (self.direction.roles(), display(branch));
         let help = match self.direction {
             Direction::Forward => format!("leave out {missing} until every reader has a branch for it"),
             Direction::Backward if branch.kind() == Kind::Null => {
@@ -330,7 +330,7 @@ fn with_default(field: &Field, notation: Notation) -> String {
 }
 
 /// The display name of a type in messages.
-pub(super) fn display_name(node: Node<'_>) -> String {
+pub(super) fn display(node: Node<'_>) -> String {
     match node.named() {
         Some(named) => format!("`{}`", named.name),
         None if node.kind() == Kind::Union => "a union".to_owned(),

@@ -1,7 +1,7 @@
 //! A cursor over IDL tokens, which also builds the errors for unexpected tokens.
 
 use super::token::{self, Kind, Token};
-use super::{Imported, literal};
+use super::{Import, literal};
 use crate::json::{Json, JsonKind};
 use crate::suggest::nearest;
 use crate::{Finding, Place, Span};
@@ -18,7 +18,7 @@ pub(super) struct Cursor<'t> {
     end: u32,
     pub(super) depth: usize,
     pub(super) findings: Vec<Finding>,
-    pub(super) imports: Vec<Imported>,
+    pub(super) imports: Vec<Import>,
     dangling_docs: Vec<Span>,
 }
 

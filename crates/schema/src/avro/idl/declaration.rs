@@ -4,7 +4,7 @@ use super::annotation::{RESERVED_ON_DEFINITIONS, RESERVED_ON_ENUMS, RESERVED_ON_
 use super::cursor::{Cursor, SyntaxError};
 use super::schema::merge_annotations;
 use super::token::Kind;
-use super::{Contents, Imported, member, object, string};
+use super::{Contents, Import, member, object, string};
 use crate::avro::name::dotted_name_problem;
 use crate::json::{Json, JsonKind, Member};
 use crate::{Finding, Span};
@@ -81,12 +81,11 @@ impl Cursor<'_> {
         self.bump();
         let (name, span) = self.string("the path of a file in double quotes")?;
         self.symbol(";", "after the import")?;
-        self.imports.push(Imported { name, span });
+        self.imports.push(Import { name, span });
         Ok(())
     }
 
-    /// Parses a record, error, enum or fixed. Its span begins at `start`, the offset of its first annotation or
-    /// keyword.
+    /// Parses a record, error, enum or fixed. `start` is the offset of its first annotation or keyword.
     pub(super) fn definition(
         &mut self,
         start: u32,

@@ -109,8 +109,7 @@ fn part(text: &str) -> Option<usize> {
     inner[length..].starts_with('`').then_some(length + 2)
 }
 
-/// The kind and length of the leading number. This takes every character that could belong to it; `literal` validates
-/// it.
+/// The kind and length of the leading number. The match is greedy, and `literal` validates it.
 fn number(text: &str) -> Option<(Kind, usize)> {
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     let sign = text.len() - unsigned.len();

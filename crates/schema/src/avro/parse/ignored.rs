@@ -28,8 +28,8 @@ impl Parser<'_> {
             return;
         }
         let used = used_by(kind);
-        let is_kept = |key: &str| used.is_some_and(|used| used.contains(&key) || !is_reserved(key));
-        for member in members.iter().filter(|member| member.key != "type" && !is_kept(&member.key)) {
+        let is_retained = |key: &str| used.is_some_and(|used| used.contains(&key) || !is_reserved(key));
+        for member in members.iter().filter(|member| member.key != "type" && !is_retained(&member.key)) {
             if self.ignored.insert((scope.file, member.key.clone())) {
                 self.findings.push(ignored_attribute(member, kind, scope));
             }

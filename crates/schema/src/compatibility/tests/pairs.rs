@@ -1,6 +1,6 @@
 //! Pairs of schemas that together trigger every rule, in one order or the other.
 
-use crate::json_schema::compatibility::ROWS;
+use crate::json_schema::compatibility::{BOUNDS, ROWS};
 
 pub(super) type Pair = [String; 2];
 
@@ -114,22 +114,7 @@ pub(super) const PROTOBUF: &[[&str; 2]] = &[
 
 /// The JSON Schema test cases, plus two pairs for each bound: one changes the bound, and the other removes it.
 pub(super) fn json() -> Vec<Pair> {
-    const CONTAINS: &str = r#""$schema":"https://json-schema.org/draft/2020-12/schema","contains":{"type":"null"}"#;
-    let bounds = [
-        ("maxLength", r#""type":"string""#),
-        ("minLength", r#""type":"string""#),
-        ("maximum", r#""type":"number""#),
-        ("minimum", r#""type":"number""#),
-        ("exclusiveMaximum", r#""type":"number""#),
-        ("exclusiveMinimum", r#""type":"number""#),
-        ("maxProperties", r#""type":"object""#),
-        ("minProperties", r#""type":"object""#),
-        ("maxItems", r#""type":"array""#),
-        ("minItems", r#""type":"array""#),
-        ("maxContains", CONTAINS),
-        ("minContains", CONTAINS),
-    ];
-    let bounds = bounds.iter().flat_map(|(keyword, beside)| {
+    let bounds = BOUNDS.iter().flat_map(|(keyword, _, beside)| {
         let at = |bound: u8| format!(r#"{{{beside},"{keyword}":{bound}}}"#);
         [[at(10), at(20)], [at(10), format!("{{{beside}}}")]]
     });

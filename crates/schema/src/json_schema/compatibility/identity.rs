@@ -86,9 +86,7 @@ impl<'a> Comparison<'a> {
         }
         true
     }
-}
 
-impl<'a> Comparison<'a> {
     /// A fast check: whether two schemas have no references and the same JSON, apart from keywords whose changes are
     /// not reported. Such schemas have no differences. `false` is inconclusive.
     pub(super) fn are_copies(&mut self, writer: Part<'a>, reader: Part<'a>) -> bool {

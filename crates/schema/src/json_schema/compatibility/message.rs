@@ -2,7 +2,7 @@
 
 use crate::json::Quoted;
 
-/// Formats `{errorType:"…", description:"…"}`. `roles` names the reader's and the writer's schema as `new` or `old`.
+/// Formats `{errorType:"…", description:"…"}`. `roles` calls the reader and the writer `new` or `old`.
 pub(super) fn message(rule: &str, path: &str, roles: [&str; 2]) -> String {
     let description = description(rule, path, roles);
     format!("{{errorType:\"{rule}\", description:{}}}", Quoted(&description))

@@ -9,7 +9,7 @@ mod array;
 mod instance_type;
 mod object;
 
-use crate::json::{Json, JsonKind};
+use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Draft, Node};
 use crate::span::Place;
 
@@ -211,9 +211,12 @@ enum Step<'a> {
 
 /// The location of a keyword and its value.
 pub(super) fn keyword_place(node: Node<'_>, keyword: &str) -> Option<Place> {
-    let member = node.member(keyword)?;
+    node.member(keyword).map(|member| member_place(node, member))
+}
+
+fn member_place(node: Node<'_>, member: &Member) -> Place {
     let place = node.place_of(&member.value);
-    Some(if node.is_built_in() { place } else { Place { span: member.key_span.to(place.span), ..place } })
+    if node.is_built_in() { place } else { Place { span: member.key_span.to(place.span), ..place } }
 }
 
 fn whole(node: Node<'_>) -> Step<'_> {

@@ -24,8 +24,7 @@ pub(super) struct Patterns {
 }
 
 impl Comparison<'_> {
-    /// Whether the pattern matches anywhere in the name. `None` if the pattern does not compile, or a limit is
-    /// exceeded.
+    /// Whether the pattern matches anywhere in the name. `None` if it does not compile, or a limit is exceeded.
     pub(super) fn matches(&mut self, pattern: &str, name: &str) -> Option<bool> {
         if self.is_exceeded() {
             return None;

@@ -4,7 +4,7 @@ mod generate;
 mod hostile;
 pub(super) mod rows;
 mod soundness;
-mod table;
+pub(super) mod table;
 
 use super::compare;
 use crate::compatibility::{Difference, Direction, Effect, Policy};

@@ -6,7 +6,7 @@ use super::{Draft, index, uri};
 use std::sync::Arc;
 
 use crate::document::MAX_BYTES;
-use crate::json::{self, DuplicateKey, Json, JsonError, JsonKind};
+use crate::json::{self, Json, JsonError, JsonKind};
 use crate::span::Place;
 use crate::{Finding, Severity, Source, Span, Strictness};
 
@@ -38,8 +38,7 @@ fn named(source: &Source, texts: Vec<Json>) -> Vec<File> {
     std::iter::once(Vec::new()).chain(names).zip(texts).map(|(names, json)| File { json, names }).collect()
 }
 
-/// The names under which a reference can be found: resolved against the schema's base URI, without a base, and
-/// verbatim.
+/// The names of a reference: resolved against the schema's base URI, resolved without a base, and verbatim.
 fn names(name: &str, base: Option<&str>) -> Vec<String> {
     let mut names: Vec<String> = [base, None].into_iter().filter_map(|base| uri::join(base, name)).collect();
     names.push(name.to_owned());
@@ -94,14 +93,5 @@ fn report_duplicates(json: &Json, file: usize, strictness: Strictness, findings:
         (Strictness::Strict, 0) => Severity::Error,
         _ => Severity::Warning,
     };
-    findings.extend(json.duplicate_keys().iter().map(|duplicate| duplicate_key(duplicate, file, severity)));
-}
-
-fn duplicate_key(duplicate: &DuplicateKey<'_>, file: usize, severity: Severity) -> Finding {
-    let message = format!("key `{}` is given twice", duplicate.key);
-    Finding::new(severity, "schema::duplicate-key", Place { file, span: duplicate.again }, message)
-        .label("given again here")
-        .also(Place { file, span: duplicate.first }, "given first here")
-        .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
-        .help("remove one of the two")
+    findings.extend(json.duplicate_keys().iter().map(|duplicate| duplicate.finding(file, severity)));
 }

@@ -18,8 +18,8 @@ pub(super) struct Sides<T> {
 
 impl<T> Sides<T> {
     /// Applies a function to both sides.
-    pub(super) fn map<'a, U>(&'a self, look: impl Fn(&'a T) -> U) -> Sides<U> {
-        Sides { reader: look(&self.reader), writer: look(&self.writer) }
+    pub(super) fn map<'a, U>(&'a self, function: impl Fn(&'a T) -> U) -> Sides<U> {
+        Sides { reader: function(&self.reader), writer: function(&self.writer) }
     }
 }
 
@@ -179,8 +179,7 @@ impl DifferenceBuilder<'_> {
         self
     }
 
-    /// Marks the difference as safe if this reader can read all of this writer's data, although the rule is not always
-    /// safe.
+    /// Overrides the rule's effect with `Safe` if this reader can read all of this writer's data.
     pub(super) fn safe_if(self, is_safe: bool) -> Self {
         if is_safe {
             self.difference.effect = Effect::Safe;

@@ -35,11 +35,11 @@ impl Comparison<'_> {
             match (values.reader.get(&number), values.writer.get(&number)) {
                 (Some(reader), Some(writer)) => self.compare_value(path, &Sides { reader, writer }),
                 (Some(added), None) => {
-                    let what = format!("value {} {}", display_name(added), self.reader_only_change());
+                    let what = format!("value {} {}", display(added), self.reader_only_change());
                     self.report(Kind::EnumConstAdded, path, what).reader(&value_name(added));
                 }
                 (None, Some(removed)) => {
-                    let what = format!("value {} {}", display_name(removed), self.writer_only_change());
+                    let what = format!("value {} {}", display(removed), self.writer_only_change());
                     self.report(Kind::EnumConstRemoved, path, what).writer(&value_name(removed));
                 }
                 (None, None) => {}
@@ -55,7 +55,7 @@ impl Comparison<'_> {
         }
         let places = values.map(|value| value_name(value));
         let [new, old] = self.new_and_old(*values);
-        let what = format!("value {} was written as {}", display_name(new), display_name(old));
+        let what = format!("value {} was written as {}", display(new), display(old));
         self.report(Kind::EnumConstChanged, path, what.clone()).at(&places);
         // If the old name remains as an alias, both names are still accepted.
         if values.reader.parent_enum().get_value_by_name(values.writer.name()).is_none() {
@@ -70,7 +70,7 @@ impl Comparison<'_> {
             enums.map(|enum_type| enum_type.get_value_by_name(enum_type.enum_descriptor_proto().value.first()?.name()));
         let (Some(reader), Some(writer)) = (&first.reader, &first.writer) else { return };
         if reader.number() != writer.number() {
-            let [new, old] = self.new_and_old(Sides { reader: display_name(reader), writer: display_name(writer) });
+            let [new, old] = self.new_and_old(Sides { reader: display(reader), writer: display(writer) });
             let what = format!("the first value is {new} and was {old}");
             let help = format!("keep {old} first");
             let places = Sides { reader, writer }.map(|value| value_name(value));
@@ -90,7 +90,7 @@ fn by_number(enum_type: &EnumDescriptor) -> BTreeMap<i32, EnumValueDescriptor> {
     values
 }
 
-pub(super) fn display_name(value: &EnumValueDescriptor) -> String {
+pub(super) fn display(value: &EnumValueDescriptor) -> String {
     format!("`{}` ({})", value.name(), value.number())
 }
 

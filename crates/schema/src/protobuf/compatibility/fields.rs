@@ -3,7 +3,7 @@
 use prost_reflect::{Cardinality, FieldDescriptor, Kind as Type, MessageDescriptor};
 
 use super::comparison::{Comparison, Locator, Path, Sides, local_name};
-use super::messages::{display_name, real_oneof};
+use super::messages::{display, real_oneof};
 use super::rules::Kind;
 
 /// The encoding of a field, at the granularity that Confluent's registry distinguishes.
@@ -39,7 +39,7 @@ struct Values<'f> {
 impl Comparison<'_> {
     pub(super) fn compare_fields(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         if fields.map(FieldDescriptor::name).differ() {
-            let [new, old] = self.new_and_old(fields.map(display_name));
+            let [new, old] = self.new_and_old(fields.map(display));
             let what = format!("field {new} was written as {old}");
             self.report(Kind::FieldNameChanged, path, what).at(&fields.map(Locator::name));
         }
@@ -53,7 +53,7 @@ impl Comparison<'_> {
     fn compare_json_names(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         let names = fields.map(FieldDescriptor::json_name);
         if names.differ() {
-            let ([field, _], [new, old]) = (self.new_and_old(fields.map(display_name)), self.new_and_old(names));
+            let ([field, _], [new, old]) = (self.new_and_old(fields.map(display)), self.new_and_old(names));
             let what = format!("field {field} is `{new}` in JSON and was `{old}`");
             let help = format!("keep the JSON name with `[json_name = \"{old}\"]`");
             self.report(Kind::FieldJsonNameChanged, path, what).help(help).at(&fields.map(Locator::name));
@@ -79,8 +79,7 @@ impl Comparison<'_> {
 
     fn type_changed(&mut self, kind: Kind, path: Path, values: &Values<'_>) -> bool {
         let Values { fields, part, types } = values;
-        let ([field, _], [new, old]) =
-            (self.new_and_old(fields.map(display_name)), self.new_and_old(types.map(type_name)));
+        let ([field, _], [new, old]) = (self.new_and_old(fields.map(display)), self.new_and_old(types.map(type_name)));
         let what = match part {
             None => format!("field {field} is `{new}` and was written as `{old}`"),
             Some(part) => format!("the {part} of field {field} are `{new}` and were written as `{old}`"),
@@ -143,14 +142,14 @@ impl Comparison<'_> {
             Kind::FieldRequiredChanged
         } else if is_outside_oneof(&fields.reader)
             && is_outside_oneof(&fields.writer)
-            && fields.map(has_presence).differ()
+            && fields.map(FieldDescriptor::supports_presence).differ()
         {
             Kind::FieldPresenceChanged
         } else {
             return;
         };
         let ([field, _], [new, old]) =
-            (self.new_and_old(fields.map(display_name)), self.new_and_old(fields.map(label_name)));
+            (self.new_and_old(fields.map(display)), self.new_and_old(fields.map(label_name)));
         let what = format!("field {field} is {new} and was written as {old}");
         let help = match kind {
             Kind::FieldPresenceChanged | Kind::FieldRequiredChanged => format!("keep it {old}"),
@@ -168,7 +167,7 @@ impl Comparison<'_> {
         let display_default =
             |value: &Option<String>| value.as_ref().map_or("none".to_owned(), |value| format!("{value:?}"));
         let ([field, _], [new, old]) =
-            (self.new_and_old(fields.map(display_name)), self.new_and_old(defaults.map(display_default)));
+            (self.new_and_old(fields.map(display)), self.new_and_old(defaults.map(display_default)));
         let what = format!("the default of field {field} is {new} and was {old}");
         let help = format!("keep the default {old}, or always write the value");
         let places = fields.map(|field| Locator::element(&field.parent_file(), field.path(), &[7, 1]));
@@ -200,10 +199,6 @@ fn has_label(field: &FieldDescriptor) -> bool {
 /// Whether the field is outside any oneof. Moves into and out of oneofs have their own rules.
 fn is_outside_oneof(field: &FieldDescriptor) -> bool {
     real_oneof(field).is_none()
-}
-
-fn has_presence(field: &FieldDescriptor) -> bool {
-    field.supports_presence()
 }
 
 fn label_name(field: &FieldDescriptor) -> &'static str {

@@ -1,7 +1,6 @@
 //! Reports field numbers and names that were used or reserved, and that the newer schema leaves free for reuse.
 //!
-//! These rules apply only if the reader is the newer schema, because an element that an older schema lacks was not
-//! removed.
+//! These rules apply only if the reader is the newer schema: an element that an older one lacks was not removed.
 
 use std::ops::Range;
 
@@ -9,7 +8,7 @@ use prost_reflect::{EnumDescriptor, FieldDescriptor, MessageDescriptor};
 
 use super::comparison::{Comparison, Locator, Path, Sides};
 use super::enums;
-use super::messages::display_name;
+use super::messages::display;
 use super::oneofs::Fields;
 use super::rules::Kind;
 use crate::compatibility::Direction;
@@ -48,7 +47,7 @@ impl Comparison<'_> {
         let name_is_free =
             !reserved.has_name(field.name()) && messages.reader.get_field_by_name(field.name()).is_none();
         let free = Free { number: !reserved.has_number(i64::from(field.number())), name: name_is_free };
-        let Some(what) = free.what("field", &display_name(field)) else { return };
+        let Some(what) = free.what("field", &display(field)) else { return };
         let path = self.enter_field(path, field);
         let help = free.help(i64::from(field.number()), field.name());
         let difference = self.report(Kind::FieldRemovedWithoutReserved, path, what).help(help);
@@ -74,7 +73,7 @@ impl Comparison<'_> {
                 !reserved.reader.has_name(value.name()) && enums.reader.get_value_by_name(value.name()).is_none();
             let number = i64::from(value.number());
             let free = Free { number: !reserved.reader.has_number(number), name: name_is_free };
-            let Some(what) = free.what("value", &enums::display_name(&value)) else { continue };
+            let Some(what) = free.what("value", &enums::display(&value)) else { continue };
             let path = self.enter(path, &value.number());
             let help = free.help(number, value.name());
             let difference = self.report(Kind::EnumValueRemovedWithoutReserved, path, what).help(help);
@@ -95,14 +94,14 @@ struct Free {
 }
 
 impl Free {
-    fn what(&self, kind: &str, display_name: &str) -> Option<String> {
+    fn what(&self, kind: &str, display: &str) -> Option<String> {
         let free = match (self.number, self.name) {
             (true, true) => "neither its number nor its name is reserved",
             (true, false) => "its number is not reserved",
             (false, true) => "its name is not reserved",
             (false, false) => return None,
         };
-        Some(format!("{kind} {display_name} is removed and {free}"))
+        Some(format!("{kind} {display} is removed and {free}"))
     }
 
     fn help(&self, number: i64, name: &str) -> String {

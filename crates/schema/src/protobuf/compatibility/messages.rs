@@ -10,8 +10,7 @@ use super::rules::Kind;
 use crate::compatibility::Direction;
 
 impl Comparison<'_> {
-    /// Compares the messages and enums of one scope: the writer's in declaration order, then those that the reader
-    /// adds.
+    /// Compares the messages and enums of one scope: the writer's in source order, then those that the reader adds.
     pub(super) fn compare_types(
         &mut self,
         path: Path,
@@ -98,13 +97,11 @@ impl Comparison<'_> {
     fn field_added(&mut self, path: Path, field: &FieldDescriptor, writer: &Oneofs) {
         let path = self.enter_field(path, field);
         let oneof = real_oneof(field).filter(|oneof| writer.has(oneof));
-        let (display_name, change) = (display_name(field), self.reader_only_change());
+        let (display, change) = (display(field), self.reader_only_change());
         let (kind, what) = match oneof {
-            Some(oneof) => (Kind::OneofFieldAdded, format!("member {display_name} of oneof `{oneof}` {change}")),
-            None if field.is_required() => {
-                (Kind::RequiredFieldAdded, format!("required field {display_name} {change}"))
-            }
-            None => (Kind::FieldAdded, format!("field {display_name} {change}")),
+            Some(oneof) => (Kind::OneofFieldAdded, format!("member {display} of oneof `{oneof}` {change}")),
+            None if field.is_required() => (Kind::RequiredFieldAdded, format!("required field {display} {change}")),
+            None => (Kind::FieldAdded, format!("field {display} {change}")),
         };
         let help = match self.direction {
             Direction::Backward => format!("make `{}` `optional`", field.name()),
@@ -119,10 +116,10 @@ impl Comparison<'_> {
     fn field_removed(&mut self, path: Path, field: &FieldDescriptor, surviving: &BTreeSet<String>) {
         let path = self.enter_field(path, field);
         let written = Locator::number(field);
-        let (name, display_name, change) = (field.name(), display_name(field), self.writer_only_change());
+        let (name, display, change) = (field.name(), display(field), self.writer_only_change());
         let oneof = real_oneof(field).filter(|oneof| surviving.contains(oneof));
         if let Some(oneof) = oneof {
-            let what = format!("member {display_name} of oneof `{oneof}` {change}");
+            let what = format!("member {display} of oneof `{oneof}` {change}");
             let help = match self.direction {
                 Direction::Backward => {
                     format!("keep `{name}` in `{oneof}`, with `[deprecated = true]` if necessary")
@@ -133,14 +130,14 @@ impl Comparison<'_> {
             };
             self.report(Kind::OneofFieldRemoved, path, what).help(help).writer(&written);
         } else if field.is_required() {
-            let what = format!("required field {display_name} {change}");
+            let what = format!("required field {display} {change}");
             let help = match self.direction {
                 Direction::Backward => format!("keep `{name}` and make it `optional` first"),
                 Direction::Forward => format!("make `{name}` `optional`"),
             };
             self.report(Kind::RequiredFieldRemoved, path, what).help(help).writer(&written);
         } else {
-            self.report(Kind::FieldRemoved, path, format!("field {display_name} {change}")).writer(&written);
+            self.report(Kind::FieldRemoved, path, format!("field {display} {change}")).writer(&written);
         }
     }
 }
@@ -170,6 +167,6 @@ pub(super) fn real_oneof(field: &FieldDescriptor) -> Option<String> {
 }
 
 /// The display name of a field in messages.
-pub(super) fn display_name(field: &FieldDescriptor) -> String {
+pub(super) fn display(field: &FieldDescriptor) -> String {
     format!("`{}` ({})", field.name(), field.number())
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost_reflect::{FieldDescriptor, MessageDescriptor, OneofDescriptor};
 
 use super::comparison::{Comparison, Locator, Path, Sides};
-use super::messages::{display_name, real_oneof};
+use super::messages::{display, real_oneof};
 use super::rules::Kind;
 use crate::compatibility::Direction;
 
@@ -67,9 +67,9 @@ impl Comparison<'_> {
                 let path = self.enter_field(path, writer);
                 let what = match self.direction {
                     Direction::Backward => {
-                        format!("member {} of oneof `{oneof}` is an ordinary field", display_name(writer))
+                        format!("member {} of oneof `{oneof}` is an ordinary field", display(writer))
                     }
-                    Direction::Forward => format!("field {} is a member of oneof `{oneof}`", display_name(writer)),
+                    Direction::Forward => format!("field {} is a member of oneof `{oneof}`", display(writer)),
                 };
                 let places = Sides { reader, writer }.map(|field| Locator::name(field));
                 self.report(Kind::OneofFieldMovedToTopLevel, path, what).at(&places);
@@ -100,7 +100,7 @@ impl Comparison<'_> {
     }
 
     fn several_moved(&mut self, path: Path, oneof: &OneofDescriptor, known: &[FieldDescriptor]) {
-        let names: Vec<_> = known.iter().map(display_name).collect();
+        let names: Vec<_> = known.iter().map(display).collect();
         let (names, oneof_name) = (names.join(", "), oneof.name());
         let (what, help) = match self.direction {
             Direction::Backward => (
@@ -121,7 +121,7 @@ impl Comparison<'_> {
             let Some(from) = real_oneof(writer).filter(|from| from != oneof.name()) else { continue };
             let path = self.enter(path, &writer.number());
             let [new, old] = self.new_and_old(Sides { reader: oneof.name(), writer: from.as_str() });
-            let what = format!("member {} is in oneof `{new}` and was in `{old}`", display_name(writer));
+            let what = format!("member {} is in oneof `{new}` and was in `{old}`", display(writer));
             let help = format!("keep the name `{old}`");
             let difference = self.report(Kind::OneofFieldMoved, path, what);
             difference.help(help).reader(&written(oneof)).writer(&Locator::name(writer));
@@ -129,14 +129,14 @@ impl Comparison<'_> {
     }
 
     fn moved_to_existing(&mut self, path: Path, oneof: &OneofDescriptor, field: &FieldDescriptor) {
-        let (name, oneof_name, display_name) = (field.name(), oneof.name(), display_name(field));
+        let (name, oneof_name, display) = (field.name(), oneof.name(), display(field));
         let (what, help) = match self.direction {
             Direction::Backward => (
-                format!("field {display_name} is a member of oneof `{oneof_name}`"),
+                format!("field {display} is a member of oneof `{oneof_name}`"),
                 format!("keep `{name}` outside of `{oneof_name}`"),
             ),
             Direction::Forward => (
-                format!("field {display_name} is not a member of oneof `{oneof_name}` any more"),
+                format!("field {display} is not a member of oneof `{oneof_name}` any more"),
                 format!("keep `{name}` in `{oneof_name}`"),
             ),
         };

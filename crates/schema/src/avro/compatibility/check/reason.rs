@@ -45,8 +45,7 @@ impl<'a> Checker<'a> {
     fn trial_of_counterpart(&self, found: &Incompatibility<'a>) -> Option<Range<usize>> {
         let Problem::Branch(branch, trials) = found.problem else { return None };
         if matches!(found.writer.schema, Type::Union(_)) {
-            // Each of the writer's branches was tried against the reader's whole union, which in turn tried each
-            // branch.
+            // Each writer branch was tried against the reader's whole union, which in turn tried each branch.
             let inner = *self.incompatibilities_in(self.trial(trials)?).first()?;
             return self.trial_of_counterpart(&self.found[inner]);
         }

@@ -128,9 +128,9 @@ fn subschemas_changed<'a>(
     places: Places,
     (from, to, matched): Matched<'_, 'a>,
 ) {
-    let taken: BTreeSet<usize> = matched.values().copied().collect();
+    let matched_right: BTreeSet<usize> = matched.values().copied().collect();
     let left: Vec<usize> = (0..from.parts.len()).filter(|left| !matched.contains_key(left)).collect();
-    let right: Vec<usize> = (0..to.parts.len()).filter(|right| !taken.contains(right)).collect();
+    let right: Vec<usize> = (0..to.parts.len()).filter(|right| !matched_right.contains(right)).collect();
     let rule = combination::COMBINED_TYPE_SUBSCHEMAS_CHANGED;
     let count = left.len().min(right.len());
     let what = format!("{count} of the combined schemas ha{} no counterpart", if count == 1 { "s" } else { "ve" });

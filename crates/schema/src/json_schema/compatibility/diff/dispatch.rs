@@ -67,8 +67,7 @@ impl<'a> Pair<'_, 'a> {
         }
     }
 
-    /// Compares a single schema with a combination. One of the reader's alternatives must accept the writer's
-    /// instances.
+    /// Compares one schema with a combination. One of the reader's alternatives must accept the writer's instances.
     fn one_to_several(&self, context: &mut Comparison<'a>, out: &mut Findings, reader: &Combined<'a>) {
         if let [single] = reader.parts.as_slice() {
             let outcome = context.compare(self.whole_writer(), *single);

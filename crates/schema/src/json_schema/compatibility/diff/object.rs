@@ -57,7 +57,7 @@ fn property_names<'a>(context: &mut Comparison<'a>, out: &mut Findings, writer: 
 const COMBINING: &[&str] =
     &["$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf", "not", "if", "dependentSchemas", "contains"];
 
-/// Reports an `unevaluated…` keyword that has combining keywords as siblings. Without them, it acts as `additional…`.
+/// Reports an `unevaluated…` keyword next to combining keywords. Without them, it acts as `additional…`.
 pub(super) fn unevaluated<'a>(context: &mut Comparison<'a>, out: &mut Findings, keyword: &str, nodes: [Node<'a>; 2]) {
     let [from, to] = nodes;
     let is_combining = nodes.iter().any(|node| COMBINING.iter().any(|keyword| node.get(keyword).is_some()));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Part, keyword_place};
+use super::{Part, keyword_place, member_place};
 use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Draft, Node};
 use crate::span::Place;
@@ -149,11 +149,6 @@ impl<'a> Object<'a> {
     pub(crate) fn rest_place(node: Node<'_>) -> Option<Place> {
         keyword_place(node, "additionalProperties").or_else(|| keyword_place(node, "unevaluatedProperties"))
     }
-}
-
-fn member_place(node: Node<'_>, member: &Member) -> Place {
-    let place = node.place_of(&member.value);
-    if node.is_built_in() { place } else { Place { span: member.key_span.to(place.span), ..place } }
 }
 
 fn texts(json: Option<&Json>) -> impl Iterator<Item = (&str, &Json)> {

@@ -71,8 +71,7 @@ macro_rules! rule {
     };
 }
 
-/// Declares a [`Bound`] for each keyword, given the quantity that it limits, and `LIST`, which contains all their
-/// rules.
+/// Declares a [`Bound`] for each keyword and the quantity that it limits, and `LIST`, which has all their rules.
 macro_rules! bounds {
     ($($name:ident $keyword:literal $side:ident $measured:literal;)*) => {
         $(const $name: Bound = Bound {

@@ -1,5 +1,4 @@
-//! Rules that a registry can report but this comparison never does: metadata rules, and one of older Confluent
-//! versions.
+//! Rules that only a registry reports: the metadata rules, and one rule of older Confluent versions.
 
 rules! {
     PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL Breaking [

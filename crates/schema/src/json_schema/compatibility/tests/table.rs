@@ -20,7 +20,7 @@ fn every_test_case_has_the_expected_differences() {
 }
 
 /// Each bound's keyword, the prefix of its rules, and the sibling keywords that it needs.
-const BOUNDS: [(&str, &str, &str); 12] = [
+pub(crate) const BOUNDS: [(&str, &str, &str); 12] = [
     ("maxLength", "MAX_LENGTH", r#""type":"string""#),
     ("minLength", "MIN_LENGTH", r#""type":"string""#),
     ("maximum", "MAXIMUM", r#""type":"number""#),

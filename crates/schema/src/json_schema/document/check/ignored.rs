@@ -68,8 +68,7 @@ fn sibling(node: Node<'_>, member: &Member, known: Option<&Keyword>) -> Option<F
     })
 }
 
-/// Reports a keyword of another draft. `$defs` and `definitions` work in every draft, because references point into
-/// them.
+/// Reports a keyword of another draft, except `$defs` and `definitions`, which references can point into.
 fn other_draft(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Finding> {
     let draft = node.draft();
     if matches!(known.name, "$defs" | "definitions") {

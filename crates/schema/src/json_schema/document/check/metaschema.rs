@@ -53,8 +53,7 @@ fn check_resource(root: Node<'_>, seen: &mut BTreeSet<Place>, findings: &mut Vec
     }
 }
 
-/// The root causes of an error. If a branch of `anyOf` or `oneOf` fails only in nested values, those errors are the
-/// cause.
+/// The root causes of an error: the nested errors, if a branch of `anyOf` or `oneOf` fails only in nested values.
 fn causes<'a>(error: &'a ValidationError<'a>) -> Vec<&'a ValidationError<'a>> {
     let (ValidationErrorKind::AnyOf { context } | ValidationErrorKind::OneOfNotValid { context }) = error.kind() else {
         return vec![error];
