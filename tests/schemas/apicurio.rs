@@ -1,4 +1,4 @@
-//! Apicurio Registry, a real registry of another house: one process that keeps nothing, asked what fits what.
+//! Runs Apicurio Registry, an independent implementation, in memory as an oracle for compatibility checks.
 //!
 //! Its archive comes from Maven Central. Version 3.0.9 is the newest that runs on Java 17.
 
@@ -23,18 +23,18 @@ pub(crate) struct Pair {
     pub(crate) reader: String,
 }
 
-/// What Apicurio says of a pair at level BACKWARD.
+/// Apicurio's verdict on a pair at the level `BACKWARD`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The reader may follow the writer.
+    /// The reader's schema is a compatible successor of the writer's.
     Accepts,
-    /// It may not: each reason, with its path. Protobuf has one reason for everything.
-    Refuses(Vec<String>),
-    /// One of the two is no schema for it, or it gave up, in its own words.
+    /// The reasons for incompatibility, each with its path. Protobuf always has a single generic reason.
+    Rejects(Vec<String>),
+    /// Apicurio rejected one of the schemas or failed, with this message.
     Fails(String),
 }
 
-/// A running registry, which ends with this value.
+/// A running registry, which is killed on drop.
 pub(crate) struct Apicurio {
     process: Child,
     base: String,
@@ -42,7 +42,7 @@ pub(crate) struct Apicurio {
     artifacts: AtomicUsize,
 }
 
-/// The one that runs while a test needs it.
+/// The shared instance, which runs for as long as a test holds it.
 static RUNNING: Mutex<Weak<Apicurio>> = Mutex::new(Weak::new());
 
 impl Apicurio {
@@ -58,12 +58,12 @@ impl Apicurio {
 
     fn start() -> Self {
         let [port] = ports::free();
-        let home = home();
+        let install_dir = install_dir();
         let process = Command::new("java")
             .args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dquarkus.http.host=127.0.0.1"])
             .args([format!("-Dquarkus.http.port={port}"), "-Dquarkus.log.level=ERROR".to_owned(), "-jar".to_owned()])
-            .arg(home.join(format!("apicurio-registry-app-{VERSION}-runner.jar")))
-            .current_dir(&home)
+            .arg(install_dir.join(format!("apicurio-registry-app-{VERSION}-runner.jar")))
+            .current_dir(&install_dir)
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
@@ -77,18 +77,18 @@ impl Apicurio {
         let version =
             poll::until("Apicurio Registry answers", 120, || this.version().map_err(|error| error.to_string()));
         assert_eq!(version, VERSION);
-        let (status, answer) = this.post("/admin/rules", &json!({"ruleType": "COMPATIBILITY", "config": "BACKWARD"}));
-        assert!(status < 300, "{answer}");
+        let (status, response) = this.post("/admin/rules", &json!({"ruleType": "COMPATIBILITY", "config": "BACKWARD"}));
+        assert!(status < 300, "{response}");
         this
     }
 
     fn version(&self) -> Result<Value, ureq::Error> {
-        let mut answer = self.agent.get(format!("{}/system/info", self.base)).call()?;
-        Ok(answer.body_mut().read_json::<Value>()?["version"].take())
+        let mut response = self.agent.get(format!("{}/system/info", self.base)).call()?;
+        Ok(response.body_mut().read_json::<Value>()?["version"].take())
     }
 
-    /// What it says of each pair, in their order.
-    pub(crate) fn judge(&self, kind: &str, pairs: &[Pair]) -> Vec<Verdict> {
+    /// Returns the verdict on each pair, in order.
+    pub(crate) fn verdicts_for(&self, kind: &str, pairs: &[Pair]) -> Vec<Verdict> {
         let next = AtomicUsize::new(0);
         let verdicts: Vec<OnceLock<Verdict>> = pairs.iter().map(|_| OnceLock::new()).collect();
         std::thread::scope(|scope| {
@@ -98,42 +98,42 @@ impl Apicurio {
                         let at = next.fetch_add(1, Ordering::Relaxed);
                         pairs.get(at).zip(verdicts.get(at))
                     } {
-                        verdict.set(self.one(kind, pair)).expect("each position is taken once");
+                        verdict.set(self.verdict_for(kind, pair)).expect("each index is claimed once");
                     }
                 });
             }
         });
-        verdicts.into_iter().map(|verdict| verdict.into_inner().expect("every pair was taken")).collect()
+        verdicts.into_iter().map(|verdict| verdict.into_inner().expect("every pair has a verdict")).collect()
     }
 
-    fn one(&self, kind: &str, pair: &Pair) -> Verdict {
+    fn verdict_for(&self, kind: &str, pair: &Pair) -> Verdict {
         let id = format!("pair-{}", self.artifacts.fetch_add(1, Ordering::Relaxed));
         let content = |text: &str| json!({"content": {"content": text, "contentType": content_type(kind)}});
         let first = json!({"artifactId": id, "artifactType": kind, "firstVersion": content(&pair.writer)});
-        let (status, answer) = self.post("/groups/default/artifacts", &first);
+        let (status, response) = self.post("/groups/default/artifacts", &first);
         if status >= 300 {
-            return Verdict::Fails(format!("writer: {}", answer["title"]));
+            return Verdict::Fails(format!("writer: {}", response["title"]));
         }
         let path = format!("/groups/default/artifacts/{id}/versions?dryRun=true");
-        let (status, answer) = self.post(&path, &content(&pair.reader));
-        match (status, answer["causes"].as_array()) {
+        let (status, response) = self.post(&path, &content(&pair.reader));
+        match (status, response["causes"].as_array()) {
             (200..300, _) => Verdict::Accepts,
-            (409, Some(causes)) => Verdict::Refuses(causes.iter().map(cause).collect()),
-            _ => Verdict::Fails(format!("reader: {}", answer["title"])),
+            (409, Some(causes)) => Verdict::Rejects(causes.iter().map(cause).collect()),
+            _ => Verdict::Fails(format!("reader: {}", response["title"])),
         }
     }
 
     fn post(&self, path: &str, body: &Value) -> (u16, Value) {
-        let answer = self.agent.post(format!("{}{path}", self.base)).send_json(body);
-        let mut answer = answer.expect("Apicurio Registry answers");
-        (answer.status().as_u16(), answer.body_mut().read_json().unwrap_or_default())
+        let response = self.agent.post(format!("{}{path}", self.base)).send_json(body);
+        let mut response = response.expect("Apicurio Registry answers");
+        (response.status().as_u16(), response.body_mut().read_json().unwrap_or_default())
     }
 }
 
 impl Drop for Apicurio {
     fn drop(&mut self) {
-        self.process.kill().expect("it was not waited for");
-        self.process.wait().expect("it was killed");
+        self.process.kill().expect("the process has not been reaped");
+        self.process.wait().expect("the process was killed");
     }
 }
 
@@ -145,22 +145,22 @@ fn content_type(kind: &str) -> &'static str {
     if kind == "PROTOBUF" { "application/x-protobuf" } else { "application/json" }
 }
 
-/// The unpacked archive, fetched once.
-fn home() -> PathBuf {
-    let home = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
-    let complete = home.join("complete");
+/// The directory of the unpacked archive, which is downloaded on first use.
+fn install_dir() -> PathBuf {
+    let install_dir = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
+    let complete = install_dir.join("complete");
     if !complete.exists() {
-        std::fs::create_dir_all(&home).expect("the target folder is writable");
+        std::fs::create_dir_all(&install_dir).expect("the target directory is writable");
         let output = Command::new("mvn")
             .args(["-B", "-q", "-ntp", "dependency:unpack"])
-            // It leaves notes about what it unpacked in the current folder.
-            .current_dir(&home)
+            // Maven writes marker files to the current directory.
+            .current_dir(&install_dir)
             .arg(format!("-Dartifact=io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"))
-            .arg(format!("-DoutputDirectory={}", home.display()))
+            .arg(format!("-DoutputDirectory={}", install_dir.display()))
             .output()
             .expect("Maven is needed to fetch Apicurio Registry");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-        std::fs::write(complete, "").expect("the target folder is writable");
+        std::fs::write(complete, "").expect("the target directory is writable");
     }
-    home
+    install_dir
 }

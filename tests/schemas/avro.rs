@@ -1,4 +1,4 @@
-//! Avro beside Apache Avro's Java library: which texts are schemas, how they are printed, and what reads what.
+//! Compares Avro parsing, printing and compatibility with Apache Avro's Java library.
 
 mod generate;
 
@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 
 use crate::oracle;
 
-/// How many families of schemas are made, each with some versions.
+/// The number of generated families. A family is a schema with several versions.
 const FAMILIES: u64 = 900;
-/// How many versions of each family there are.
+/// The number of versions in each family.
 const VERSIONS: u64 = 4;
 
-/// A schema as people write it.
+/// A generated schema, in one of several formatting styles.
 pub(crate) fn sample(seed: u64) -> String {
     let mut generator = Generator::new(seed);
     let schema = generator.schema();
@@ -38,32 +38,32 @@ fn parse(text: &str, references: &[String], strictness: Strictness) -> Result<Do
 }
 
 fn avro(document: &Document) -> &Avro {
-    let Document::Avro(document) = document else { panic!("it is Avro") };
+    let Document::Avro(document) = document else { panic!("expected an Avro schema") };
     document
 }
 
-/// Where the engine and Java disagree about one schema.
+/// Describes how this implementation and Java disagree about a schema, if they do.
 fn disagreement(text: &str, references: &[String], java: &Value) -> Option<String> {
     let strict = parse(text, references, Strictness::Strict);
-    let java_strict = java["strict"].as_str().expect("every schema is judged");
-    // References are stored schemas for us; Java holds them to the rules for new ones.
+    let java_strict = java["strict"].as_str().expect("the oracle validates every schema");
+    // This implementation validates references as stored schemas, whereas Java validates them as new ones.
     let is_comparable = references.iter().all(|text| parse(text, &[], Strictness::Strict).is_ok());
     if is_comparable && strict.is_ok() != java_strict.is_empty() {
         return Some(format!("strict: {strict:?}\n  java: {java_strict}", strict = strict.err()));
     }
     let lenient = parse(text, references, Strictness::Lenient);
-    let java_lenient = java["lenient"].as_str().expect("every schema is judged");
+    let java_lenient = java["lenient"].as_str().expect("the oracle validates every schema");
     let document = match lenient {
         Ok(document) => document,
-        // Java makes a symbol without a name of a number; no data can have it.
+        // Java turns a number into a symbol without a name, which no data can contain.
         Err(error) if error.contains("the name of this symbol must be a string") => return None,
         Err(error) => {
             return Some(format!("lenient: {error}\n  java: {java_lenient}")).filter(|_| java_lenient.is_empty());
         }
     };
-    // Java before 1.12 took such a name, so there are stored schemas with it.
+    // Java accepted such an undefined name before 1.12, so stored schemas may have one.
     if !java_lenient.is_empty() && !java_lenient.starts_with("Undefined schema") {
-        return Some(format!("lenient: taken\n  java: {java_lenient}"));
+        return Some(format!("lenient: accepted\n  java: {java_lenient}"));
     }
     if !java_lenient.is_empty() {
         return None;
@@ -81,9 +81,9 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
     differs.map(|(key, ours)| format!("{key}: {}\n  java: {}", ours.unwrap_or_default(), java[key]))
 }
 
-/// What does not fit, as Java tells it, each once.
-fn told(reader: &str, writer: &str) -> Vec<Value> {
-    let document = |text| parse(text, &[], Strictness::Lenient).expect("Java takes it");
+/// The breaking differences, in the format of the Java oracle.
+fn breaking_differences(reader: &str, writer: &str) -> Vec<Value> {
+    let document = |text| parse(text, &[], Strictness::Lenient).expect("Java accepts the schema");
     let differences = compare(&document(reader), &document(writer), Policy::Strict).expect("both are Avro");
     let breaking = differences.iter().filter(|difference| difference.effect == Effect::Breaking);
     breaking
@@ -94,7 +94,7 @@ fn told(reader: &str, writer: &str) -> Vec<Value> {
         .collect()
 }
 
-fn once(differences: &[Value]) -> Vec<Value> {
+fn deduplicated(differences: &[Value]) -> Vec<Value> {
     let mut seen = Vec::new();
     for difference in differences {
         if !seen.contains(difference) {
@@ -111,8 +111,8 @@ fn assert_none(what: &str, disagreements: &[String], all: usize) {
 }
 
 #[test]
-fn agrees_with_java_about_what_is_a_schema_and_how_it_is_printed() {
-    let mut cases: Vec<(String, Vec<String>)> = generate::edges();
+fn agrees_with_java_on_validity_and_printing() {
+    let mut cases: Vec<(String, Vec<String>)> = generate::edge_cases();
     for family in 0..FAMILIES {
         let mut generator = Generator::new(family);
         let first = generator.schema();
@@ -122,18 +122,18 @@ fn agrees_with_java_about_what_is_a_schema_and_how_it_is_printed() {
     }
     let requests: Vec<Value> =
         cases.iter().map(|(text, references)| json!({"schema": text, "references": references})).collect();
-    let answers = oracle::java("AvroOracle.java", &requests);
-    let disagreements = cases.iter().zip(&answers).filter_map(|((text, references), answer)| {
-        let what = disagreement(text, references, answer)?;
+    let responses = oracle::java("AvroOracle.java", &requests);
+    let disagreements = cases.iter().zip(&responses).filter_map(|((text, references), response)| {
+        let what = disagreement(text, references, response)?;
         Some(format!("{text}\nreferences: {references:?}\n  {what}"))
     });
     assert_none("schemas", &disagreements.collect::<Vec<_>>(), cases.len());
-    let taken = answers.iter().filter(|answer| answer["strict"] == "").count();
-    assert!(taken > cases.len() / 4 && taken < cases.len() * 9 / 10, "{taken} of {} are schemas", cases.len());
+    let accepted = responses.iter().filter(|response| response["strict"] == "").count();
+    assert!(accepted > cases.len() / 4 && accepted < cases.len() * 9 / 10, "{accepted} of {} are valid", cases.len());
 }
 
 #[test]
-fn agrees_with_java_about_what_reads_what() {
+fn agrees_with_java_on_compatibility() {
     let mut pairs: Vec<(String, String)> = Vec::new();
     for family in 0..FAMILIES {
         let mut generator = Generator::new(family);
@@ -150,19 +150,25 @@ fn agrees_with_java_about_what_reads_what() {
     }
     let requests: Vec<Value> =
         pairs.iter().map(|(reader, writer)| json!({"reader": reader, "writer": writer})).collect();
-    let answers = oracle::java("AvroOracle.java", &requests);
+    let responses = oracle::java("AvroOracle.java", &requests);
     let mut disagreements = Vec::new();
-    for ((reader, writer), answer) in pairs.iter().zip(&answers).filter(|(_, answer)| answer["refused"].is_null()) {
-        let ours = told(reader, writer);
-        let agrees = match answer["differences"].as_array() {
-            Some(theirs) => once(theirs) == once(&ours),
+    for ((reader, writer), response) in
+        pairs.iter().zip(&responses).filter(|(_, response)| response["refused"].is_null())
+    {
+        let ours = breaking_differences(reader, writer);
+        let agrees = match response["differences"].as_array() {
+            Some(theirs) => deduplicated(theirs) == deduplicated(&ours),
             None => ours.iter().any(|difference| difference[0] == "SEVERAL_WRITER_FIELDS"),
         };
         if !agrees {
-            disagreements.push(format!("reader {reader}\nwriter {writer}\n  ours {ours:?}\n  java {answer}"));
+            disagreements.push(format!("reader {reader}\nwriter {writer}\n  ours {ours:?}\n  java {response}"));
         }
     }
     assert_none("pairs", &disagreements, pairs.len());
-    let fitting = answers.iter().filter(|answer| answer["differences"] == json!([])).count();
-    assert!(fitting > pairs.len() / 10 && fitting < pairs.len() * 9 / 10, "{fitting} of {} fit", pairs.len());
+    let compatible = responses.iter().filter(|response| response["differences"] == json!([])).count();
+    assert!(
+        compatible > pairs.len() / 10 && compatible < pairs.len() * 9 / 10,
+        "{compatible} of {} are compatible",
+        pairs.len()
+    );
 }

@@ -1,6 +1,6 @@
-//! Avro IDL beside Java's `IdlReader`: which texts it reads, and what schemas they are.
+//! Compares the Avro IDL parser with Java's `IdlReader`: which files are valid, and which schemas they define.
 
-mod edges;
+mod edge_cases;
 mod generate;
 
 use generate::Generator;
@@ -10,42 +10,38 @@ use serde_json::{Value, json};
 
 use crate::oracle;
 
-/// How many files are made, each with one that is broken.
+/// The number of generated files. Each also has a corrupted copy.
 const FILES: u64 = 700;
 
-/// Where the two disagree about what an IDL text is: a piece of what the one that refuses says, and why.
+/// Known cases that only Java accepts: a fragment of this implementation's error, and the reason.
 const EXPLAINED: &[(&str, &str)] = &[
     (
         "found an unexpected character",
-        "Java's lexer skips characters that it does not know, and says so on the error stream only. A typing error is \
-         told to a person.",
+        "Java's lexer skips unknown characters with only a message on stderr, but a typo should be an error.",
     ),
-    ("found an unterminated comment", "Java's lexer skips what opens the comment, as any other such character."),
+    ("found an unterminated comment", "Java's lexer skips the opening `/*` like any other unknown characters."),
     (
         "found a backquote that encloses no name",
-        "Java allows dashes between backquotes. Only the name of a protocol can have them, which no schema has.",
+        "Java allows dashes between backquotes. Only a protocol name can have them, and it is not part of a schema.",
     ),
     (
         "symbol `größe` is not an Avro name",
-        "Java checks the symbols of an enum in JSON and not in IDL: its own parser refuses what it prints.",
+        "Java checks the symbols of an enum in JSON but not in IDL, so its parser rejects its own output.",
     ),
     (
         "does not fit its type",
-        "Java does not check defaults of IDL as it checks those of JSON: what it prints for `array<float> a = [NaN]` \
-         or `float? a = NaN`, and for a union's default that is of a later branch, its own parser refuses.",
+        "Java validates defaults less strictly in IDL than in JSON. Its parser rejects its own output for \
+         `array<float> a = [NaN]`, `float? a = NaN`, and a union default that matches a later branch.",
     ),
-    (
-        "schema::no-type",
-        "Java reads a text without a type as a file that has none; there is nothing that could be registered.",
-    ),
+    ("schema::no-type", "Java accepts a file without a type, but such a file has nothing to register."),
 ];
 
-/// A file as people write it.
+/// A generated IDL file.
 pub(crate) fn sample(seed: u64) -> String {
     Generator::new(seed).file()
 }
 
-/// The schema, or what is wrong.
+/// The schema, or its errors.
 fn parse(text: &str) -> Result<Document, String> {
     let parsed = Document::parse_notations(&Source::new(Format::Avro, text), &[Notation::Idl], Strictness::Strict);
     let errors = parsed.findings.iter().filter(|finding| finding.severity == Severity::Error);
@@ -54,7 +50,7 @@ fn parse(text: &str) -> Result<Document, String> {
 }
 
 fn cases() -> Vec<String> {
-    let mut cases: Vec<String> = edges::TEXTS.iter().map(|text| (*text).to_owned()).collect();
+    let mut cases: Vec<String> = edge_cases::TEXTS.iter().map(|text| (*text).to_owned()).collect();
     for seed in 0..FILES {
         let mut generator = Generator::new(seed);
         let text = generator.file();
@@ -64,22 +60,22 @@ fn cases() -> Vec<String> {
     cases
 }
 
-/// How the engine and Java disagree about a text.
+/// Describes how this implementation and Java disagree about a file, if they do.
 fn disagreement(ours: &Result<Document, String>, java: &Value) -> Option<String> {
     let theirs = java["main"].as_str().or_else(|| java["types"].as_object()?.values().next()?.as_str());
     match (ours, java["refused"].as_str()) {
         (Err(_), Some(_)) => None,
-        (Ok(ours), Some(java)) => Some(format!("ours: {}\njava refuses: {java}", ours.canonical())),
+        (Ok(ours), Some(java)) => Some(format!("ours: {}\njava rejects: {java}", ours.canonical())),
         (Ok(ours), None) if theirs == Some(&ours.canonical()) => None,
         (Ok(ours), None) => Some(format!("ours: {}\njava: {java}", ours.canonical())),
-        // Every error has an explanation, or the text is a disagreement.
-        (Err(ours), None) => Some(format!("ours refuses: {ours}"))
-            .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(words, _)| error.contains(words)))),
+        // This is a disagreement unless every error has an entry in `EXPLAINED`.
+        (Err(ours), None) => Some(format!("ours rejects: {ours}"))
+            .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(fragment, _)| error.contains(fragment)))),
     }
 }
 
 #[test]
-fn agrees_with_java_about_what_a_text_stands_for() {
+fn agrees_with_java_on_validity_and_the_resulting_schema() {
     let cases = cases();
     let ours: Vec<_> = cases.iter().map(|text| parse(text)).collect();
     let requests: Vec<Value> = cases
@@ -90,19 +86,18 @@ fn agrees_with_java_about_what_a_text_stands_for() {
             json!({"idl": text, "names": name.into_iter().collect::<Vec<_>>()})
         })
         .collect();
-    let answers = oracle::java("IdlOracle.java", &requests);
-    let all = cases.iter().zip(&ours).zip(&answers);
+    let responses = oracle::java("IdlOracle.java", &requests);
+    let all = cases.iter().zip(&ours).zip(&responses);
     let disagreements: Vec<_> =
         all.filter_map(|((text, ours), java)| Some(format!("{text}\n{}", disagreement(ours, java)?))).collect();
     let shown = disagreements.iter().take(5).cloned().collect::<Vec<_>>().join("\n\n");
     assert!(disagreements.is_empty(), "{} of {} texts differ:\n\n{shown}", disagreements.len(), cases.len());
-    for (words, _) in EXPLAINED {
-        let is_seen = ours
-            .iter()
-            .zip(&answers)
-            .any(|(ours, java)| java["refused"].is_null() && ours.as_ref().is_err_and(|error| error.contains(words)));
-        assert!(is_seen, "nothing needs the explanation of `{words}` any more");
+    for (fragment, _) in EXPLAINED {
+        let is_seen = ours.iter().zip(&responses).any(|(ours, java)| {
+            java["refused"].is_null() && ours.as_ref().is_err_and(|error| error.contains(fragment))
+        });
+        assert!(is_seen, "nothing needs the explanation of `{fragment}` any more");
     }
     let read = ours.iter().filter(|ours| ours.is_ok()).count();
-    assert!(read > cases.len() / 3 && read < cases.len() * 9 / 10, "{read} of {} are read", cases.len());
+    assert!(read > cases.len() / 3 && read < cases.len() * 9 / 10, "{read} of {} are valid", cases.len());
 }

@@ -1,4 +1,4 @@
-//! A Protobuf file as data, which can be changed and written.
+//! A model of a Protobuf file, which the generator edits and prints.
 
 use std::fmt::Write as _;
 
@@ -29,7 +29,7 @@ pub(crate) struct Oneof {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Field {
-    /// `repeated`, `optional`, `required` or nothing.
+    /// `repeated`, `optional`, `required` or an empty string.
     pub(crate) label: &'static str,
     pub(crate) kind: String,
     pub(crate) name: String,
@@ -53,7 +53,7 @@ pub(crate) struct Enum {
 #[derive(Clone, Debug)]
 pub(crate) struct Service {
     pub(crate) name: String,
-    /// Name, request, response; a type may begin with `stream `.
+    /// The name, request type and response type of each method. A type may begin with `stream `.
     pub(crate) methods: Vec<[String; 3]>,
 }
 
@@ -71,7 +71,7 @@ impl File {
             }
         }
         self.messages.iter().for_each(|message| message.write(&mut text, 0));
-        self.enums.iter().for_each(|one| one.write(&mut text, 0));
+        self.enums.iter().for_each(|enum_type| enum_type.write(&mut text, 0));
         for service in &self.services {
             let _ = writeln!(text, "service {} {{", service.name);
             for [name, request, response] in &service.methods {
@@ -99,7 +99,7 @@ impl Message {
             oneof.fields.iter().for_each(|field| field.write(text, depth + 2));
             let _ = writeln!(text, "{indent}  }}");
         }
-        self.enums.iter().for_each(|one| one.write(text, depth + 1));
+        self.enums.iter().for_each(|enum_type| enum_type.write(text, depth + 1));
         self.messages.iter().for_each(|message| message.write(text, depth + 1));
         let _ = writeln!(text, "{indent}}}");
     }

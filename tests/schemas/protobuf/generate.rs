@@ -1,4 +1,4 @@
-//! Protobuf files from numbers, and files that are close to others.
+//! Generates Protobuf files from a seed, and edited versions of them.
 
 use super::file::{Enum, Field, File, Message, Oneof, Reserved, Service};
 use crate::random::Random;
@@ -9,10 +9,10 @@ const SCALARS: [&str; 15] = [
 ];
 const NAMES: [&str; 8] = ["id", "amount", "created_at", "tags", "note", "status", "lines", "zip_code"];
 
-/// Makes files.
+/// Generates `.proto` files.
 pub(crate) struct Generator {
     random: Random,
-    /// For names and numbers that nothing else has.
+    /// A counter for unique names and numbers.
     unique: i32,
 }
 
@@ -113,13 +113,13 @@ impl Generator {
 
     fn enumeration(&mut self, name: &str) -> Enum {
         let prefix = name.to_uppercase();
-        let values = 0..2 + i32::try_from(self.random.below(3)).expect("it is small");
+        let values = 0..2 + i32::try_from(self.random.below(3)).expect("the number is below 3");
         let values = values.map(|number| (format!("{prefix}_{number}"), number)).collect();
-        let mut one = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
+        let mut target = Enum { name: name.to_owned(), values, reserved: Reserved::default() };
         if self.random.one_in(4) {
-            one.reserved.numbers = vec![40];
+            target.reserved.numbers = vec![40];
         }
-        one
+        target
     }
 
     /// The file with one or two changes of the kinds that the rules are about.
@@ -162,13 +162,15 @@ impl Generator {
         }
     }
 
-    fn change_enum(&mut self, one: &mut Enum) {
+    fn change_enum(&mut self, target: &mut Enum) {
         let number = self.unique();
         match self.random.below(4) {
-            0 if one.values.len() > 1 => drop(one.values.pop()),
-            1 => one.values.last_mut().expect("an enum has values").0 = format!("{}_RENAMED_{number}", one.name),
-            2 if !one.reserved.numbers.is_empty() => one.reserved.numbers.clear(),
-            _ => one.values.push((format!("{}_ADDED_{number}", one.name), number)),
+            0 if target.values.len() > 1 => drop(target.values.pop()),
+            1 => {
+                target.values.last_mut().expect("an enum has values").0 = format!("{}_RENAMED_{number}", target.name);
+            }
+            2 if !target.reserved.numbers.is_empty() => target.reserved.numbers.clear(),
+            _ => target.values.push((format!("{}_ADDED_{number}", target.name), number)),
         }
     }
 

@@ -1,13 +1,12 @@
-//! Avro's names: dotted full names and the enclosing namespace (Avro 1.12 specification, "Names").
+//! Resolves and validates names and namespaces (Avro 1.12 specification, "Names").
 
 use super::model::FullName;
 
-/// The names that can never be defined: `record Order { int int; }` would read as the primitive.
+/// The primitive type names. A named type cannot use one, because references would resolve to the primitive.
 pub(super) const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 
 impl FullName {
-    /// The full name that a written name means: a dotted one is full already, a simple one is in the namespace.
-    /// An empty namespace is the null namespace.
+    /// Resolves a simple name in `namespace`; a dotted name is already full. An empty namespace is the null namespace.
     pub fn resolve(written: &str, namespace: Option<&str>) -> Self {
         let (namespace, name) = match written.rsplit_once('.') {
             Some((namespace, name)) => (Some(namespace), name),
@@ -17,12 +16,12 @@ impl FullName {
     }
 }
 
-/// Which bytes a simple name may have after its first.
-const IN_NAMES: [bool; 256] = {
+/// The bytes that a simple name may contain after its first byte.
+const IS_NAME_BYTE: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = 0;
     while byte < table.len() {
-        #[expect(clippy::cast_possible_truncation, reason = "there are 256 bytes")]
+        #[expect(clippy::cast_possible_truncation, reason = "the index is below 256")]
         let is_in = (byte as u8).is_ascii_alphanumeric() || byte as u8 == b'_';
         table[byte] = is_in;
         byte += 1;
@@ -30,10 +29,10 @@ const IN_NAMES: [bool; 256] = {
     table
 };
 
-/// What a simple name breaks, as the end of "it ...": `[A-Za-z_][A-Za-z0-9_]*`.
+/// Validates a simple name against `[A-Za-z_][A-Za-z0-9_]*`. Returns the problem as a phrase that completes "it ...".
 pub(super) fn simple_name_problem(name: &str) -> Option<String> {
     let [starts, ..] = name.as_bytes() else { return Some("is empty".to_owned()) };
-    if !starts.is_ascii_digit() && name.bytes().all(|byte| IN_NAMES[usize::from(byte)]) {
+    if !starts.is_ascii_digit() && name.bytes().all(|byte| IS_NAME_BYTE[usize::from(byte)]) {
         return None;
     }
     if let Some(first) = name.chars().next().filter(|first| !(first.is_ascii_alphabetic() || *first == '_')) {
@@ -43,7 +42,7 @@ pub(super) fn simple_name_problem(name: &str) -> Option<String> {
     Some(format!("has the character {other:?}; letters, digits and `_` are allowed"))
 }
 
-/// What a dotted name breaks, as the end of "it ...".
+/// Validates a dotted name. Returns the problem as a phrase that completes "it ...".
 pub(super) fn dotted_name_problem(name: &str) -> Option<String> {
     name.split('.').find_map(|part| match simple_name_problem(part) {
         Some(_) if part.is_empty() && !name.is_empty() => Some("has an empty part between its dots".to_owned()),
@@ -51,7 +50,7 @@ pub(super) fn dotted_name_problem(name: &str) -> Option<String> {
     })
 }
 
-/// A hash that is quick for names. Names of one hash have to be compared.
+/// A fast hash for names. Collisions are possible, so callers must compare names whose hashes are equal.
 pub(super) fn hash(bytes: &[u8]) -> u64 {
     const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
     let (words, rest) = bytes.as_chunks::<8>();

@@ -1,18 +1,18 @@
-//! A schema file as JSON, whichever of Avro's notations it is written in.
+//! Represents a schema file as JSON, whichever Avro notation it uses.
 //!
-//! What follows (`parse`, `text`, `compatibility`) sees only this, so that a schema means the same in every notation and
-//! every finding has its place in the text that a person wrote.
+//! The later stages (`parse`, `text` and `compatibility`) see only this tree. A schema therefore means the same in
+//! every notation, and every finding has a span in the original source.
 
 use std::sync::Arc;
 
 use super::idl;
-use super::parse::{duplicate_finding, syntax_finding};
-use crate::json::{Comments, Json, JsonKind, Reading, read_noticing};
+use super::parse::syntax_finding;
+use crate::json::{Comments, Json, JsonKind, ReadOutput, read_with_details};
 use crate::{Finding, Severity, Span};
 
-/// How the text of an Avro schema is written.
+/// The syntax of an Avro file.
 ///
-/// A registry takes JSON only, so the caller says when a text may be something else.
+/// A registry accepts only JSON, so the caller must specify any other notation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Notation {
     /// One JSON value: `.avsc`.
@@ -20,12 +20,12 @@ pub enum Notation {
     Json,
     /// Avro IDL: `.avdl`.
     Idl,
-    /// The JSON of a protocol, of which only the types count: `.avpr`.
+    /// A protocol in JSON, of which only the types are used: `.avpr`.
     Protocol,
 }
 
 impl Notation {
-    /// The notation that the extension of a path stands for; JSON if it stands for none.
+    /// The notation for a path's extension. An unknown extension means JSON.
     pub fn of_path(path: &str) -> Self {
         let name = path.rsplit(['/', '\\']).next().unwrap_or(path);
         match name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).as_deref() {
@@ -39,11 +39,11 @@ impl Notation {
 /// The schemas of one file.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    /// In the order of the text: one for JSON, each definition and the main schema for the other notations.
+    /// The top-level schemas in source order: one for JSON; every definition and the main schema for other notations.
     pub(super) items: Vec<Json>,
-    /// Which of them the file stands for; none in a file that defines nothing.
+    /// The index of the main schema, or `None` if the file defines nothing.
     pub(super) root: Option<usize>,
-    /// The namespace around the items.
+    /// The enclosing namespace of the items.
     pub(super) namespace: Option<String>,
     pub(super) notation: Notation,
 }
@@ -53,8 +53,8 @@ impl Tree {
         Self { items: vec![json], root: Some(0), namespace: None, notation: Notation::Json }
     }
 
-    /// The types of a protocol, the last of which the file stands for. What is no list of types is one wrong type, of
-    /// which the parser says what is wrong.
+    /// Extracts the types of a protocol, of which the last is the main schema. If `types` is not an array, it is
+    /// treated as a single type, which the parser then validates.
     fn of_protocol(mut json: Json) -> Self {
         let namespace = json.get("namespace").and_then(Json::as_str).map(str::to_owned);
         let JsonKind::Object(members) = &mut json.kind else { return Self::of_json(json) };
@@ -68,28 +68,28 @@ impl Tree {
         Self { items, root, namespace, notation: Notation::Protocol }
     }
 
-    /// What the file stands for.
+    /// The main schema of the file.
     pub(super) fn root(&self) -> Option<&Json> {
         self.items.get(self.root?)
     }
 
-    /// The value that was read from exactly these bytes.
+    /// The JSON value with exactly this span.
     pub(super) fn at(&self, span: Span) -> Option<&Json> {
         let after = self.items.partition_point(|item| item.span.start <= span.start);
         self.items.get(after.checked_sub(1)?)?.at(span)
     }
 }
 
-/// What becomes of a key that is given twice.
+/// How duplicate keys are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Duplicates {
-    /// It is an error in a file of a project.
-    Refused,
-    /// The last of them counts, as for Java's parser.
-    LastCounts,
+    /// A duplicate key is an error, as in a project's files.
+    Rejected,
+    /// The last value wins, as in Java's parser.
+    LastWins,
 }
 
-/// Reads one file, unless a finding says why not.
+/// Parses one file. After a syntax error, adds a finding and returns `None`.
 pub(super) fn read_tree(
     (file, name): (usize, &str),
     text: &Arc<str>,
@@ -98,11 +98,11 @@ pub(super) fn read_tree(
 ) -> Option<Tree> {
     let (mut tree, may_repeat_keys) = match notation {
         Notation::Idl => (idl::read(file, text, findings)?, true),
-        Notation::Json | Notation::Protocol => match read_noticing(text, Comments::Skipped) {
-            Ok(Reading { json, may_repeat_keys, .. }) if notation == Notation::Protocol => {
+        Notation::Json | Notation::Protocol => match read_with_details(text, Comments::Skipped) {
+            Ok(ReadOutput { json, may_repeat_keys, .. }) if notation == Notation::Protocol => {
                 (Tree::of_protocol(json), may_repeat_keys)
             }
-            Ok(Reading { json, may_repeat_keys, .. }) => (Tree::of_json(json), may_repeat_keys),
+            Ok(ReadOutput { json, may_repeat_keys, .. }) => (Tree::of_json(json), may_repeat_keys),
             Err(error) => {
                 findings.push(syntax_finding(file, name, &error));
                 return None;
@@ -110,17 +110,16 @@ pub(super) fn read_tree(
         },
     };
     if may_repeat_keys {
-        tree.items.iter_mut().for_each(|item| settle_duplicates(item, file, duplicates, findings));
+        tree.items.iter_mut().for_each(|item| resolve_duplicates(item, file, duplicates, findings));
     }
     Some(tree)
 }
 
-fn settle_duplicates(item: &mut Json, file: usize, duplicates: Duplicates, findings: &mut Vec<Finding>) {
-    let found: Vec<Finding> = item.duplicate_keys().iter().map(|key| duplicate_finding(file, key)).collect();
-    if duplicates == Duplicates::LastCounts && !found.is_empty() {
-        findings.extend(found.into_iter().map(|finding| Finding { severity: Severity::Warning, ..finding }));
+fn resolve_duplicates(item: &mut Json, file: usize, duplicates: Duplicates, findings: &mut Vec<Finding>) {
+    let severity = if duplicates == Duplicates::LastWins { Severity::Warning } else { Severity::Error };
+    let found = item.duplicate_keys();
+    findings.extend(found.iter().map(|key| key.finding(file, severity)));
+    if duplicates == Duplicates::LastWins && !found.is_empty() {
         item.keep_last_of_duplicates();
-    } else {
-        findings.extend(found);
     }
 }

@@ -1,39 +1,38 @@
-//! Texts that are no JSON, and what is to be done about them.
+//! JSON syntax errors, and the findings for them and for duplicate keys.
 
 use thiserror::Error;
 
-use super::MAX_DEPTH;
+use super::{DuplicateKey, MAX_DEPTH};
 use crate::span::Place;
 use crate::{Finding, Severity, Span};
 
-/// Why a text is not JSON, and where reading stopped.
+/// A JSON syntax error with its location.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{message}")]
 pub struct JsonError {
-    /// What kind of mistake it is.
+    /// The kind of error.
     pub fault: JsonFault,
-    /// What was expected and what is there instead.
+    /// What was expected, and what was found instead.
     pub message: String,
-    /// The first bytes that do not fit; empty at the end of the text.
+    /// The span of the unexpected input. It is empty at the end of the input.
     pub span: Span,
-    /// The bracket that was still open, where one is missing.
+    /// The opening delimiter of the value that was left unclosed, if any.
     pub opened: Option<Span>,
 }
 
-/// The mistakes that need different advice.
+/// The kinds of errors, each of which gets different help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JsonFault {
-    /// The text breaks the grammar of RFC 8259.
+    /// The input violates the grammar of RFC 8259.
     Syntax,
-    /// Its arrays and objects nest deeper than [`MAX_DEPTH`].
+    /// Arrays and objects are nested deeper than [`MAX_DEPTH`].
     TooDeep,
-    /// A string has half of a surrogate pair, for which there is no character.
+    /// A string has an unpaired surrogate, which is not a Unicode character.
     HalfOfPair,
 }
 
 impl JsonError {
-    /// The finding about a text that should be JSON. `message` says which text that is, and `rules` what such a text is,
-    /// for the case that its syntax is wrong.
+    /// Converts the error to a finding. `message` names the file, and `rules` is the note for a syntax error.
     pub(crate) fn finding(&self, file: usize, severity: Severity, message: String, rules: &'static str) -> Finding {
         let place = Place { file, span: self.span };
         let finding = |code| Finding::new(severity, code, place, message);
@@ -55,5 +54,16 @@ impl JsonError {
             Some(span) => finding.also(Place { file, span }, "opened here"),
             None => finding,
         }
+    }
+}
+
+impl DuplicateKey<'_> {
+    pub(crate) fn finding(&self, file: usize, severity: Severity) -> Finding {
+        let message = format!("key `{}` is given twice", self.key);
+        Finding::new(severity, "schema::duplicate-key", Place { file, span: self.again }, message)
+            .label("given again here")
+            .also(Place { file, span: self.first }, "given first here")
+            .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
+            .help("remove one of the two")
     }
 }

@@ -1,16 +1,16 @@
-//! Files and the types that they define.
+//! Parses IDL files and their named types.
 
-use super::annotation::{OF_DEFINITIONS, OF_ENUMS, OF_FIELDS};
-use super::cursor::{Cursor, Stop};
-use super::schema::joined;
+use super::annotation::{RESERVED_ON_DEFINITIONS, RESERVED_ON_ENUMS, RESERVED_ON_FIELDS};
+use super::cursor::{Cursor, SyntaxError};
+use super::schema::merge_annotations;
 use super::token::Kind;
-use super::{Contents, Imported, member, object, string};
+use super::{Contents, Import, member, object, string};
 use crate::avro::name::dotted_name_problem;
 use crate::json::{Json, JsonKind, Member};
 use crate::{Finding, Span};
 
-/// The names that Java's reader of IDL lets no type have.
-const TAKEN: &[&str] = &[
+/// The names that Java's IDL parser rejects for named types.
+const RESERVED_NAMES: &[&str] = &[
     "boolean",
     "int",
     "long",
@@ -26,10 +26,11 @@ const TAKEN: &[&str] = &[
     "uuid",
 ];
 
-const STARTS: &[&str] = &["record", "error", "enum", "fixed", "import", "protocol", "namespace", "schema"];
+const DECLARATION_KEYWORDS: &[&str] =
+    &["record", "error", "enum", "fixed", "import", "protocol", "namespace", "schema"];
 
 impl Cursor<'_> {
-    pub(super) fn file(&mut self) -> Result<Contents, Stop> {
+    pub(super) fn file(&mut self) -> Result<Contents, SyntaxError> {
         let mut contents = Contents { items: Vec::new(), main: None, namespace: None };
         if self.is_word("namespace") {
             self.bump();
@@ -56,7 +57,7 @@ impl Cursor<'_> {
                 break;
             }
             if !self.is_definition() {
-                return Err(self.expected("`record`, `enum`, `fixed`, `error` or `import`", STARTS));
+                return Err(self.expected("`record`, `enum`, `fixed`, `error` or `import`", DECLARATION_KEYWORDS));
             }
             let doc = self.doc(&start);
             contents.items.push(self.definition(start.span.start, doc, annotations)?);
@@ -64,7 +65,7 @@ impl Cursor<'_> {
         if self.next.kind != Kind::End {
             return Err(self.expected("the end of the text after the protocol", &[]));
         }
-        self.report_unplaced();
+        self.report_dangling_docs();
         Ok(contents)
     }
 
@@ -72,7 +73,7 @@ impl Cursor<'_> {
         self.next.kind == Kind::Word && matches!(self.next.text, "record" | "error" | "enum" | "fixed")
     }
 
-    pub(super) fn import(&mut self) -> Result<(), Stop> {
+    pub(super) fn import(&mut self) -> Result<(), SyntaxError> {
         self.bump();
         if !["idl", "schema", "protocol"].iter().any(|kind| self.is_word(kind)) {
             return Err(self.expected("`idl`, `schema` or `protocol` after `import`", &["idl", "schema", "protocol"]));
@@ -80,23 +81,23 @@ impl Cursor<'_> {
         self.bump();
         let (name, span) = self.string("the path of a file in double quotes")?;
         self.symbol(";", "after the import")?;
-        self.imports.push(Imported { name, span });
+        self.imports.push(Import { name, span });
         Ok(())
     }
 
-    /// What a keyword defines; the span begins with the documentation's or annotations' first token.
+    /// Parses a record, error, enum or fixed. `start` is the offset of its first annotation or keyword.
     pub(super) fn definition(
         &mut self,
         start: u32,
         doc: Option<Member>,
         annotations: Vec<Member>,
-    ) -> Result<Json, Stop> {
+    ) -> Result<Json, SyntaxError> {
         let keyword = self.bump();
-        let reserved = if keyword.text == "enum" { OF_ENUMS } else { OF_DEFINITIONS };
+        let reserved = if keyword.text == "enum" { RESERVED_ON_ENUMS } else { RESERVED_ON_DEFINITIONS };
         let annotations = self.without_reserved(annotations, reserved);
         self.check_namespace(&annotations);
         let (name, span) = self.name(&format!("the name of the {}", keyword.text))?;
-        self.check_not_taken(&name, span);
+        self.check_not_reserved(&name, span);
         let mut members = vec![member("type", string(keyword.text, keyword.span)), member("name", string(name, span))];
         members.extend(doc);
         match keyword.text {
@@ -118,30 +119,30 @@ impl Cursor<'_> {
                 members.push(member("fields", Json { span, kind: JsonKind::Array(fields) }));
             }
         }
-        Ok(object(self.span_from(start), joined(members, annotations)))
+        Ok(object(self.span_from(start), merge_annotations(members, annotations)))
     }
 
-    /// Java refuses such names even with a namespace, which makes them no other in JSON.
-    fn check_not_taken(&mut self, name: &str, span: Span) {
+    /// Java rejects a reserved name even if it has a namespace, although the equivalent JSON would be valid.
+    fn check_not_reserved(&mut self, name: &str, span: Span) {
         let simple = name.rsplit_once('.').map_or(name, |(_, simple)| simple);
-        if !TAKEN.contains(&simple) {
+        if !RESERVED_NAMES.contains(&simple) {
             return;
         }
         let message = format!("type `{name}` has the name of a built-in Avro IDL type");
         self.findings.push(
             Finding::error("schema::name", self.place(span), message)
-                .label("this name is taken")
+                .label("this name is reserved")
                 .note("A reference to this name would resolve to the built-in type.")
                 .help("rename the type"),
         );
     }
 
-    /// The namespace of a file, which is part of the name of every type that has no other.
+    /// Validates the namespace of a file, which is the default namespace of its types.
     pub(super) fn checked_namespace(&mut self, name: String, span: Span) -> String {
         if let Some(problem) = dotted_name_problem(&name).filter(|_| !name.is_empty()) {
             let message = format!("namespace `{name}` is not an Avro name: it {problem}");
             self.findings.push(
-                Finding::error("schema::name", self.place(span), message).label("not a name").note(
+                Finding::error("schema::name", self.place(span), message).label("not a valid name").note(
                     "Avro allows names of the form `[A-Za-z_][A-Za-z0-9_]*`, so that every language can use them.",
                 ),
             );
@@ -149,7 +150,7 @@ impl Cursor<'_> {
         name
     }
 
-    /// A namespace of a definition is looked at with its name, if it is one at all.
+    /// Checks that `@namespace` is a string. Its syntax is validated later, together with the type's name.
     pub(super) fn check_namespace(&mut self, annotations: &[Member]) {
         let given = annotations.iter().find(|annotation| annotation.key == "namespace");
         let Some(given) = given.filter(|given| given.value.as_str().is_none()) else { return };
@@ -161,7 +162,7 @@ impl Cursor<'_> {
         );
     }
 
-    fn enumeration(&mut self, members: &mut Vec<Member>) -> Result<(), Stop> {
+    fn enumeration(&mut self, members: &mut Vec<Member>) -> Result<(), SyntaxError> {
         let open = self.symbol("{", "before the symbols")?.span;
         let mut symbols = Vec::new();
         while !self.is_symbol("}") {
@@ -183,15 +184,15 @@ impl Cursor<'_> {
         Ok(())
     }
 
-    /// The fields of one line: a type and the names that have it.
-    fn fields(&mut self, fields: &mut Vec<Json>) -> Result<(), Stop> {
+    /// Parses a field declaration: a type followed by one or more field names.
+    fn fields(&mut self, fields: &mut Vec<Json>) -> Result<(), SyntaxError> {
         let doc = self.doc(&self.next);
         let schema = self.full_type()?;
         loop {
             let start = self.next;
             let own_doc = self.doc(&start).or_else(|| doc.clone());
             let annotations = self.annotations()?;
-            let annotations = self.without_reserved(annotations, OF_FIELDS);
+            let annotations = self.without_reserved(annotations, RESERVED_ON_FIELDS);
             let (name, span) = self.name("the name of the field")?;
             let default = if self.eat("=") { Some(self.value()?) } else { None };
             let schema = schema.clone().with_default(default.as_ref());

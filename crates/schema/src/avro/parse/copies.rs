@@ -1,8 +1,8 @@
-//! Files that define the same name, each for itself.
+//! Handles named types that are defined in several files.
 //!
-//! Self-contained files repeat the types that they share. Where all copies say the same, they are one type. Where a copy
-//! is of an earlier or later stage, it is a type of its own, as each file is a schema of its own in a registry; only a
-//! file that uses such a name without defining it has no one to ask which is meant.
+//! Self-contained files repeat the types that they share. Identical copies are merged into one type. A copy that
+//! differs, such as an earlier or later version, stays a separate type, because a registry treats each file as a
+//! separate schema. The name is then ambiguous only in a file that uses it without defining it.
 
 #[cfg(test)]
 mod tests;
@@ -14,27 +14,27 @@ use crate::Finding;
 use crate::avro::model::{FullName, NamedKind, NamedType, Place, Type, TypeId};
 use crate::json::Json;
 
-/// How definitions of one name in several files are taken.
+/// How the parser treats definitions of the same name in several files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Copies {
-    /// As one type; whether one differs is noticed.
+    /// As one type. The parser records whether any definition differs.
     #[default]
-    One,
-    /// As types of their own, which are compared when all is known.
-    Apart,
+    Merged,
+    /// As separate types, which are compared after all types are defined.
+    Separate,
 }
 
 impl Parser<'_> {
-    /// Makes one type again of copies that mean the same, and reports names that mean several things in one place.
-    pub(super) fn unite_copies(&mut self, roots: &mut [Option<Type>]) {
+    /// Merges equivalent copies into one type, and reports ambiguous names.
+    pub(super) fn merge_copies(&mut self, roots: &mut [Option<Type>]) {
         let classes = classes(&self.types, &self.definitions);
-        let mut kept: BTreeMap<usize, TypeId> = BTreeMap::new();
+        let mut new_ids: BTreeMap<usize, TypeId> = BTreeMap::new();
         for (index, class) in classes.iter().enumerate() {
             if *class == index {
-                kept.insert(index, TypeId(u32::try_from(kept.len()).unwrap_or(u32::MAX)));
+                new_ids.insert(index, TypeId(u32::try_from(new_ids.len()).unwrap_or(u32::MAX)));
             }
         }
-        let renumber = |id: &mut TypeId| *id = kept[&classes[id.0 as usize]];
+        let renumber = |id: &mut TypeId| *id = new_ids[&classes[id.0 as usize]];
         let mut index = 0..;
         self.definitions.retain(|_| index.next().is_some_and(|index| classes[index] == index));
         let mut index = 0..;
@@ -52,19 +52,20 @@ impl Parser<'_> {
         for named in &self.types {
             by_name.entry(&named.name).or_default().push(named.place);
         }
-        let unclear = self.borrowed.iter().filter_map(|(name, place)| match by_name.get(name)?.as_slice() {
-            [first, second, ..] => Some(unclear(name, *place, *first, *second)),
-            _ => None,
-        });
-        let mut findings: Vec<Finding> = unclear.collect();
+        let ambiguous_name =
+            self.external_uses.iter().filter_map(|(name, place)| match by_name.get(name)?.as_slice() {
+                [first, second, ..] => Some(ambiguous_name(name, *place, *first, *second)),
+                _ => None,
+            });
+        let mut findings: Vec<Finding> = ambiguous_name.collect();
         if findings.is_empty() {
-            findings.extend(roots.iter().flatten().filter_map(|root| self.two_in_one(root)));
+            findings.extend(roots.iter().flatten().filter_map(|root| self.name_collision(root)));
         }
         self.findings.extend(findings);
     }
 
-    /// What is wrong with a root that leads to two types of one name.
-    fn two_in_one(&self, root: &Type) -> Option<Finding> {
+    /// Reports a schema from which two different types with the same name are reachable.
+    fn name_collision(&self, root: &Type) -> Option<Finding> {
         let mut names: BTreeMap<&FullName, TypeId> = BTreeMap::new();
         let mut seen = BTreeSet::new();
         let mut work = Vec::new();
@@ -78,15 +79,15 @@ impl Parser<'_> {
             if let Some(other) = names.insert(&named.name, id) {
                 let top = &self.types[top.0 as usize];
                 let places = [other, id].map(|id| self.types[id.0 as usize].place);
-                return Some(two_in_one(top, &named.name, places));
+                return Some(name_collision(top, &named.name, places));
             }
-            work.extend(parts(named));
+            work.extend(referenced_types(named));
         }
         None
     }
 }
 
-fn unclear(name: &FullName, place: Place, first: Place, second: Place) -> Finding {
+fn ambiguous_name(name: &FullName, place: Place, first: Place, second: Place) -> Finding {
     Finding::error("schema::duplicate-type", place, format!("`{name}` has two different definitions"))
         .label("this file uses the name and does not define it")
         .also(first, "defined here")
@@ -95,7 +96,7 @@ fn unclear(name: &FullName, place: Place, first: Place, second: Place) -> Findin
         .help("copy the intended definition into this file, or rename one of the two types")
 }
 
-fn two_in_one(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) -> Finding {
+fn name_collision(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) -> Finding {
     Finding::error("schema::duplicate-type", root.place, format!("`{}` holds two types named `{name}`", root.name))
         .label("this schema is registered with all its types in one document")
         .also(first, "defined here")
@@ -104,7 +105,7 @@ fn two_in_one(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) ->
         .help("make the two definitions the same, or give one of the types another name")
 }
 
-/// For each type the first one that means the same: one of the same name and text, whose own types mean the same.
+/// Maps each type to the first equivalent type: one with the same name and JSON, whose referenced types are equivalent.
 fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
     let mut by_name: BTreeMap<&FullName, Vec<usize>> = BTreeMap::new();
     for (index, named) in types.iter().enumerate() {
@@ -120,7 +121,7 @@ fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
         let mut firsts: BTreeMap<(usize, Vec<usize>), usize> = BTreeMap::new();
         let mut refined = classes.clone();
         for index in &copies {
-            let inner = parts(&types[*index]).into_iter().map(|id| classes[id.0 as usize]).collect();
+            let inner = referenced_types(&types[*index]).into_iter().map(|id| classes[id.0 as usize]).collect();
             refined[*index] = *firsts.entry((classes[*index], inner)).or_insert(*index);
         }
         if refined == classes {
@@ -130,8 +131,8 @@ fn classes(types: &[NamedType], definitions: &[&Json]) -> Vec<usize> {
     }
 }
 
-/// The types that a type names, in the order of its fields.
-fn parts(named: &NamedType) -> Vec<TypeId> {
+/// The named types that a type references, in field order.
+fn referenced_types(named: &NamedType) -> Vec<TypeId> {
     let mut found = Vec::new();
     if let NamedKind::Record(fields) = &named.kind {
         for field in fields {

@@ -1,6 +1,6 @@
-//! The first pass: every definition gets its id and its full name.
+//! The first pass, which assigns an id and a full name to every named type.
 //!
-//! It is silent about everything except a name with two meanings; `define` walks the same tree and says the rest.
+//! It reports only duplicate definitions. `define` walks the same tree and reports all other errors.
 
 use super::copies::Copies;
 use super::{Parser, Scope};
@@ -56,8 +56,8 @@ impl<'a> Parser<'a> {
         let Ok(index) = u32::try_from(self.types.len()) else { return };
         let id = TypeId(index);
         self.names.entry(name.clone()).or_insert(id);
-        if self.copies == Copies::Apart {
-            self.own.insert((scope.file, name.clone()), id);
+        if self.copies == Copies::Separate {
+            self.local_definitions.insert((scope.file, name.clone()), id);
         }
         self.defined_at.insert((scope.file, json.span), id);
         self.definitions.push(json);
@@ -70,22 +70,22 @@ impl<'a> Parser<'a> {
         });
     }
 
-    /// The type that a name means to a file: that of any file, or where copies are apart, its own.
+    /// Looks up a name for a file: in all files or, with `Copies::Separate`, only in that file.
     pub(super) fn definition_for(&self, name: &FullName, file: usize) -> Option<TypeId> {
         match self.copies {
-            Copies::One => self.names.get(name).copied(),
-            Copies::Apart => self.own.get(&(file, name.clone())).copied(),
+            Copies::Merged => self.names.get(name).copied(),
+            Copies::Separate => self.local_definitions.get(&(file, name.clone())).copied(),
         }
     }
 
     fn check_second_definition(&mut self, json: &Json, first: TypeId, scope: Scope<'_>) {
         let known = &self.types[first.0 as usize];
-        let may_repeat = known.place.file != scope.file || self.demand.is_registry();
+        let may_repeat = known.place.file != scope.file || self.validation.is_registry();
         if may_repeat && self.definitions[first.0 as usize].same(json) {
             return;
         }
-        if may_repeat && !self.demand.is_registry() {
-            self.has_stages = true;
+        if may_repeat && !self.validation.is_registry() {
+            self.has_conflicting_copies = true;
             return;
         }
         let place = scope.place(name_json(json).map_or(json.span, |written| written.span));
@@ -93,7 +93,7 @@ impl<'a> Parser<'a> {
             Finding::error("schema::duplicate-type", place, format!("type `{}` is defined twice", known.name))
                 .label("defined again here")
                 .also(known.place, "defined first here")
-                .note(if self.demand.is_registry() {
+                .note(if self.validation.is_registry() {
                     "A full name must identify one type in a schema and all its references."
                 } else {
                     "A full name must identify one type in a schema file."
@@ -107,7 +107,7 @@ fn name_json(json: &Json) -> Option<&Json> {
     json.get("name").filter(|name| name.as_str().is_some())
 }
 
-/// The full name that a definition gives, if it gives one.
+/// The full name of a definition, if it has a name.
 pub(super) fn full_name(json: &Json, scope: Scope<'_>) -> Option<FullName> {
     let name = json.get("name")?.as_str()?;
     let namespace = json.get("namespace").and_then(Json::as_str).or(scope.namespace);

@@ -1,17 +1,17 @@
-//! The second pass: what each definition says.
+//! The second pass, which reads and validates the definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::attribute::given;
+use super::attribute::optional;
 use super::declare::full_name;
-use super::{Parser, Refusal, Scope};
+use super::{JavaRejects, Parser, Scope};
 use crate::avro::model::{Field, FullName, NamedKind, Symbol, Type};
 use crate::avro::name::{PRIMITIVES, hash};
 use crate::json::{Json, JsonKind};
 use crate::{Finding, Span};
 
 impl Parser<'_> {
-    /// The type that a piece of schema means. What cannot be read is reported and becomes `null`.
+    /// Parses a type. An invalid type is reported and becomes `null`.
     pub(super) fn schema(&mut self, json: &Json, scope: Scope<'_>) -> Type {
         match &json.kind {
             JsonKind::String(name) => self.reference(name, json, scope),
@@ -37,7 +37,7 @@ impl Parser<'_> {
                 let primitive = self.reference(name, kind, scope);
                 self.logical(json, primitive, scope)
             }
-            None if self.demand.is_registry() => {
+            None if self.validation.is_registry() => {
                 self.wrong_kind(kind, "the `type` of a type", "a string", scope);
                 Type::Null
             }
@@ -63,7 +63,7 @@ impl Parser<'_> {
             self.dotted_name(name, what, scope);
             self.check_not_primitive(json, name, scope);
         }
-        if let Some(namespace) = given(json, "namespace").filter(|namespace| namespace.as_str() != Some("")) {
+        if let Some(namespace) = optional(json, "namespace").filter(|namespace| namespace.as_str() != Some("")) {
             self.namespace(namespace, scope);
         }
         let name = full_name(json, scope);
@@ -90,7 +90,7 @@ impl Parser<'_> {
             self.dotted_name(json, "namespace", scope);
         } else {
             let what = "the name of this namespace";
-            self.report_if(Refusal::Never, super::attribute::wrong_kind(json, what, "a string", scope));
+            self.report_if(JavaRejects::Never, super::attribute::wrong_kind(json, what, "a string", scope));
         }
     }
 
@@ -101,14 +101,14 @@ impl Parser<'_> {
             scope.place(name.span),
             format!("type `{text}` has the name of a primitive type"),
         )
-        .label("this name is taken")
+        .label("this name is reserved")
         .note("A reference to this name would resolve to the primitive type, even inside a namespace.")
         .help("rename the type");
         let is_full_name = full_name(json, scope).is_none_or(|name| name.namespace.is_none());
         if is_full_name {
             self.report(finding);
         } else {
-            self.report_if(Refusal::Never, finding);
+            self.report_if(JavaRejects::Never, finding);
         }
     }
 
@@ -143,7 +143,8 @@ impl Parser<'_> {
         Some(Field { name: name.clone(), place: scope.place(span), doc, aliases, schema, default })
     }
 
-    /// A field's type, with help for the two classic slips: the parts of a type written beside it.
+    /// Parses a field's type, with help for two common mistakes: putting the attributes of a complex type, or
+    /// `logicalType`, on the field.
     fn field_type(&mut self, field: &Json, schema: &Json, scope: Scope<'_>) -> Type {
         match schema.as_str() {
             Some(kind @ ("array" | "map" | "enum" | "fixed" | "record")) => {
@@ -152,7 +153,7 @@ impl Parser<'_> {
                     scope.place(schema.span),
                     format!("`{kind}` needs an object of its own"),
                 )
-                .label("not a type without its attributes")
+                .label("this type needs its attributes")
                 .help(format!("put the type into braces: `\"type\": {{\"type\": \"{kind}\", ...}}`"));
                 self.report(finding);
                 Type::Null
@@ -190,10 +191,10 @@ impl Parser<'_> {
             Some(symbols) => self.symbols(symbols, scope),
             None => Vec::new(),
         };
-        let default = given(json, "default").and_then(|default| {
+        let default = optional(json, "default").and_then(|default| {
             let Some(text) = default.as_str() else {
                 let finding = super::attribute::wrong_kind(default, "the default of an enum", "a string", scope);
-                self.report_if(Refusal::Never, finding);
+                self.report_if(JavaRejects::Never, finding);
                 return None;
             };
             self.check_enum_default(default, text, &symbols, scope);
@@ -210,7 +211,7 @@ impl Parser<'_> {
             let finding = Finding::error("schema::no-value", scope.place(json.span), "enum without symbols")
                 .label("no symbol here")
                 .note("The type has no values, so no record that contains it can be written.");
-            self.report_if(Refusal::Never, finding);
+            self.report_if(JavaRejects::Never, finding);
         }
         let written = names.iter().map(|(name, span)| (&***name, *span)).collect();
         self.check_distinct(written, "schema::duplicate-symbol", "symbol", scope);
@@ -218,7 +219,8 @@ impl Parser<'_> {
     }
 
     fn check_enum_default(&mut self, json: &Json, text: &str, symbols: &[Symbol], scope: Scope<'_>) {
-        if (symbols.is_empty() && !self.demand.is_registry()) || symbols.iter().any(|symbol| &*symbol.name == text) {
+        if (symbols.is_empty() && !self.validation.is_registry()) || symbols.iter().any(|symbol| &*symbol.name == text)
+        {
             return;
         }
         let finding = Finding::error(
@@ -228,9 +230,9 @@ impl Parser<'_> {
         )
         .label("not a symbol")
         .note("A reader uses the default in place of an unknown symbol.");
-        let near = crate::near::nearest(text, symbols.iter().map(|symbol| &*symbol.name));
-        self.report(match near {
-            Some(near) => finding.help(format!("did you mean `{near}`?")),
+        let suggestion = crate::suggest::nearest(text, symbols.iter().map(|symbol| &*symbol.name));
+        self.report(match suggestion {
+            Some(suggestion) => finding.help(format!("did you mean `{suggestion}`?")),
             None => finding,
         });
     }
@@ -259,7 +261,7 @@ impl Parser<'_> {
     }
 }
 
-/// Whether no two names have one hash, which almost all lists of names that have no name twice have.
+/// A fast check for duplicates. `true` proves that the names are distinct; `false` may be a hash collision.
 fn are_distinct(names: &[(&str, Span)]) -> bool {
     let mut hashes: Vec<u64> = names.iter().map(|(name, _)| hash(name.as_bytes())).collect();
     hashes.sort_unstable();

@@ -1,41 +1,41 @@
-//! Finds records that contain themselves without an end, so that no value of them exists.
+//! Finds recursive records that have no finite value.
 //!
-//! A record can be filled once each of its fields can; an array or a map can always be empty, a union needs one
-//! branch. Records are settled from the bottom up with a work list; what is left over contains itself. Nothing here
-//! recurses: schemas are input, and chains of records can be as long as a file.
+//! A record is finite if all its fields are. An array or a map is always finite, because it can be empty, and a union
+//! needs one finite branch. A work list propagates finiteness from the leaves upwards; the records that remain are
+//! infinite. The module uses no recursion over records, because a chain of records can be as long as the input.
 
 use std::collections::BTreeSet;
 
-use super::{Demand, Refusal};
+use super::{JavaRejects, Validation};
 use crate::Finding;
 use crate::avro::model::{Field, NamedKind, Schemas, Type, TypeId};
 
-pub(super) fn check(schemas: &Schemas, demand: Demand, findings: &mut Vec<Finding>) {
-    let mut settling = Settling {
+pub(super) fn check(schemas: &Schemas, validation: Validation, findings: &mut Vec<Finding>) {
+    let mut finiteness = FinitenessCheck {
         schemas,
         is_finite: vec![false; schemas.types.len()],
         next_field: vec![0; schemas.types.len()],
         waiting: vec![Vec::new(); schemas.types.len()],
     };
     for (id, _) in schemas.iter() {
-        settling.settle(id);
+        finiteness.propagate(id);
     }
     let mut cycles = Vec::new();
-    settling.report_cycles(&mut cycles);
-    findings.extend(cycles.into_iter().map(|finding| demand.judge(Refusal::Never, finding)));
+    finiteness.report_cycles(&mut cycles);
+    findings.extend(cycles.into_iter().map(|finding| validation.adjust_severity(JavaRejects::Never, finding)));
 }
 
-struct Settling<'a> {
+struct FinitenessCheck<'a> {
     schemas: &'a Schemas,
     is_finite: Vec<bool>,
-    /// The first field of each record that is not known to be fillable.
+    /// For each record, the first field that is not yet known to be finite.
     next_field: Vec<usize>,
-    /// The records that wait for each type.
+    /// For each type, the records that are blocked on it.
     waiting: Vec<Vec<TypeId>>,
 }
 
-impl<'a> Settling<'a> {
-    fn settle(&mut self, id: TypeId) {
+impl<'a> FinitenessCheck<'a> {
+    fn propagate(&mut self, id: TypeId) {
         let mut work = vec![id];
         while let Some(id) = work.pop() {
             let index = id.0 as usize;
@@ -46,12 +46,12 @@ impl<'a> Settling<'a> {
         }
     }
 
-    /// Whether every field can be filled; otherwise the record waits for what it lacks.
+    /// Returns whether all fields of the record are finite. If not, registers the record with the types that block it.
     fn advance(&mut self, id: TypeId) -> bool {
         while let Some(field) = self.blocked_field(id) {
-            let lacking = lacking(&field.schema, &self.is_finite);
-            if !lacking.is_empty() {
-                for other in lacking {
+            let blockers = blockers(&field.schema, &self.is_finite);
+            if !blockers.is_empty() {
+                for other in blockers {
                     self.waiting[other.0 as usize].push(id);
                 }
                 return false;
@@ -68,7 +68,7 @@ impl<'a> Settling<'a> {
         }
     }
 
-    /// Follows each endless record to what it lacks; every such walk ends in a circle, which is reported once.
+    /// Follows each infinite record along its blocking types. Every such walk ends in a cycle, which is reported once.
     fn report_cycles(&self, findings: &mut Vec<Finding>) {
         let mut visited = BTreeSet::new();
         for (start, _) in self.schemas.iter() {
@@ -77,7 +77,7 @@ impl<'a> Settling<'a> {
             while let Some(id) = next.filter(|id| visited.insert(*id)) {
                 walk.push(id);
                 next =
-                    self.blocked_field(id).and_then(|field| lacking(&field.schema, &self.is_finite).first().copied());
+                    self.blocked_field(id).and_then(|field| blockers(&field.schema, &self.is_finite).first().copied());
             }
             if let Some(entry) = walk.iter().position(|id| Some(*id) == next) {
                 findings.extend(self.cycle_finding(&walk[entry..]));
@@ -86,7 +86,7 @@ impl<'a> Settling<'a> {
     }
 
     fn cycle_finding(&self, cycle: &[TypeId]) -> Option<Finding> {
-        const SHOWN: usize = 8;
+        const MAX_LABELS: usize = 8;
         let step = |position: usize| {
             let record = self.schemas.get(cycle[position]);
             let next = self.schemas.get(cycle[(position + 1) % cycle.len()]);
@@ -100,17 +100,17 @@ impl<'a> Settling<'a> {
             .label(label)
             .note("Every value would be infinitely large, so none can be written.")
             .help("make the field optional, `[\"null\", ...]`, or an array");
-        let others = (1..cycle.len().min(SHOWN)).filter_map(step);
+        let others = (1..cycle.len().min(MAX_LABELS)).filter_map(step);
         Some(others.fold(finding, |finding, (place, label)| finding.also(place, label)))
     }
 }
 
-/// The named types that keep a type from being filled; none if it can be.
-fn lacking(schema: &Type, is_finite: &[bool]) -> Vec<TypeId> {
+/// The named types that keep a type from being finite. Empty if the type is finite.
+fn blockers(schema: &Type, is_finite: &[bool]) -> Vec<TypeId> {
     match schema {
         Type::Named(id) if !is_finite[id.0 as usize] => vec![*id],
         Type::Union(branches) => {
-            let branches: Vec<_> = branches.iter().map(|branch| lacking(branch, is_finite)).collect();
+            let branches: Vec<_> = branches.iter().map(|branch| blockers(branch, is_finite)).collect();
             if branches.iter().any(Vec::is_empty) { Vec::new() } else { branches.concat() }
         }
         _ => Vec::new(),

@@ -1,17 +1,17 @@
-//! Names of types where they are used.
+//! Resolves references to types by name.
 
-use super::{Demand, Parser, Scope};
+use super::{Parser, Scope, Validation};
 use crate::Finding;
 use crate::avro::model::{FullName, Place, Type, TypeId};
 use crate::avro::name::PRIMITIVES;
 use crate::json::Json;
-use crate::near::nearest;
+use crate::suggest::nearest;
 
-/// How many unknown names are compared with every known one.
+/// The maximum number of unknown names that get a suggestion. Each search compares against every known name.
 const MAX_SUGGESTIONS: usize = 20;
 
 impl Parser<'_> {
-    /// A primitive, or a named type of any file.
+    /// Resolves a name to a primitive, or to a named type in any file.
     pub(super) fn reference(&mut self, written: &str, json: &Json, scope: Scope<'_>) -> Type {
         if let Some(primitive) = primitive(written) {
             return primitive;
@@ -21,7 +21,7 @@ impl Parser<'_> {
             return Type::Named(id);
         }
         if let Some(id) = self.names.get(&name).copied() {
-            self.borrowed.push((name, scope.place(json.span)));
+            self.external_uses.push((name, scope.place(json.span)));
             return Type::Named(id);
         }
         if let Some(id) = self.without_namespace(&name, written, scope.place(json.span)) {
@@ -29,7 +29,7 @@ impl Parser<'_> {
         }
         let finding =
             Finding::error("schema::unknown-type", scope.place(json.span), format!("unknown type `{written}`")).label(
-                if self.demand.is_registry() {
+                if self.validation.is_registry() {
                     format!("neither the schema nor its references define `{name}`")
                 } else {
                     format!("no schema file defines `{name}`")
@@ -37,7 +37,7 @@ impl Parser<'_> {
             );
         let finding = match self.hint(written, &name) {
             Some(hint) => finding.help(hint),
-            None if self.demand.is_registry() => {
+            None if self.validation.is_registry() => {
                 finding.help("add the schema that defines it to the references, or correct the name")
             }
             None => finding.help("list the file that defines it under `schemas`, or correct the name"),
@@ -46,16 +46,17 @@ impl Parser<'_> {
         Type::Null
     }
 
-    /// Java looks for a simple name without a namespace too, where the one around it has no such type. Since 1.12 the
-    /// definition must have ended before; versions before that may have registered a schema in which it has not.
+    /// Falls back to the null namespace, as Java does when the enclosing namespace lacks a simple name. Since Avro 1.12
+    /// the definition must end before the reference, but earlier versions may have registered schemas in which it does
+    /// not.
     fn without_namespace(&self, name: &FullName, written: &str, at: Place) -> Option<TypeId> {
-        if !self.demand.is_registry() || written.contains('.') || self.is_idl[at.file] {
+        if !self.validation.is_registry() || written.contains('.') || self.is_idl[at.file] {
             return None;
         }
         let id = self.names.get(&FullName { namespace: None, name: name.name.clone() }).copied()?;
         let file = self.types[id.0 as usize].place.file;
         let has_ended = file != at.file || self.definitions[id.0 as usize].span.end <= at.span.start;
-        (has_ended || self.demand == Demand::Stored).then_some(id)
+        (has_ended || self.validation == Validation::Stored).then_some(id)
     }
 
     fn hint(&mut self, written: &str, name: &FullName) -> Option<String> {
@@ -76,8 +77,9 @@ impl Parser<'_> {
             });
         }
         let known = self.names.keys().map(ToString::to_string);
-        let near = nearest(written, PRIMITIVES).map(str::to_owned).or_else(|| nearest(&name.to_string(), known))?;
-        Some(format!("did you mean `{near}`?"))
+        let suggestion =
+            nearest(written, PRIMITIVES).map(str::to_owned).or_else(|| nearest(&name.to_string(), known))?;
+        Some(format!("did you mean `{suggestion}`?"))
     }
 }
 
@@ -95,7 +97,7 @@ fn primitive(name: &str) -> Option<Type> {
     })
 }
 
-/// Help for words that mean a type elsewhere.
+/// A hint for type names from other languages, and for logical types that are used as types.
 fn foreign_name(written: &str) -> Option<String> {
     let avro = match written {
         "bool" => "boolean",

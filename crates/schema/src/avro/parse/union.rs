@@ -1,13 +1,13 @@
-//! Unions: branches that a decoder can tell apart.
+//! Parses unions, and checks that a decoder can distinguish their branches.
 
 use std::collections::BTreeMap;
 
-use super::{Parser, Refusal, Scope};
+use super::{JavaRejects, Parser, Scope};
 use crate::avro::model::{Type, TypeId};
 use crate::json::{Json, JsonKind};
 use crate::{Finding, Span};
 
-/// What a decoder tells branches apart by: a logical type does not count.
+/// The identity of a branch for a decoder, which ignores logical types.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Branch {
     Unnamed(&'static str),
@@ -20,7 +20,7 @@ impl Parser<'_> {
             let finding = Finding::error("schema::no-value", scope.place(json.span), "union without branches")
                 .label("no branch here")
                 .note("The type has no values, so no record that contains it can be written.");
-            self.report_if(Refusal::Never, finding);
+            self.report_if(JavaRejects::Never, finding);
         }
         let mut seen = BTreeMap::new();
         let mut branches = Vec::with_capacity(items.len());

@@ -1,9 +1,9 @@
-//! Every rule: Confluent's by its names, and ours for what Confluent does not compare.
+//! The JSON Schema compatibility rules: Confluent's, with its names, and additional ones for what it does not compare.
 //!
-//! A rule that Confluent accepts and that may break a reader all the same is [`Risky`](Effect::Risky), whoever named it.
-//! The texts are in modules by what they are about; this one has what they have in common.
+//! Any rule that Confluent accepts but that may break a reader is [`Risky`](Effect::Risky). The submodules define the
+//! rules by subject, and this module has the shared macro and the lenient policy.
 
-/// Declares rules and the table of them.
+/// Declares a constant for each rule, and `LIST`, which contains them all.
 macro_rules! rules {
     ($($name:ident $effect:ident [$($text:expr),* $(,)?])*) => {
         $(pub(in super::super) const $name: &crate::compatibility::Rule = &super::rule(
@@ -17,40 +17,40 @@ macro_rules! rules {
     };
 }
 
-pub(super) mod describing;
+pub(super) mod general;
 mod bounds;
 pub(super) mod scalar;
 pub(super) mod object;
 pub(super) mod property;
 pub(super) mod array;
 pub(super) mod combination;
-#[expect(dead_code, reason = "they are explained and not found")]
-mod elsewhere;
-pub(super) mod own;
+#[expect(dead_code, reason = "these rules are documented, but the comparison never reports them")]
+mod registry_only;
+pub(super) mod extra;
 
 use crate::Format;
 use crate::compatibility::{Effect, Policy, Rule};
 
-pub(super) use bounds::Family;
+pub(super) use bounds::Bounds;
 
-/// Every rule, in the order of the explanation, by what they are about.
+/// Every rule, grouped by subject, in the order in which they are documented.
 pub const RULES: &[&[Rule]] = &[
-    describing::LIST,
+    general::LIST,
     bounds::LIST,
     scalar::LIST,
     object::LIST,
     property::LIST,
     array::LIST,
     combination::LIST,
-    elsewhere::LIST,
-    own::LIST,
+    registry_only::LIST,
+    extra::LIST,
 ];
 
 const fn rule(name: &'static str, effect: Effect, texts: &[&'static str]) -> Rule {
     Rule::new(name, Format::Json, effect, texts)
 }
 
-/// The four ways in which a bound differs.
+/// The rules for the four ways in which a bound can change.
 #[derive(Debug)]
 pub(super) struct Bound {
     pub(super) keyword: &'static str,
@@ -61,8 +61,8 @@ pub(super) struct Bound {
     pub(super) decreased: &'static Rule,
 }
 
-/// What the lenient policy forgives: changes of which properties there are, but not of what they hold.
-const FORGIVEN: &[&str] = &[
+/// The rules that the lenient policy treats as safe: changes to which properties exist, but not to their schemas.
+const SAFE_IF_LENIENT: &[&str] = &[
     "ADDITIONAL_PROPERTIES_NARROWED",
     "ADDITIONAL_PROPERTIES_REMOVED",
     "UNEVALUATED_PROPERTIES_NARROWED",
@@ -74,10 +74,10 @@ const FORGIVEN: &[&str] = &[
     "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
 ];
 
-/// What a difference of this rule does under a policy.
+/// The effect of a rule under a policy.
 pub(super) fn effect(rule: &Rule, policy: Policy) -> Effect {
     match policy {
-        Policy::Lenient if FORGIVEN.contains(&rule.name) => Effect::Safe,
+        Policy::Lenient if SAFE_IF_LENIENT.contains(&rule.name) => Effect::Safe,
         _ => rule.effect,
     }
 }

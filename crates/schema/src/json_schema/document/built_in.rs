@@ -1,30 +1,30 @@
-//! The metaschemas, which every schema may refer to without bringing them along.
+//! The built-in metaschemas, which any schema may reference without registering them.
 
 use std::sync::LazyLock;
 
 use referencing::meta;
 use serde_json::Value;
 
-use super::index::{Index, Text};
+use super::index::{File, Index};
 use crate::json;
 
 static METASCHEMAS: LazyLock<Index> = LazyLock::new(|| Index::new(texts()));
 
-/// The metaschemas of all versions with their vocabularies.
+/// The metaschemas of all drafts, with their vocabularies.
 pub(super) fn metaschemas() -> &'static Index {
     &METASCHEMAS
 }
 
-fn texts() -> Vec<Text> {
+fn texts() -> Vec<File> {
     all().into_iter().map(text).collect()
 }
 
-fn text(value: &Value) -> Text {
-    let json = json::read(&value.to_string()).expect("what serde_json writes is JSON");
-    Text { names: other_scheme(&json).into_iter().collect(), json }
+fn text(value: &Value) -> File {
+    let json = json::read(&value.to_string()).expect("`serde_json` writes valid JSON");
+    File { names: other_scheme(&json).into_iter().collect(), json }
 }
 
-/// The URI by `https` for those that say `http`, and the other way round: people write both.
+/// The metaschema's URI with `http` and `https` swapped, because both spellings are common.
 fn other_scheme(json: &json::Json) -> Option<String> {
     let id = json.get("$id").or_else(|| json.get("id"))?.as_str()?;
     let (scheme, rest) = id.trim_end_matches('#').split_once("://")?;

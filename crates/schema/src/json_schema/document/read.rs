@@ -1,19 +1,19 @@
-//! Texts into an index: JSON first, then which names lead to which text.
+//! Parses a schema and its references as JSON, and builds their index.
 
-use super::index::{Index, Text, identifier};
+use super::index::{File, Index, identifier};
 use super::keyword::is_schema;
 use super::{Draft, index, uri};
 use std::sync::Arc;
 
 use crate::document::MAX_BYTES;
-use crate::json::{self, DuplicateKey, Json, JsonError, JsonKind};
+use crate::json::{self, Json, JsonError, JsonKind};
 use crate::span::Place;
 use crate::{Finding, Severity, Source, Span, Strictness};
 
-/// The index of a schema and its references.
+/// Builds the index of a schema and its references.
 ///
-/// `None` if the schema cannot be read. A reference that cannot be read keeps a new schema from being used, but not a
-/// stored one: there it is as if it were not there.
+/// Returns `None` if the schema cannot be parsed. An unparsable reference is an error for a new schema; for a stored
+/// schema, it is treated as absent.
 pub(super) fn index(source: &Source, strictness: Strictness, findings: &mut Vec<Finding>) -> Option<Index> {
     let root = text(&source.text, 0, Severity::Error, findings);
     let severity = if strictness == Strictness::Strict { Severity::Error } else { Severity::Warning };
@@ -30,15 +30,15 @@ pub(super) fn index(source: &Source, strictness: Strictness, findings: &mut Vec<
     if is_broken { None } else { Some(Index::new(named(source, all))) }
 }
 
-fn named(source: &Source, texts: Vec<Json>) -> Vec<Text> {
-    let root = texts.first().expect("the schema itself was read");
+fn named(source: &Source, texts: Vec<Json>) -> Vec<File> {
+    let root = texts.first().expect("the schema itself was parsed");
     let draft = index::declared_draft(root).unwrap_or(Draft::Draft7);
     let base = identifier(root, draft).and_then(|id| uri::join(None, id));
     let names = source.references.iter().map(|reference| names(&reference.name, base.as_deref()));
-    std::iter::once(Vec::new()).chain(names).zip(texts).map(|(names, json)| Text { json, names }).collect()
+    std::iter::once(Vec::new()).chain(names).zip(texts).map(|(names, json)| File { json, names }).collect()
 }
 
-/// How references can call a text: relative to the schema, to nothing, and word by word.
+/// The names of a reference: resolved against the schema's base URI, resolved without a base, and verbatim.
 fn names(name: &str, base: Option<&str>) -> Vec<String> {
     let mut names: Vec<String> = [base, None].into_iter().filter_map(|base| uri::join(base, name)).collect();
     names.push(name.to_owned());
@@ -68,7 +68,7 @@ fn too_large(text: &str, file: usize, severity: Severity) -> Finding {
     let place = Place { file, span: Span::new(0, 0) };
     let message = format!("the JSON Schema has {} bytes; the limit is {MAX_BYTES}", text.len());
     Finding::new(severity, "schema::too-large", place, message)
-        .label("this text")
+        .label("this schema")
         .note("A registry stores a schema in one record, and brokers reject records of this size.")
         .help("split the schema and refer to the parts")
 }
@@ -87,20 +87,11 @@ fn not_json(error: &JsonError, file: usize, severity: Severity) -> Finding {
     error.finding(file, severity, error.to_string(), rules)
 }
 
-/// A key that is given twice is an error in new schemas; in stored ones the last counts, as for Jackson.
+/// A duplicate key is an error in a new schema. In a stored schema the last value wins, as in Jackson.
 fn report_duplicates(json: &Json, file: usize, strictness: Strictness, findings: &mut Vec<Finding>) {
     let severity = match (strictness, file) {
         (Strictness::Strict, 0) => Severity::Error,
         _ => Severity::Warning,
     };
-    findings.extend(json.duplicate_keys().iter().map(|duplicate| duplicate_key(duplicate, file, severity)));
-}
-
-fn duplicate_key(duplicate: &DuplicateKey<'_>, file: usize, severity: Severity) -> Finding {
-    let message = format!("key `{}` is given twice", duplicate.key);
-    Finding::new(severity, "schema::duplicate-key", Place { file, span: duplicate.again }, message)
-        .label("given again here")
-        .also(Place { file, span: duplicate.first }, "given first here")
-        .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
-        .help("remove one of the two")
+    findings.extend(json.duplicate_keys().iter().map(|duplicate| duplicate.finding(file, severity)));
 }

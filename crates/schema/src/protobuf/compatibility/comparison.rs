@@ -1,4 +1,4 @@
-//! The two files of a comparison, and what has been found.
+//! The state of a comparison: the two files, the pending messages and the differences found so far.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -9,7 +9,7 @@ use crate::compatibility::{Difference, Direction, Effect};
 use crate::protobuf::Document;
 use crate::span::Place;
 
-/// One element on both sides.
+/// The reader's and the writer's version of an element.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sides<T> {
     pub(super) reader: T,
@@ -17,9 +17,9 @@ pub(super) struct Sides<T> {
 }
 
 impl<T> Sides<T> {
-    /// Both sides, looked at in the same way.
-    pub(super) fn map<'a, U>(&'a self, look: impl Fn(&'a T) -> U) -> Sides<U> {
-        Sides { reader: look(&self.reader), writer: look(&self.writer) }
+    /// Applies a function to both sides.
+    pub(super) fn map<'a, U>(&'a self, function: impl Fn(&'a T) -> U) -> Sides<U> {
+        Sides { reader: function(&self.reader), writer: function(&self.writer) }
     }
 }
 
@@ -29,7 +29,7 @@ impl<T: PartialEq> Sides<T> {
     }
 }
 
-/// The path of an element in the comparison: a list that shares its beginning with others.
+/// The path of an element, as an index into `Comparison::paths`, where paths share their prefixes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Path(usize);
 
@@ -42,9 +42,9 @@ pub(super) struct Comparison<'a> {
     pub(super) direction: Direction,
     paths: Vec<(Path, String)>,
     found: Vec<Difference>,
-    /// Messages that fields of both sides hold and that are not of both files, waiting to be compared.
+    /// Pairs of field types that the walk over the two files does not visit, and that remain to be compared.
     pending: VecDeque<(Path, Sides<MessageDescriptor>)>,
-    /// What was compared already, by full names: types refer to each other in circles.
+    /// The pairs of messages that were already compared, by full name. Message types can be recursive.
     seen: BTreeSet<(String, String)>,
 }
 
@@ -78,31 +78,31 @@ impl<'a> Comparison<'a> {
     fn compare_packages(&mut self, files: &Sides<FileDescriptor>) {
         let packages = files.map(|file| file.package_name().to_owned());
         if packages.differ() {
-            let places = files.map(|file| Written::new(file, &[2]));
-            let [new, old] = self.by_age(packages);
+            let places = files.map(|file| Locator::new(file, &[2]));
+            let [new, old] = self.new_and_old(packages);
             let shown = |package: &str| if package.is_empty() { "absent".to_owned() } else { format!("`{package}`") };
             let what = format!("the package is {} and was {}", shown(&new), shown(&old));
             let kept = if old.is_empty() { "leave out `package`".to_owned() } else { format!("keep `package {old};`") };
             let help = format!("{kept}, and use another subject for a new package");
-            self.differ(Kind::PackageChanged, Path::ROOT, what).help(help).at(&places);
+            self.report(Kind::PackageChanged, Path::ROOT, what).help(help).at(&places);
         }
     }
 
-    /// Compares a message that fields of both sides hold, unless the walk over the files does or did.
-    pub(super) fn compare_held(&mut self, path: Path, messages: Sides<MessageDescriptor>) {
+    /// Queues the message types of a pair of fields, unless the walk over the two files compares them anyway.
+    pub(super) fn queue_field_types(&mut self, path: Path, messages: Sides<MessageDescriptor>) {
         let own = Sides {
             reader: messages.reader.parent_file() == *self.documents.reader.file(),
             writer: messages.writer.parent_file() == *self.documents.writer.file(),
         };
         let local = messages.map(|message| local_name(message.full_name(), message.package_name()).to_owned());
         let walked = own.reader && own.writer && !local.differ();
-        if !walked && self.is_new(&messages) {
+        if !walked && self.mark_seen(&messages) {
             self.pending.push_back((path, messages));
         }
     }
 
-    /// Whether this pair is seen for the first time.
-    pub(super) fn is_new(&mut self, messages: &Sides<MessageDescriptor>) -> bool {
+    /// Marks the pair as seen, and returns whether it is new.
+    pub(super) fn mark_seen(&mut self, messages: &Sides<MessageDescriptor>) -> bool {
         self.seen.insert((messages.reader.full_name().to_owned(), messages.writer.full_name().to_owned()))
     }
 
@@ -124,29 +124,29 @@ impl<'a> Comparison<'a> {
         segments.join("/")
     }
 
-    /// Of something that both sides have, the new and then the old one.
-    pub(super) fn by_age<T>(&self, sides: Sides<T>) -> [T; 2] {
-        self.direction.by_age(sides.reader, sides.writer)
+    /// Orders the two sides as `[new, old]`.
+    pub(super) fn new_and_old<T>(&self, sides: Sides<T>) -> [T; 2] {
+        self.direction.new_and_old(sides.reader, sides.writer)
     }
 
-    /// What became of something that only the reader has.
-    pub(super) fn only_read(&self) -> &'static str {
+    /// The phrase for an element that only the reader has.
+    pub(super) fn reader_only_change(&self) -> &'static str {
         match self.direction {
             Direction::Backward => "is added",
             Direction::Forward => "is removed",
         }
     }
 
-    /// What became of something that only the writer has.
-    pub(super) fn only_written(&self) -> &'static str {
+    /// The phrase for an element that only the writer has.
+    pub(super) fn writer_only_change(&self) -> &'static str {
         match self.direction {
             Direction::Backward => "is removed",
             Direction::Forward => "is added",
         }
     }
 
-    /// Notes a difference; the answer takes its help and its places.
-    pub(super) fn differ(&mut self, kind: Kind, path: Path, what: String) -> Noted<'_> {
+    /// Records a difference. The returned builder adds its help and locations.
+    pub(super) fn report(&mut self, kind: Kind, path: Path, what: String) -> DifferenceBuilder<'_> {
         let rule = kind.rule();
         let path = self.render(path);
         let [reader, writer] = self.direction.roles();
@@ -162,24 +162,24 @@ impl<'a> Comparison<'a> {
             reader: None,
             writer: None,
         });
-        let difference = self.found.last_mut().expect("it was pushed just now");
-        Noted { difference, documents: self.documents }
+        let difference = self.found.last_mut().expect("a difference was just pushed");
+        DifferenceBuilder { difference, documents: self.documents }
     }
 }
 
-/// A difference that was noted, to say more about it.
-pub(super) struct Noted<'n> {
+/// Adds details to a recorded difference.
+pub(super) struct DifferenceBuilder<'n> {
     difference: &'n mut Difference,
     documents: Sides<&'n Document>,
 }
 
-impl Noted<'_> {
+impl DifferenceBuilder<'_> {
     pub(super) fn help(self, help: impl Into<String>) -> Self {
         self.difference.help = Some(help.into());
         self
     }
 
-    /// Says that this reader understands all that this writer writes, which is not true of all pairs that the rule finds.
+    /// Overrides the rule's effect with `Safe` if this reader can read all of this writer's data.
     pub(super) fn safe_if(self, is_safe: bool) -> Self {
         if is_safe {
             self.difference.effect = Effect::Safe;
@@ -187,35 +187,35 @@ impl Noted<'_> {
         self
     }
 
-    pub(super) fn at(self, written: &Sides<Written>) {
+    pub(super) fn at(self, written: &Sides<Locator>) {
         self.reader(&written.reader).writer(&written.writer);
     }
 
-    pub(super) fn reader(self, written: &Written) -> Self {
+    pub(super) fn reader(self, written: &Locator) -> Self {
         self.difference.reader = written.place(self.documents.reader);
         self
     }
 
-    pub(super) fn writer(self, written: &Written) -> Self {
+    pub(super) fn writer(self, written: &Locator) -> Self {
         self.difference.writer = written.place(self.documents.writer);
         self
     }
 }
 
-/// Something in a file, with the parts of it that are worth pointing at, best first.
+/// An element of a file, with the parts of it that a diagnostic should point at, in order of preference.
 #[derive(Debug)]
-pub(super) struct Written {
+pub(super) struct Locator {
     file: String,
     path: Vec<i32>,
     parts: Vec<i32>,
 }
 
-impl Written {
+impl Locator {
     fn new(file: &FileDescriptor, path: &[i32]) -> Self {
         Self { file: file.name().to_owned(), path: path.to_vec(), parts: Vec::new() }
     }
 
-    /// An element by its path in a file.
+    /// An element by its descriptor path.
     pub(super) fn element(file: &FileDescriptor, path: &[i32], parts: &[i32]) -> Self {
         Self { parts: parts.to_vec(), ..Self::new(file, path) }
     }
@@ -226,8 +226,8 @@ impl Written {
     }
 
     /// The name of an enum.
-    pub(super) fn enumeration(one: &EnumDescriptor) -> Self {
-        Self::element(&one.parent_file(), one.path(), &[1])
+    pub(super) fn enumeration(enum_type: &EnumDescriptor) -> Self {
+        Self::element(&enum_type.parent_file(), enum_type.path(), &[1])
     }
 
     /// A field's number.
@@ -245,7 +245,7 @@ impl Written {
         Self::element(&field.parent_file(), field.path(), &[6, 5, 1])
     }
 
-    /// A field's label, or its type where it has none.
+    /// A field's label, or its type if it has no label.
     pub(super) fn label(field: &FieldDescriptor) -> Self {
         Self::element(&field.parent_file(), field.path(), &[4, 6, 5])
     }
@@ -260,7 +260,7 @@ impl Written {
     }
 }
 
-/// A full name without its package: what stays when a file moves to another package.
+/// A full name without its package, which does not change when the file moves to another package.
 pub(super) fn local_name<'n>(full_name: &'n str, package: &str) -> &'n str {
     full_name.strip_prefix(package).map_or(full_name, |rest| rest.trim_start_matches('.'))
 }

@@ -1,12 +1,12 @@
-//! Fields of the same number.
+//! Compares fields that have the same number.
 
 use prost_reflect::{Cardinality, FieldDescriptor, Kind as Type, MessageDescriptor};
 
-use super::comparison::{Comparison, Path, Sides, Written, local_name};
-use super::messages::{real_oneof, shown};
+use super::comparison::{Comparison, Locator, Path, Sides, local_name};
+use super::messages::{display, real_oneof};
 use super::rules::Kind;
 
-/// How the values of a field are written, as far as Confluent's registry tells them apart.
+/// The encoding of a field, at the granularity that Confluent's registry distinguishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
     Scalar(Scalar),
@@ -26,22 +26,22 @@ enum Scalar {
     Double,
 }
 
-/// Values that are compared: those of a field, or the keys or values of a map.
+/// The value types to compare: those of a field, or the keys or values of a map.
 struct Values<'f> {
-    /// The fields as they are written, which messages name and show.
+    /// The declared fields, which messages name and point at.
     fields: &'f Sides<FieldDescriptor>,
-    /// Which part of a map it is.
+    /// `keys` or `values`, if the field is a map.
     part: Option<&'static str>,
-    /// The fields that have the types: in a map, those of the message that stands for an entry and is written nowhere.
+    /// The fields that carry the types. For a map, these are fields of the generated entry message.
     types: &'f Sides<FieldDescriptor>,
 }
 
 impl Comparison<'_> {
     pub(super) fn compare_fields(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         if fields.map(FieldDescriptor::name).differ() {
-            let [new, old] = self.by_age(fields.map(shown));
+            let [new, old] = self.new_and_old(fields.map(display));
             let what = format!("field {new} was written as {old}");
-            self.differ(Kind::FieldNameChanged, path, what).at(&fields.map(Written::name));
+            self.report(Kind::FieldNameChanged, path, what).at(&fields.map(Locator::name));
         }
         self.compare_json_names(path, fields);
         if self.compare_values(path, &Values { fields, part: None, types: fields }) {
@@ -53,14 +53,14 @@ impl Comparison<'_> {
     fn compare_json_names(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         let names = fields.map(FieldDescriptor::json_name);
         if names.differ() {
-            let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(names));
+            let ([field, _], [new, old]) = (self.new_and_old(fields.map(display)), self.new_and_old(names));
             let what = format!("field {field} is `{new}` in JSON and was `{old}`");
-            let help = format!("keep the name in JSON by `[json_name = \"{old}\"]`");
-            self.differ(Kind::FieldJsonNameChanged, path, what).help(help).at(&fields.map(Written::name));
+            let help = format!("keep the JSON name with `[json_name = \"{old}\"]`");
+            self.report(Kind::FieldJsonNameChanged, path, what).help(help).at(&fields.map(Locator::name));
         }
     }
 
-    /// Compares types; the answer is whether values of one can be taken for values of the other at all.
+    /// Compares the types. Returns whether they are similar enough for labels and defaults to be compared too.
     fn compare_values(&mut self, path: Path, values: &Values<'_>) -> bool {
         let shapes = values.types.map(shape);
         match (shapes.reader, shapes.writer) {
@@ -70,7 +70,7 @@ impl Comparison<'_> {
                 return self.type_changed(Kind::FieldScalarKindChanged, path, values);
             }
             (Shape::Message, Shape::Message) | (Shape::Group, Shape::Group) => {
-                return self.compare_held_messages(path, values);
+                return self.compare_message_types(path, values);
             }
             _ => return self.type_changed(Kind::FieldKindChanged, path, values),
         }
@@ -79,7 +79,7 @@ impl Comparison<'_> {
 
     fn type_changed(&mut self, kind: Kind, path: Path, values: &Values<'_>) -> bool {
         let Values { fields, part, types } = values;
-        let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(types.map(type_name)));
+        let ([field, _], [new, old]) = (self.new_and_old(fields.map(display)), self.new_and_old(types.map(type_name)));
         let what = match part {
             None => format!("field {field} is `{new}` and was written as `{old}`"),
             Some(part) => format!("the {part} of field {field} are `{new}` and were written as `{old}`"),
@@ -88,8 +88,9 @@ impl Comparison<'_> {
             None => format!("keep `{old}`, or add a field with a new number"),
             Some(part) => format!("keep `{old}` for the {part}, or add a field with a new number"),
         };
-        let is_wider = kind == Kind::FieldScalarTypeChanged && holds(&types.reader.kind(), &types.writer.kind());
-        self.differ(kind, path, what).help(help).safe_if(is_wider).at(&fields.map(Written::kind));
+        let is_wider =
+            kind == Kind::FieldScalarTypeChanged && can_represent(&types.reader.kind(), &types.writer.kind());
+        self.report(kind, path, what).help(help).safe_if(is_wider).at(&fields.map(Locator::kind));
         false
     }
 
@@ -97,7 +98,8 @@ impl Comparison<'_> {
         let kinds = values.types.map(FieldDescriptor::kind);
         let changed = match (&kinds.reader, &kinds.writer) {
             (Type::Enum(reader), Type::Enum(writer)) => {
-                let names = [reader, writer].map(|one| local_name(one.full_name(), one.package_name()).to_owned());
+                let names = [reader, writer]
+                    .map(|enum_type| local_name(enum_type.full_name(), enum_type.package_name()).to_owned());
                 (names[0] != names[1]).then_some(Kind::FieldEnumChanged)
             }
             (reader, writer) => (reader != writer).then_some(Kind::FieldScalarTypeChanged),
@@ -113,12 +115,12 @@ impl Comparison<'_> {
         let entries = Sides { reader, writer };
         let keys = entries.map(|entry| entry.map_entry_key_field());
         let values = entries.map(|entry| entry.map_entry_value_field());
-        // Both are looked at, whatever the first says.
+        // Compare the values even if the keys differ.
         let keys = self.compare_values(path, &Values { fields, part: Some("keys"), types: &keys });
         self.compare_values(path, &Values { fields, part: Some("values"), types: &values }) && keys
     }
 
-    fn compare_held_messages(&mut self, path: Path, values: &Values<'_>) -> bool {
+    fn compare_message_types(&mut self, path: Path, values: &Values<'_>) -> bool {
         let (Type::Message(reader), Type::Message(writer)) = (values.types.reader.kind(), values.types.writer.kind())
         else {
             return false;
@@ -127,7 +129,7 @@ impl Comparison<'_> {
         if messages.map(|message| local_name(message.full_name(), message.package_name())).differ() {
             return self.type_changed(Kind::FieldNamedTypeChanged, path, values);
         }
-        self.compare_held(path, messages);
+        self.queue_field_types(path, messages);
         true
     }
 
@@ -138,19 +140,23 @@ impl Comparison<'_> {
             repeated_kind(fields)
         } else if labels.map(|label| *label == Cardinality::Required).differ() {
             Kind::FieldRequiredChanged
-        } else if is_single(&fields.reader) && is_single(&fields.writer) && fields.map(has_presence).differ() {
+        } else if is_outside_oneof(&fields.reader)
+            && is_outside_oneof(&fields.writer)
+            && fields.map(FieldDescriptor::supports_presence).differ()
+        {
             Kind::FieldPresenceChanged
         } else {
             return;
         };
-        let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(fields.map(label_name)));
+        let ([field, _], [new, old]) =
+            (self.new_and_old(fields.map(display)), self.new_and_old(fields.map(label_name)));
         let what = format!("field {field} is {new} and was written as {old}");
         let help = match kind {
             Kind::FieldPresenceChanged | Kind::FieldRequiredChanged => format!("keep it {old}"),
             _ => format!("keep it {old}, or add a field with a new number"),
         };
-        let asks_for_less = kind == Kind::FieldRequiredChanged && labels.reader != Cardinality::Required;
-        self.differ(kind, path, what).help(help).safe_if(asks_for_less).at(&fields.map(Written::label));
+        let is_relaxed = kind == Kind::FieldRequiredChanged && labels.reader != Cardinality::Required;
+        self.report(kind, path, what).help(help).safe_if(is_relaxed).at(&fields.map(Locator::label));
     }
 
     fn compare_defaults(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
@@ -158,17 +164,18 @@ impl Comparison<'_> {
         if !defaults.differ() {
             return;
         }
-        let shown_default =
+        let display_default =
             |value: &Option<String>| value.as_ref().map_or("none".to_owned(), |value| format!("{value:?}"));
-        let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(defaults.map(shown_default)));
+        let ([field, _], [new, old]) =
+            (self.new_and_old(fields.map(display)), self.new_and_old(defaults.map(display_default)));
         let what = format!("the default of field {field} is {new} and was {old}");
         let help = format!("keep the default {old}, or always write the value");
-        let places = fields.map(|field| Written::element(&field.parent_file(), field.path(), &[7, 1]));
-        self.differ(Kind::FieldDefaultChanged, path, what).help(help).at(&places);
+        let places = fields.map(|field| Locator::element(&field.parent_file(), field.path(), &[7, 1]));
+        self.report(Kind::FieldDefaultChanged, path, what).help(help).at(&places);
     }
 }
 
-/// Confluent compares labels only where both are written.
+/// The rule for a field that is repeated on one side only. Confluent compares labels only if both are explicit.
 fn repeated_kind(fields: &Sides<FieldDescriptor>) -> Kind {
     let written = fields.map(has_label);
     if !(written.reader && written.writer) {
@@ -181,7 +188,7 @@ fn repeated_kind(fields: &Sides<FieldDescriptor>) -> Kind {
     }
 }
 
-/// Whether a label is written: not in a proto3 field without `optional`, and never in a oneof.
+/// Whether the field has an explicit label. A singular proto3 field without `optional` and a oneof member have none.
 fn has_label(field: &FieldDescriptor) -> bool {
     let proto = field.field_descriptor_proto();
     field.cardinality() != Cardinality::Optional
@@ -189,13 +196,9 @@ fn has_label(field: &FieldDescriptor) -> bool {
         || (field.parent_file().syntax() == prost_reflect::Syntax::Proto2 && real_oneof(field).is_none())
 }
 
-/// Whether a field is alone: moves into and out of oneofs are another matter.
-fn is_single(field: &FieldDescriptor) -> bool {
+/// Whether the field is outside any oneof. Moves into and out of oneofs have their own rules.
+fn is_outside_oneof(field: &FieldDescriptor) -> bool {
     real_oneof(field).is_none()
-}
-
-fn has_presence(field: &FieldDescriptor) -> bool {
-    field.supports_presence()
 }
 
 fn label_name(field: &FieldDescriptor) -> &'static str {
@@ -203,12 +206,12 @@ fn label_name(field: &FieldDescriptor) -> &'static str {
         Cardinality::Repeated => "`repeated`",
         Cardinality::Required => "`required`",
         Cardinality::Optional if has_label(field) => "`optional`",
-        Cardinality::Optional => "a single field without a label",
+        Cardinality::Optional => "a singular field without a label",
     }
 }
 
-/// Whether one scalar type has every value of another that is written in the same way.
-fn holds(reader: &Type, writer: &Type) -> bool {
+/// Whether `reader` can represent every value of `writer`, a scalar type with the same encoding.
+fn can_represent(reader: &Type, writer: &Type) -> bool {
     match writer {
         Type::Bool => matches!(reader, Type::Int32 | Type::Int64 | Type::Uint32 | Type::Uint64),
         Type::Int32 => *reader == Type::Int64,
@@ -246,7 +249,7 @@ fn entry(field: &FieldDescriptor) -> Option<MessageDescriptor> {
     }
 }
 
-/// A type as it is written.
+/// The field's type in `.proto` syntax.
 pub(super) fn type_name(field: &FieldDescriptor) -> String {
     match field.kind() {
         Type::Message(entry) if field.is_map() => {
@@ -254,7 +257,7 @@ pub(super) fn type_name(field: &FieldDescriptor) -> String {
         }
         Type::Message(message) if field.is_group() => format!("group {}", message.name()),
         Type::Message(message) => message.full_name().to_owned(),
-        Type::Enum(one) => one.full_name().to_owned(),
+        Type::Enum(enum_type) => enum_type.full_name().to_owned(),
         scalar => format!("{scalar:?}").to_lowercase(),
     }
 }

@@ -1,26 +1,26 @@
-//! What of two files is different, for whom, and where: the table by subject, and the reason for every cell.
+//! Tests of Protobuf compatibility checks, grouped by subject, and the helpers that they share.
 
 mod fields;
 mod hazards;
 mod messages;
 mod oneofs;
-mod shapes;
+mod field_types;
 
 use crate::compatibility::{Difference, Direction, Effect, Policy};
 use crate::protobuf::Document;
 use crate::protobuf::tests::{parse, parse_with};
 
-/// `RULE path` of every difference that breaks, in order.
+/// Every breaking difference as `RULE path`, in order.
 pub(super) fn breaking(reader: &str, writer: &str) -> Vec<String> {
     of_effect(&compare(reader, writer), Effect::Breaking)
 }
 
-/// `RULE path` of every difference that is a hazard, in order.
+/// Every risky difference as `RULE path`, in order.
 pub(super) fn risky(reader: &str, writer: &str) -> Vec<String> {
     of_effect(&compare(reader, writer), Effect::Risky)
 }
 
-/// `RULE path` of every difference that Confluent lists and lets pass, in order.
+/// Every safe difference as `RULE path`, in order.
 pub(super) fn safe(reader: &str, writer: &str) -> Vec<String> {
     of_effect(&compare(reader, writer), Effect::Safe)
 }
@@ -30,7 +30,7 @@ fn of_effect(differences: &[Difference], effect: Effect) -> Vec<String> {
     chosen.map(|difference| format!("{} {}", difference.rule.name, difference.path)).collect()
 }
 
-/// Compares two files; what is not a statement of its own is taken to be the body of `message M`.
+/// Compares two files. Input that does not begin with a top-level statement becomes the body of `message M`.
 pub(super) fn compare(reader: &str, writer: &str) -> Vec<Difference> {
     super::compare(&parse(&file(reader)), &parse(&file(writer)), Direction::Backward)
 }
@@ -59,8 +59,8 @@ pub(super) fn proto2(body: &str) -> String {
     format!("syntax = \"proto2\"; message M {{ {body} }}")
 }
 
-/// A difference as people see it: the two texts with what is meant in brackets.
-pub(super) fn shown(reader: &str, writer: &str) -> String {
+/// Renders each difference with both source texts, in which brackets mark its spans.
+pub(super) fn render(reader: &str, writer: &str) -> String {
     let (reader, writer) = (parse(&file(reader)), parse(&file(writer)));
     let mark = |document: &Document, place: Option<crate::Place>| {
         let Some(place) = place else { return "-".to_owned() };
@@ -84,7 +84,7 @@ pub(super) fn shown(reader: &str, writer: &str) -> String {
 }
 
 #[test]
-fn the_message_has_confluents_form() {
+fn messages_have_confluents_format() {
     let documents = ["string a = 1;", "int32 a = 1;"].map(|text| crate::Document::Protobuf(parse(&file(text))));
     let differences = crate::compatibility::compare(&documents[0], &documents[1], Policy::Strict).unwrap();
     assert_eq!(
@@ -95,7 +95,7 @@ fn the_message_has_confluents_form() {
 }
 
 #[test]
-fn every_rule_has_texts_and_a_name_of_its_own() {
+fn every_rule_has_a_unique_name_and_complete_texts() {
     let mut names: Vec<_> = super::RULES.iter().map(|rule| rule.name).collect();
     names.sort_unstable();
     names.dedup();

@@ -1,28 +1,28 @@
-//! What is wrong with imports: nothing is known of one, it is written twice, or it closes a circle.
+//! Reports missing, duplicate and circular imports.
 //!
-//! A stored schema keeps working without an import that nobody finds or that is repeated: it is dropped, with a warning.
+//! A stored schema must keep working, so its missing and duplicate imports are dropped with a warning.
 
 use std::collections::BTreeMap;
 
-use super::{Loader, State, Unit, known};
-use crate::near::nearest;
+use super::{LoadedFile, Loader, State, well_known};
 use crate::span::Place;
+use crate::suggest::nearest;
 use crate::{Finding, Severity, Strictness};
 
 /// The field number of `dependency` in `FileDescriptorProto`.
 const DEPENDENCY: i32 = 3;
 
-/// For how many missing imports a name is looked for that may be meant; each takes a look at all names.
+/// The maximum number of missing imports that get a suggestion. Each search compares against every known name.
 const MAX_SUGGESTIONS: usize = 20;
 
 impl Loader<'_> {
     fn import_place(&self, unit: usize, import: usize) -> Place {
         let unit = &self.units[unit];
         let path = [DEPENDENCY, i32::try_from(unit.imports[import]).unwrap_or(i32::MAX)];
-        Place { file: unit.file.unwrap_or_default(), span: unit.places.around(&path).unwrap_or_default() }
+        Place { file: unit.file.unwrap_or_default(), span: unit.spans.enclosing(&path).unwrap_or_default() }
     }
 
-    /// Of a new schema all is asked, of a stored one nothing.
+    /// The severity of an invalid import: an error in a new schema, and a warning in a stored one.
     fn severity(&self) -> Severity {
         match self.strictness {
             Strictness::Strict => Severity::Error,
@@ -71,16 +71,16 @@ impl Loader<'_> {
         .label("the import cycle closes here")
         .note("A file is linked after its imports, so imports cannot form a cycle.")
         .help("move what both files need into a third that imports neither");
-        let circle = stack.iter().skip_while(|(unit, _)| *unit != other);
-        for &(unit, next) in circle.take(stack.len().saturating_sub(1)).filter(|(one, _)| *one != unit) {
+        let cycle = stack.iter().skip_while(|(unit, _)| *unit != other);
+        for &(unit, next) in cycle.take(stack.len().saturating_sub(1)).filter(|(one, _)| *one != unit) {
             finding = finding.also(self.import_place(unit, next - 1), "through this import");
         }
         self.findings.push(finding);
     }
 
-    /// An import of which nothing is known. A stored schema is read without it.
+    /// Reports a missing import. A stored schema is loaded without it.
     pub(super) fn missing(&mut self, unit: usize, next: usize, import: &str) {
-        let help = match self.close_name(import) {
+        let help = match self.suggest_name(import) {
             Some(name) => format!("did you mean `{name}`?"),
             None => format!("add a reference named `{import}` with the subject and version that define it"),
         };
@@ -100,27 +100,27 @@ impl Loader<'_> {
         }
     }
 
-    /// The name of a file that may be meant.
-    fn close_name(&mut self, import: &str) -> Option<String> {
+    /// Suggests a file name for a missing import.
+    fn suggest_name(&mut self, import: &str) -> Option<String> {
         self.suggestions += 1;
         if self.suggestions > MAX_SUGGESTIONS {
             return None;
         }
         let references = self.source.references.iter().map(|reference| &*reference.name);
-        let known = known::names().map(|name| -> &str { name });
+        let known = well_known::names().map(|name| -> &str { name });
         nearest(import, known.chain(references)).map(str::to_owned)
     }
 }
 
-impl Unit {
-    /// All imports have been looked at: those that are missing are dropped.
+impl LoadedFile {
+    /// Marks the file as loaded, and drops its missing imports.
     pub(super) fn close(&mut self) {
         self.state = State::Done;
         let missing = std::mem::take(&mut self.missing);
         self.drop_imports(&missing);
     }
 
-    /// Drops imports, given in ascending order, and keeps the positions of public and weak ones right.
+    /// Drops imports by index, in ascending order, and renumbers the public and weak imports.
     fn drop_imports(&mut self, dropped: &[usize]) {
         if dropped.is_empty() {
             return;

@@ -1,9 +1,9 @@
-//! The values of options in braces, which the compiler hands on as tokens with spaces between.
+//! Parses aggregate option values, which the compiler passes on as space-separated tokens in the text format.
 
 use super::literal;
 use super::options::OptionValue;
 
-/// Reads `key : value` pairs. The compiler has checked them, or will: what is not understood ends the value.
+/// Parses `key : value` pairs. The compiler validates them, so unexpected input simply ends the value.
 pub(super) fn parse(text: &str) -> OptionValue {
     let mut reader = Reader { tokens: tokens(text), at: 0 };
     OptionValue::Map(reader.members())
@@ -13,7 +13,7 @@ pub(super) fn parse(text: &str) -> OptionValue {
 enum Token {
     Text(Vec<u8>),
     Word(String),
-    Mark(u8),
+    Symbol(u8),
 }
 
 fn tokens(text: &str) -> Vec<Token> {
@@ -33,7 +33,7 @@ fn tokens(text: &str) -> Vec<Token> {
             }
             _ if byte.is_ascii_whitespace() => at += 1,
             _ => {
-                tokens.push(Token::Mark(byte));
+                tokens.push(Token::Symbol(byte));
                 at += 1;
             }
         }
@@ -45,7 +45,7 @@ fn is_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'.'
 }
 
-/// The escapes are those of Rust's `escape_default`, which is what the compiler writes.
+/// Decodes a string. The compiler escapes strings with Rust's `escape_default`.
 fn string(bytes: &[u8], mut at: usize) -> (Vec<u8>, usize) {
     let mut value = Vec::new();
     while let Some(&byte) = bytes.get(at) {
@@ -79,12 +79,12 @@ struct Reader {
 }
 
 impl Reader {
-    fn is_mark(&self, mark: u8) -> bool {
-        self.tokens.get(self.at) == Some(&Token::Mark(mark))
+    fn is_symbol(&self, symbol: u8) -> bool {
+        self.tokens.get(self.at) == Some(&Token::Symbol(symbol))
     }
 
-    fn skip(&mut self, mark: u8) -> bool {
-        let found = self.is_mark(mark);
+    fn skip(&mut self, symbol: u8) -> bool {
+        let found = self.is_symbol(symbol);
         self.at += usize::from(found);
         found
     }
@@ -100,14 +100,14 @@ impl Reader {
         members
     }
 
-    /// A field's name, or an extension's or a type's in brackets.
+    /// Parses a field name, or an extension or type name in brackets.
     fn key(&mut self) -> Option<String> {
         if self.skip(b'[') {
             let mut key = "[".to_owned();
             while !self.skip(b']') {
                 match self.tokens.get(self.at)? {
                     Token::Word(word) => key.push_str(word),
-                    Token::Mark(mark) => key.push(char::from(*mark)),
+                    Token::Symbol(symbol) => key.push(char::from(*symbol)),
                     Token::Text(_) => return None,
                 }
                 self.at += 1;
@@ -151,7 +151,7 @@ impl Reader {
                 }
                 Some(OptionValue::Literal(literal::text(&text)))
             }
-            Token::Mark(_) => None,
+            Token::Symbol(_) => None,
         }
     }
 }

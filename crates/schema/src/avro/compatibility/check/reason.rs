@@ -1,52 +1,52 @@
-//! Why a branch of a union cannot be read, although the reader's union has one for it.
+//! Explains why a union branch cannot be read although the reader's union has a corresponding branch.
 //!
-//! Java says that the union lacks the branch, also when the branch is there and something in it has changed. The log
-//! has what was found while the branches were tried: the reason is in the trial of the branch of the same name or kind,
-//! as deep as it goes.
+//! Java reports a missing branch even if the branch exists and something inside it has changed. The event log still has
+//! the results of trying each branch. The actual reason is the innermost incompatibility in the trial of the branch
+//! with the same name or kind.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::{Checker, Event, Found, Problem, is_name_accepted};
+use super::{Checker, Event, Incompatibility, Problem, is_name_accepted};
 use crate::avro::compatibility::{Kind, Node};
 use crate::avro::model::Type;
 
-/// How many differences of one branch are counted.
-const MOST_COUNTED: usize = 10;
+/// The maximum number of differences to count in one branch.
+const MAX_COUNTED_DIFFERENCES: usize = 10;
 
-/// How many entries of the log are looked at for one branch.
-const MOST_EVENTS: usize = 10_000;
+/// The maximum number of events to scan for one branch.
+const MAX_EVENTS: usize = 10_000;
 
-/// How many unions may stand in each other on the way to a reason.
-const MOST_UNIONS: usize = 1_000;
+/// The maximum number of nested unions to descend into.
+const MAX_NESTED_UNIONS: usize = 1_000;
 
-/// The innermost difference that keeps a branch from being read.
+/// The innermost incompatibility that makes a branch unreadable.
 pub(in crate::avro::compatibility) struct Reason<'a> {
-    pub(in crate::avro::compatibility) found: Found<'a>,
-    /// How many others the same type has.
+    pub(in crate::avro::compatibility) found: Incompatibility<'a>,
+    /// The number of further incompatibilities in the same type.
     pub(in crate::avro::compatibility) others: usize,
 }
 
 impl<'a> Checker<'a> {
-    /// Why the branch that was not read was not, unless there is no branch for it.
-    pub(super) fn reason(&self, found: &Found<'a>) -> Option<Reason<'a>> {
+    /// Explains a missing-branch incompatibility. Returns `None` if the reader has no corresponding branch.
+    pub(super) fn reason(&self, found: &Incompatibility<'a>) -> Option<Reason<'a>> {
         let mut reason: Option<Reason<'a>> = None;
-        for _ in 0..MOST_UNIONS {
+        for _ in 0..MAX_NESTED_UNIONS {
             let current = reason.as_ref().map_or(found, |reason| &reason.found);
             let Some(trial) = self.trial_of_counterpart(current) else { break };
-            let inside = self.inside(trial);
-            let Some(first) = inside.first() else { break };
-            reason = Some(Reason { found: self.found[*first].clone(), others: inside.len() - 1 });
+            let incompatibilities_in = self.incompatibilities_in(trial);
+            let Some(first) = incompatibilities_in.first() else { break };
+            reason = Some(Reason { found: self.found[*first].clone(), others: incompatibilities_in.len() - 1 });
         }
         reason
     }
 
-    /// What the log has of trying the branch that was meant to read a type.
-    fn trial_of_counterpart(&self, found: &Found<'a>) -> Option<Range<usize>> {
+    /// The events from the trial of the reader's branch that corresponds to the writer's type.
+    fn trial_of_counterpart(&self, found: &Incompatibility<'a>) -> Option<Range<usize>> {
         let Problem::Branch(branch, trials) = found.problem else { return None };
         if matches!(found.writer.schema, Type::Union(_)) {
-            // Each branch of the writer was tried with the whole union, which then tried its own.
-            let inner = *self.inside(self.trial(trials)?).first()?;
+            // Each writer branch was tried against the reader's whole union, which in turn tried each branch.
+            let inner = *self.incompatibilities_in(self.trial(trials)?).first()?;
             return self.trial_of_counterpart(&self.found[inner]);
         }
         let position = found.reader.branches().position(|reader| is_counterpart(reader, branch))?;
@@ -57,7 +57,7 @@ impl<'a> Checker<'a> {
         Some(trial)
     }
 
-    /// The entries of the trial that begins here.
+    /// The events of the trial that begins at `start`.
     fn trial(&self, start: usize) -> Option<Range<usize>> {
         match self.events.get(start)? {
             Event::Skip(end) => Some(start + 1..*end),
@@ -65,24 +65,24 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// The differences among these entries, each once.
-    fn inside(&self, range: Range<usize>) -> Vec<usize> {
+    /// The distinct incompatibilities in a range of events.
+    fn incompatibilities_in(&self, range: Range<usize>) -> Vec<usize> {
         let mut found = Vec::new();
         let mut expanded = BTreeSet::new();
         let mut ranges = vec![range];
-        for _ in 0..MOST_EVENTS {
+        for _ in 0..MAX_EVENTS {
             let Some(mut range) = ranges.pop() else { break };
             let Some(position) = range.next() else { continue };
             match self.events[position] {
-                Event::Found(index) if !found.contains(&index) => found.push(index),
+                Event::Incompatibility(index) if !found.contains(&index) => found.push(index),
                 Event::Skip(to) => range.start = to,
-                Event::Again(pair) if expanded.insert(pair) => {
+                Event::Revisit(pair) if expanded.insert(pair) => {
                     ranges.push(range);
                     range = self.compared[pair].events.clone();
                 }
-                Event::Found(_) | Event::Again(_) | Event::Begin(_) => {}
+                Event::Incompatibility(_) | Event::Revisit(_) | Event::Begin(_) => {}
             }
-            if found.len() == MOST_COUNTED {
+            if found.len() == MAX_COUNTED_DIFFERENCES {
                 break;
             }
             ranges.push(range);
@@ -91,8 +91,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Whether a branch of the reader is the one that a branch of the writer became: of one name, or without names of one
-/// kind.
+/// Whether two branches correspond: named types with matching names, two arrays, or two maps.
 fn is_counterpart(reader: Node<'_>, writer: Node<'_>) -> bool {
     match (reader.named(), writer.named()) {
         (Some(left), Some(right)) => is_name_accepted(left, &right.name),

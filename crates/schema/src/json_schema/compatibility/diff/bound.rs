@@ -1,4 +1,4 @@
-//! Upper and lower bounds.
+//! Compares upper and lower bounds.
 
 use std::cmp::Ordering;
 
@@ -6,8 +6,8 @@ use crate::compatibility::Effect;
 use crate::json::JsonKind;
 use crate::json_schema::compatibility::comparison::places_of;
 use crate::json_schema::compatibility::finding::Findings;
-use crate::json_schema::compatibility::rule::{Bound, own};
-use crate::json_schema::compatibility::value::{Decimal, shown};
+use crate::json_schema::compatibility::rule::{Bound, extra};
+use crate::json_schema::compatibility::value::{Decimal, display};
 use crate::json_schema::{Draft, Node};
 
 pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bounds: &[Bound]) {
@@ -37,12 +37,11 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
             Some((_, new)) => {
                 let [looser, tighter] = if bound.is_upper { ["higher", "lower"] } else { ["lower", "higher"] };
                 let help = match old {
-                    Some((_, old)) => format!("keep `{keyword}` {old} or a {looser} one"),
+                    Some((_, old)) => format!("keep `{keyword}` at {old} or {looser}"),
                     None => format!("leave out `{keyword}`"),
                 };
                 let help = format!("{help}, and enforce the new bound on new data in the application");
-                let forward =
-                    format!("keep `{keyword}` {new} or a {tighter} one until every reader has the new schema");
+                let forward = format!("keep `{keyword}` at {new} or {tighter} until every reader has the new schema");
                 out.add_with_help(rule, path, places, [what, help, forward]);
             }
             None => out.add(rule, path, places, what),
@@ -50,25 +49,25 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
     }
 }
 
-/// A bound and how it is written.
+/// The value of a bound, and its text for messages.
 pub(super) fn limit(node: Node<'_>, keyword: &str) -> Option<(Decimal, String)> {
     let json = node.get(keyword)?;
-    Some((Decimal::of(json)?, shown(json)))
+    Some((Decimal::of(json)?, display(json)))
 }
 
-/// The flags of draft 4 and the bounds that they make exclusive.
+/// The boolean flags of draft 4, each with the bound that it makes exclusive.
 const FLAGS: [(&str, &str); 2] = [("exclusiveMaximum", "maximum"), ("exclusiveMinimum", "minimum")];
 
-/// A bound that stays and becomes exclusive by a flag. Confluent compares the bounds alone.
+/// Reports an unchanged bound that a draft 4 flag makes exclusive. Confluent ignores the flags.
 pub(super) fn flags(out: &mut Findings, writer: Node<'_>, reader: Node<'_>) {
     for (flag, keyword) in FLAGS {
         let is_set = |node: Node<'_>| {
             node.draft() == Draft::Draft4 && node.get(flag).is_some_and(|json| json.kind == JsonKind::Bool(true))
         };
-        let (Some((old, _)), Some((new, shown))) = (limit(writer, keyword), limit(reader, keyword)) else { continue };
+        let (Some((old, _)), Some((new, display))) = (limit(writer, keyword), limit(reader, keyword)) else { continue };
         if is_set(reader) && !is_set(writer) && old == new {
-            let what = format!("the reader rejects {shown} itself, which the writer's `{keyword}` allows");
-            out.add(own::BOUND_BECAME_EXCLUSIVE, format!("/{flag}"), places_of(flag, writer, reader), what);
+            let what = format!("the reader rejects {display} itself, which the writer's `{keyword}` allows");
+            out.add(extra::BOUND_BECAME_EXCLUSIVE, format!("/{flag}"), places_of(flag, writer, reader), what);
         }
     }
 }

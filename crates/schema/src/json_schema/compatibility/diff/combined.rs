@@ -1,7 +1,7 @@
-//! `allOf`, `anyOf` and `oneOf`, and the combinations that several keywords at one place are.
+//! Compares `allOf`, `anyOf` and `oneOf`, including the implicit combinations that sibling keywords form.
 //!
-//! Each schema on the side with fewer of them must have one of its own on the other side, which is a question of
-//! matching in a bipartite graph and not of order.
+//! Each subschema on the smaller side needs its own counterpart on the other side. Order is irrelevant, so this is a
+//! bipartite matching problem.
 
 mod matching;
 
@@ -11,7 +11,7 @@ use crate::json_schema::Node;
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::{Combined, Criterion, Part};
-use crate::json_schema::compatibility::rule::{combination, own};
+use crate::json_schema::compatibility::rule::{combination, extra};
 use matching::Matching;
 
 type Side<'s, 'a> = (Node<'a>, &'s Combined<'a>);
@@ -33,7 +33,7 @@ pub(super) fn compare<'a>(
     let keyword = from.criterion.keyword();
     for (&left, &right) in &matched {
         let outcome = context.compare(from.parts[left], to.parts[right]);
-        out.absorb(&format!("/{keyword}/{left}"), &outcome);
+        out.merge(&format!("/{keyword}/{left}"), &outcome);
         is_lossless &= to.criterion != Criterion::One || context.compare(to.parts[right], from.parts[left]).is_safe();
     }
     if matched.len() < from.parts.len().min(to.parts.len()) {
@@ -44,7 +44,7 @@ pub(super) fn compare<'a>(
     }
 }
 
-/// Whether values still match if they match what the writer's combination asks for.
+/// Compares the combining keywords. Returns whether the reader's keyword is at least as permissive as the writer's.
 fn criterion(out: &mut Findings, places: Places, from: &Combined<'_>, to: &Combined<'_>) -> bool {
     if from.criterion == to.criterion {
         return true;
@@ -74,7 +74,7 @@ fn size(out: &mut Findings, places: Places, from: &Combined<'_>, to: &Combined<'
     out.add(rule, "", places, format!("the writer has {} and the reader {}", from.describe(), to.describe()));
 }
 
-/// Which schema of the writer is taken by which of the reader, as many as possible.
+/// A maximum matching from the writer's subschemas to the reader's subschemas that accept their instances.
 fn match_parts<'a>(context: &mut Comparison<'a>, writer: Side<'_, 'a>, reader: Side<'_, 'a>) -> BTreeMap<usize, usize> {
     let ((from_node, from), (to_node, to)) = (writer, reader);
     let mut matching = Matching::new(from.parts.len(), to.parts.len());
@@ -100,7 +100,7 @@ fn match_parts<'a>(context: &mut Comparison<'a>, writer: Side<'_, 'a>, reader: S
     matching.into_pairs()
 }
 
-/// Schemas with the same text belong together if what they refer to is compatible: this saves comparing each with each.
+/// Matches subschemas with identical text first, if their references are compatible, to avoid comparing all pairs.
 fn match_equal_texts<'a>(
     context: &mut Comparison<'a>,
     from: &Combined<'a>,
@@ -128,9 +128,9 @@ fn subschemas_changed<'a>(
     places: Places,
     (from, to, matched): Matched<'_, 'a>,
 ) {
-    let taken: BTreeSet<usize> = matched.values().copied().collect();
+    let matched_right: BTreeSet<usize> = matched.values().copied().collect();
     let left: Vec<usize> = (0..from.parts.len()).filter(|left| !matched.contains_key(left)).collect();
-    let right: Vec<usize> = (0..to.parts.len()).filter(|right| !taken.contains(right)).collect();
+    let right: Vec<usize> = (0..to.parts.len()).filter(|right| !matched_right.contains(right)).collect();
     let rule = combination::COMBINED_TYPE_SUBSCHEMAS_CHANGED;
     let count = left.len().min(right.len());
     let what = format!("{count} of the combined schemas ha{} no counterpart", if count == 1 { "s" } else { "ve" });
@@ -139,27 +139,27 @@ fn subschemas_changed<'a>(
     let outcome = context.probe(old, new);
     let others = match count {
         1 => String::new(),
-        _ => format!(", and {} others of the combined schemas do not fit", count - 1),
+        _ => format!(", and {count} subschemas in total have no counterpart"),
     };
     match outcome.cause() {
-        Some(cause) => out.add_because(rule, cause, Places::new(old.place(), new.place()), &others),
+        Some(cause) => out.add_with_cause(rule, cause, Places::new(old.place(), new.place()), &others),
         None => out.add(rule, "", Places::new(old.place(), new.place()), what),
     }
 }
 
-/// The schema that is most likely meant to be the counterpart: one of the same kind.
+/// The most likely intended counterpart of a subschema: the first candidate of the same kind.
 fn closest<'a>(context: &mut Comparison<'a>, part: Part<'a>, to: &Combined<'a>, candidates: &[usize]) -> Option<usize> {
     let kind = std::mem::discriminant(&context.load(part).kind);
     candidates.iter().copied().find(|right| std::mem::discriminant(&context.load(to.parts[*right]).kind) == kind)
 }
 
-/// Reports a `oneOf` of the reader that a value may match more than once.
+/// Reports a `oneOf` of the reader in which an instance may match more than one subschema.
 pub(super) fn check_overlap<'a>(context: &mut Comparison<'a>, out: &mut Findings, places: Places, to: &Combined<'a>) {
     if to.criterion != Criterion::One || to.parts.len() < 2 || context.are_disjoint(&to.parts) {
         return;
     }
     let what = format!("a value may match more than one of the {} schemas of the reader's `oneOf`", to.parts.len());
-    out.add(own::SUM_TYPE_MAY_OVERLAP, "", places, what);
+    out.add(extra::SUM_TYPE_MAY_OVERLAP, "", places, what);
 }
 
 fn places((from, writer): Side<'_, '_>, (to, reader): Side<'_, '_>) -> Places {

@@ -1,10 +1,10 @@
-//! `required`.
+//! Compares `required`.
 
 use super::object::Side;
 use crate::json_schema::compatibility::comparison::Comparison;
 use crate::json_schema::compatibility::finding::{Findings, Places};
 use crate::json_schema::compatibility::model::{Kind, keyword_place};
-use crate::json_schema::compatibility::rule::{object, own};
+use crate::json_schema::compatibility::rule::{extra, object};
 
 pub(super) fn compare<'a>(
     context: &mut Comparison<'a>,
@@ -30,7 +30,7 @@ pub(super) fn compare<'a>(
             continue;
         };
         if !old.properties.contains(name) {
-            // Properties that are added have their own rules, but for those that accept everything.
+            // Added properties have their own rules, except those that accept every value.
             if old.is_open() && matches!(context.load(declared.part).kind, Kind::Empty) {
                 undeclared(out, name, places);
             }
@@ -50,7 +50,7 @@ pub(super) fn compare<'a>(
 
 fn undeclared(out: &mut Findings, name: &str, places: Places) {
     let what = format!("the reader requires `{name}`, which the writer neither declares nor requires");
-    out.add(own::REQUIRED_UNDECLARED_PROPERTY_ADDED, path(name), places, what);
+    out.add(extra::REQUIRED_UNDECLARED_PROPERTY_ADDED, path(name), places, what);
 }
 
 fn path(name: &str) -> String {

@@ -5,7 +5,7 @@ use crate::Format;
 use crate::compatibility::Effect::{Breaking, Safe};
 use crate::compatibility::Rule;
 
-/// The words that depend on the side that a bound is on.
+/// The wording for an upper or a lower bound.
 macro_rules! word {
     (upper with_article) => {
         "an upper"
@@ -38,7 +38,7 @@ macro_rules! rule {
     (added $name:ident $keyword:literal $side:ident $measured:literal) => {
         Rule::new(concat!(stringify!($name), "_ADDED"), Format::Json, Breaking, &[
             concat!("The reader has ", word!($side with_article), " bound `", $keyword, "` and the writer has none."),
-            concat!("The writer does not enforce it: ", $measured, " ", word!($side beyond), " the bound may be in the data."),
+            concat!("The writer does not enforce it, so the data may have ", $measured, " ", word!($side beyond), " the bound."),
             concat!("Remove `", $keyword, "` again, or check the bound in the application for new data only."),
             concat!("Keep the reader's `", $keyword, "` or a ", word!($side tighter), " one until every reader has the new schema."),
         ])
@@ -71,7 +71,7 @@ macro_rules! rule {
     };
 }
 
-/// Declares bounds by their keywords, with what each of them measures, and the table of all of their rules.
+/// Declares a [`Bound`] for each keyword and the quantity that it limits, and `LIST`, which has all their rules.
 macro_rules! bounds {
     ($($name:ident $keyword:literal $side:ident $measured:literal;)*) => {
         $(const $name: Bound = Bound {
@@ -93,8 +93,8 @@ macro_rules! bounds {
 }
 
 bounds! {
-    MAX_LENGTH "maxLength" upper "a length of a string";
-    MIN_LENGTH "minLength" lower "a length of a string";
+    MAX_LENGTH "maxLength" upper "a string length";
+    MIN_LENGTH "minLength" lower "a string length";
     MAXIMUM "maximum" upper "a number";
     MINIMUM "minimum" lower "a number";
     EXCLUSIVE_MAXIMUM "exclusiveMaximum" upper "a number";
@@ -107,11 +107,11 @@ bounds! {
     MIN_CONTAINS "minContains" lower "a number of items that match `contains`";
 }
 
-/// The bounds that concern values of one type.
+/// The bounds that apply to each instance type.
 #[derive(Debug)]
-pub(in super::super) struct Family;
+pub(in super::super) struct Bounds;
 
-impl Family {
+impl Bounds {
     pub(in super::super) const STRING: &'static [Bound] = &[MAX_LENGTH, MIN_LENGTH];
     pub(in super::super) const NUMBER: &'static [Bound] = &[MAXIMUM, MINIMUM, EXCLUSIVE_MAXIMUM, EXCLUSIVE_MINIMUM];
     pub(in super::super) const OBJECT: &'static [Bound] = &[MAX_PROPERTIES, MIN_PROPERTIES];

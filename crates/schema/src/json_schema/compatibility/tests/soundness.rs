@@ -1,5 +1,5 @@
-//! What the engine promises: without a difference that breaks or is a hazard, everything that the writer's schema
-//! accepts is accepted by the reader's. The judge is a validator that knows nothing of this comparison.
+//! Property tests of soundness: without a breaking or risky difference, the reader's schema accepts every instance that
+//! the writer's schema accepts. An independent validator is the oracle.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ fn differences(writer: &Value, reader: &Value) -> Option<Vec<Difference>> {
     Some(compare(&reader, &writer, Policy::Strict, Direction::Backward))
 }
 
-/// Small values of every type, over the names and numbers that schemas use.
+/// Small instances of every type, built from the names and numbers that the generated schemas use.
 fn instances() -> Vec<Value> {
     let simple = [
         json!(null),
@@ -86,7 +86,7 @@ fn check_pair(writer: &Value, reader: &Value, instances: &[Value]) -> Result<(),
     Ok(())
 }
 
-/// How often a property is tried: each case of the first has 32 comparisons.
+/// Few cases are enough, because each case of the first test makes 32 comparisons.
 fn config() -> ProptestConfig {
     ProptestConfig { failure_persistence: None, cases: 48, ..ProptestConfig::default() }
 }
@@ -95,7 +95,7 @@ proptest! {
     #![proptest_config(config())]
 
     #[test]
-    fn what_a_writer_may_write_a_compatible_reader_accepts(pairs in proptest::collection::vec(pairs(), 16)) {
+    fn a_compatible_reader_accepts_every_instance_of_the_writer(pairs in proptest::collection::vec(pairs(), 16)) {
         let instances = instances();
         for (writer, reader) in pairs {
             check_pair(&writer, &reader, &instances)?;
@@ -106,66 +106,30 @@ proptest! {
     #[test]
     fn a_schema_reads_its_own_data(schema in schemas(), definition in leaves()) {
         let schema = with_definition(schema, &definition);
-        // White space keeps the texts from being the same, so that everything is compared.
+        // Leading whitespace defeats the shortcut for identical texts, so that everything is compared.
         let (Ok(writer), Ok(reader)) = (super::read(&schema.to_string()), super::read(&format!(" {schema}"))) else { return Ok(()) };
         let found = compare(&reader, &writer, Policy::Strict, Direction::Backward);
         prop_assert_eq!(lines(&found), Vec::<String>::new());
     }
 
     #[test]
-    fn no_pair_of_texts_makes_it_panic(left in anything(), right in anything()) {
+    fn arbitrary_pairs_never_panic(left in anything(), right in anything()) {
         if let Some(found) = differences(&left, &right) {
             prop_assert!(found.iter().all(|difference| !difference.what.is_empty()));
         }
     }
 }
 
-/// Objects of keywords with values that need not suit them.
+/// Objects of keywords with arbitrary, often invalid, values.
 fn anything() -> impl Strategy<Value = Value> {
+    #[rustfmt::skip]
     const KEYWORDS: &[&str] = &[
-        "$ref",
-        "$dynamicRef",
-        "$id",
-        "$schema",
-        "$defs",
-        "definitions",
-        "type",
-        "enum",
-        "const",
-        "allOf",
-        "anyOf",
-        "oneOf",
-        "not",
-        "if",
-        "then",
-        "else",
-        "properties",
-        "patternProperties",
-        "additionalProperties",
-        "unevaluatedProperties",
-        "required",
-        "propertyNames",
-        "dependencies",
-        "dependentRequired",
-        "dependentSchemas",
-        "minProperties",
-        "items",
-        "prefixItems",
-        "additionalItems",
-        "unevaluatedItems",
-        "contains",
-        "minContains",
-        "maxContains",
-        "uniqueItems",
-        "maxItems",
-        "minimum",
-        "exclusiveMaximum",
-        "multipleOf",
-        "maxLength",
-        "pattern",
-        "format",
-        "default",
-        "title",
+        "$ref", "$dynamicRef", "$id", "$schema", "$defs", "definitions", "type", "enum", "const", "allOf", "anyOf",
+        "oneOf", "not", "if", "then", "else", "properties", "patternProperties", "additionalProperties",
+        "unevaluatedProperties", "required", "propertyNames", "dependencies", "dependentRequired", "dependentSchemas",
+        "minProperties", "items", "prefixItems", "additionalItems", "unevaluatedItems", "contains", "minContains",
+        "maxContains", "uniqueItems", "maxItems", "minimum", "exclusiveMaximum", "multipleOf", "maxLength", "pattern",
+        "format", "default", "title",
     ];
     let leaf = prop_oneof![
         Just(json!("#")),

@@ -1,12 +1,13 @@
-//! Keywords that mean nothing where they stand: of another version, of `OpenAPI`, misspelt, or beside a `$ref`.
+//! Reports keywords that have no effect: those of another draft or of `OpenAPI`, misspelled ones, and siblings of
+//! `$ref`.
 
 use super::super::Node;
 use super::super::keyword::{self, Keyword};
 use crate::Finding;
 use crate::json::{JsonKind, Member};
-use crate::near::{distance, nearest};
+use crate::suggest::{distance, nearest};
 
-/// What validators skip beside a `$ref` without loss: it says nothing about the value.
+/// The keywords that are harmless as siblings of `$ref`, because they do not constrain the instance.
 const ANNOTATIONS: [&str; 14] = [
     "$comment",
     "$defs",
@@ -24,7 +25,7 @@ const ANNOTATIONS: [&str; 14] = [
     "writeOnly",
 ];
 
-/// Keywords of `OpenAPI`'s dialects.
+/// The keywords of `OpenAPI`'s dialects, each with its help.
 const OPEN_API: [(&str, &str); 5] = [
     ("nullable", "add `\"null\"` to `type`"),
     ("discriminator", "tell the cases of `oneOf` apart by a `const`"),
@@ -33,7 +34,7 @@ const OPEN_API: [(&str, &str); 5] = [
     ("xml", "remove it"),
 ];
 
-/// Every keyword of a schema that does not do what it looks like.
+/// Reports every keyword of a schema that has no effect.
 pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     let JsonKind::Object(members) = &node.json().kind else { return };
     let is_overridden = node.ref_overrides_siblings();
@@ -41,7 +42,7 @@ pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
         let known = keyword::keyword(&member.key);
         let finding = match known {
             _ if is_overridden => sibling(node, member, known),
-            Some(known) if !known.is_known_in(node.draft()) => other_version(node, member, known),
+            Some(known) if !known.is_known_in(node.draft()) => other_draft(node, member, known),
             Some(_) => None,
             None => unknown(node, member),
         };
@@ -67,8 +68,8 @@ fn sibling(node: Node<'_>, member: &Member, known: Option<&Keyword>) -> Option<F
     })
 }
 
-/// Places for definitions work under any name, because references lead into them.
-fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Finding> {
+/// Reports a keyword of another draft, except `$defs` and `definitions`, which references can point into.
+fn other_draft(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Finding> {
     let draft = node.draft();
     if matches!(known.name, "$defs" | "definitions") {
         return None;
@@ -76,7 +77,7 @@ fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Fin
     let since = if draft < known.since { "only since" } else { "only until" };
     let other = if draft < known.since { known.since } else { known.until };
     let finding = warning(node, member, format!("{draft} ignores `{}`", member.key))
-        .label(format!("known {since} {other}"))
+        .label(format!("defined {since} {other}"))
         .note("Values that this keyword was meant to reject are accepted.");
     Some(finding.help(match replacement(known.name, draft < known.since) {
         Some(replacement) => format!("write `{replacement}`"),
@@ -84,15 +85,15 @@ fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Fin
     }))
 }
 
-/// The keyword of the same meaning in older or in newer versions.
+/// The equivalent keyword in older or newer drafts.
 fn replacement(name: &str, is_too_new: bool) -> Option<&'static str> {
     Some(match (name, is_too_new) {
         ("$id", true) => "id",
         ("id", false) => "$id",
-        ("const", true) => "enum` with one value and not `const",
+        ("const", true) => "enum` with one value instead of `const",
         ("dependentRequired" | "dependentSchemas", true) => "dependencies",
         ("dependencies", false) => "dependentRequired` or `dependentSchemas",
-        ("prefixItems", true) => "items` with a list of schemas and not `prefixItems",
+        ("prefixItems", true) => "items` with a list of schemas instead of `prefixItems",
         ("additionalItems", false) => "items` beside `prefixItems",
         ("$recursiveRef", false) => "$dynamicRef",
         ("$recursiveAnchor", false) => "$dynamicAnchor",
@@ -116,12 +117,13 @@ fn unknown(node: Node<'_>, member: &Member) -> Option<Finding> {
     }
     let known =
         keyword::names().filter(|name| keyword::keyword(name).is_some_and(|name| name.is_known_in(node.draft())));
-    let near = nearest(key, known).filter(|near| distance(key.as_bytes(), near.as_bytes(), 2).is_some())?;
+    let suggestion =
+        nearest(key, known).filter(|suggestion| distance(key.as_bytes(), suggestion.as_bytes(), 2).is_some())?;
     let finding = warning(node, member, format!("`{key}` is not a keyword of {}", node.draft()));
     Some(
         finding
             .label("ignored")
             .note("Unknown keywords are ignored: values that this one was meant to reject are accepted.")
-            .help(format!("did you mean `{near}`?")),
+            .help(format!("did you mean `{suggestion}`?")),
     )
 }

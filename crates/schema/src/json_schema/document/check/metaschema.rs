@@ -1,4 +1,4 @@
-//! Values that a keyword does not take, by the metaschema of the version.
+//! Validates keyword values against the metaschema of the draft.
 
 use std::collections::BTreeSet;
 
@@ -7,19 +7,19 @@ use jsonschema::paths::LocationSegment;
 use jsonschema::{ValidationError, draft4, draft6, draft7, draft201909, draft202012};
 use serde_json::{Number, Value};
 
-use super::super::keyword::{Holds, keyword};
+use super::super::keyword::{ValueShape, keyword};
 use super::super::{Document, Draft, Node};
 use crate::Finding;
 use crate::json::{Json, JsonKind};
-use crate::near::nearest;
 use crate::span::Place;
+use crate::suggest::nearest;
 
-/// The most that is reported; a text with more is no schema at all.
-const MOST: usize = 200;
+/// The maximum number of findings. A document with more errors is hardly a schema at all.
+const MAX_FINDINGS: usize = 200;
 
 const TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 
-/// Checks the text, and each part with a `$schema` of its own by that version.
+/// Validates the root, and each embedded resource that has its own `$schema` against that draft.
 pub(super) fn check(document: &Document, findings: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
     for resource in document.index.resources.iter().filter(|resource| resource.place.file == 0) {
@@ -43,17 +43,17 @@ fn check_resource(root: Node<'_>, seen: &mut BTreeSet<Place>, findings: &mut Vec
     if validator.is_valid(&value) {
         return;
     }
-    for error in validator.iter_errors(&value).take(MOST) {
+    for error in validator.iter_errors(&value).take(MAX_FINDINGS) {
         for cause in causes(&error) {
             let Some(found) = locate(root, cause) else { continue };
-            if found.node.draft() == root.draft() && seen.len() < MOST && seen.insert(found.place()) {
+            if found.node.draft() == root.draft() && seen.len() < MAX_FINDINGS && seen.insert(found.place()) {
                 findings.push(finding(&found, cause));
             }
         }
     }
 }
 
-/// The errors behind an error: where one of several forms fits except for something inside, what is wrong there.
+/// The root causes of an error: the nested errors, if a branch of `anyOf` or `oneOf` fails only in nested values.
 fn causes<'a>(error: &'a ValidationError<'a>) -> Vec<&'a ValidationError<'a>> {
     let (ValidationErrorKind::AnyOf { context } | ValidationErrorKind::OneOfNotValid { context }) = error.kind() else {
         return vec![error];
@@ -66,13 +66,13 @@ fn causes<'a>(error: &'a ValidationError<'a>) -> Vec<&'a ValidationError<'a>> {
     }
 }
 
-/// What an error is about.
+/// The location of a validation error.
 struct Located<'a> {
-    /// The innermost schema around it.
+    /// The innermost enclosing schema.
     node: Node<'a>,
-    /// The keyword of that schema whose value it is in; `None` if the schema itself is wrong.
+    /// The keyword of that schema whose value has the error, or `None` if the schema itself is invalid.
     keyword: Option<&'a str>,
-    /// The value that is wrong.
+    /// The invalid value.
     json: &'a Json,
 }
 
@@ -82,7 +82,7 @@ impl Located<'_> {
     }
 }
 
-/// The place of an error. Formats are not among the errors: references and patterns are checked with more care.
+/// Locates an error. Format errors are skipped, because references and patterns have more precise checks.
 fn locate<'a>(root: Node<'a>, error: &ValidationError<'_>) -> Option<Located<'a>> {
     if matches!(error.kind(), ValidationErrorKind::Format { .. }) {
         return None;
@@ -97,10 +97,10 @@ fn locate<'a>(root: Node<'a>, error: &ValidationError<'_>) -> Option<Located<'a>
             }
             LocationSegment::Index(index) => (found.json.as_array()?.get(index)?, None),
         };
-        let holds = found.keyword.and_then(keyword).map_or(Holds::Data, |keyword| keyword.holds);
+        let shape = found.keyword.and_then(keyword).map_or(ValueShape::Data, |keyword| keyword.shape);
         let is_schema = match found.keyword {
-            None => name.and_then(keyword).is_some_and(|keyword| is_schema_itself(keyword.holds, json)),
-            Some(_) => holds != Holds::Data && holds != Holds::Schema && json.as_array().is_none(),
+            None => name.and_then(keyword).is_some_and(|keyword| is_schema_itself(keyword.shape, json)),
+            Some(_) => shape != ValueShape::Data && shape != ValueShape::Schema && json.as_array().is_none(),
         };
         if found.keyword.is_none() {
             found.keyword = name;
@@ -113,10 +113,10 @@ fn locate<'a>(root: Node<'a>, error: &ValidationError<'_>) -> Option<Located<'a>
     Some(found)
 }
 
-fn is_schema_itself(holds: Holds, json: &Json) -> bool {
-    match holds {
-        Holds::Schema => true,
-        Holds::SchemaOrSchemas => json.as_array().is_none(),
+fn is_schema_itself(shape: ValueShape, json: &Json) -> bool {
+    match shape {
+        ValueShape::Schema => true,
+        ValueShape::SchemaOrSchemas => json.as_array().is_none(),
         _ => false,
     }
 }
@@ -131,27 +131,27 @@ fn finding(found: &Located<'_>, error: &ValidationError<'_>) -> Finding {
             .note(format!("The metaschema of {draft} requires it."))
             .help(format!("add `{missing}`"));
     }
-    let is = shown(found.json);
+    let is = display(found.json);
     let Some(name) = found.keyword else {
-        let must = if draft == Draft::Draft4 { "an object" } else { "an object or a boolean" };
-        return new(format!("a schema must be {must}, but this is {is}"))
+        let expectation = if draft == Draft::Draft4 { "an object" } else { "an object or a boolean" };
+        return new(format!("a schema must be {expectation}, but this is {is}"))
             .label(format!("{is} here"))
             .note(format!("The metaschema of {draft} requires this; validators reject the whole schema."))
             .help("write a schema such as `{\"type\": \"string\"}`");
     };
-    let must = must(name, draft);
-    let finding = new(format!("`{name}` must be {must}, but this is {is}"))
+    let expectation = expectation(name, draft);
+    let finding = new(format!("`{name}` must be {expectation}, but this is {is}"))
         .label(format!("{is} here"))
         .note(format!("The metaschema of {draft} requires this; validators reject the whole schema."));
-    finding.help(help(name, found, must))
+    finding.help(help(name, found, expectation))
 }
 
-fn help(name: &str, found: &Located<'_>, must: &str) -> String {
+fn help(name: &str, found: &Located<'_>, expectation: &str) -> String {
     let is_bool = matches!(found.json.kind, JsonKind::Bool(_));
     match name {
         "type" => match nearest(found.json.as_str().unwrap_or_default(), TYPES) {
-            Some(near) => format!("did you mean `{near}`?"),
-            None => format!("write {must}"),
+            Some(suggestion) => format!("did you mean `{suggestion}`?"),
+            None => format!("write {expectation}"),
         },
         "required" if is_bool => "list the name in the `required` of the enclosing object".to_owned(),
         "exclusiveMaximum" if is_bool => "write the limit itself here instead of in `maximum`".to_owned(),
@@ -159,11 +159,11 @@ fn help(name: &str, found: &Located<'_>, must: &str) -> String {
         "items" if found.json.as_array().is_some() && found.node.draft() == Draft::Draft2020 => {
             "use `prefixItems` for a list of schemas".to_owned()
         }
-        _ => format!("write {must}"),
+        _ => format!("write {expectation}"),
     }
 }
 
-fn shown(json: &Json) -> String {
+fn display(json: &Json) -> String {
     match &json.kind {
         JsonKind::String(text) if text.len() <= 40 => format!("`\"{text}\"`"),
         JsonKind::Number(text) if text.len() <= 40 => format!("`{text}`"),
@@ -173,11 +173,11 @@ fn shown(json: &Json) -> String {
     }
 }
 
-/// What the value of a keyword must be.
-fn must(name: &str, draft: Draft) -> &'static str {
+/// Describes the valid values of a keyword.
+fn expectation(name: &str, draft: Draft) -> &'static str {
     match name {
         "type" => {
-            "one of `array`, `boolean`, `integer`, `null`, `number`, `object`, `string`, or a list of them without repetition"
+            "one of `array`, `boolean`, `integer`, `null`, `number`, `object`, `string`, or a list of them without duplicates"
         }
         "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" | "minContains"
         | "maxContains" => "a non-negative integer",
@@ -185,9 +185,9 @@ fn must(name: &str, draft: Draft) -> &'static str {
         "exclusiveMaximum" | "exclusiveMinimum" if draft == Draft::Draft4 => "a boolean beside the limit",
         "minimum" | "maximum" | "exclusiveMaximum" | "exclusiveMinimum" => "a number",
         "uniqueItems" | "readOnly" | "writeOnly" | "deprecated" | "$recursiveAnchor" => "a boolean",
-        "required" if draft == Draft::Draft4 => "a list of at least one name without repetition",
-        "required" => "a list of names without repetition",
-        "enum" if draft <= Draft::Draft6 => "a list of at least one value without repetition",
+        "required" if draft == Draft::Draft4 => "a list of at least one name without duplicates",
+        "required" => "a list of names without duplicates",
+        "enum" if draft <= Draft::Draft6 => "a list of at least one value without duplicates",
         "enum" | "examples" => "a list of values",
         "allOf" | "anyOf" | "oneOf" | "prefixItems" => "a list of at least one schema",
         "items" if draft < Draft::Draft2020 => "a schema or a list of schemas",
@@ -198,12 +198,12 @@ fn must(name: &str, draft: Draft) -> &'static str {
         "$anchor" | "$dynamicAnchor" => "a name of letters, digits, `-`, `_` and `.` that starts with a letter or `_`",
         "$id" if draft >= Draft::Draft2019 => "a URI without a fragment",
         "$id" | "id" | "$ref" | "$dynamicRef" | "$recursiveRef" | "$schema" => "a URI",
-        _ if keyword(name).is_some_and(|keyword| keyword.holds != Holds::Data) => "a schema",
+        _ if keyword(name).is_some_and(|keyword| keyword.shape != ValueShape::Data) => "a schema",
         _ => "a string",
     }
 }
 
-/// The value as the validator reads it. Numbers beyond its range become the largest that it has.
+/// Converts JSON for the validator. Numbers outside the range of an `f64` are clamped.
 fn value(json: &Json) -> Value {
     match &json.kind {
         JsonKind::Null => Value::Null,

@@ -1,4 +1,4 @@
-//! Claims about where references lead, in every version.
+//! Tests of reference resolution in every draft.
 
 use super::{lenient, parse, source};
 use crate::Strictness;
@@ -6,19 +6,19 @@ use crate::json_schema::Draft;
 
 const DRAFTS: [Draft; 5] = Draft::ALL;
 
-/// What the `$ref` (or its dynamic relatives) of the schema at a pointer leads to.
-fn leads(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<String> {
+/// Resolves the first reference keyword of the schema at `pointer`, and returns the JSON of its target.
+fn resolve_reference(text: &str, references: &[(&str, &str)], pointer: &str) -> Option<String> {
     let (document, _) = parse(&source(text, references), Strictness::Lenient);
     let document = document.expect("a readable schema");
-    let node = document.resolve_pointer(pointer).expect("the pointer leads somewhere");
-    let member = node.references().next().expect("a reference is there");
+    let node = document.resolve_pointer(pointer).expect("the pointer resolves");
+    let member = node.references().next().expect("the schema has a reference");
     let target = node.resolve(member.value.as_str()?)?;
     Some(target.json().to_string())
 }
 
-/// The title of what the first reference of `properties/a` leads to.
+/// The title of the schema that `#/properties/a` references.
 fn title(text: &str, references: &[(&str, &str)]) -> Option<String> {
-    let found = leads(text, references, "#/properties/a")?;
+    let found = resolve_reference(text, references, "#/properties/a")?;
     Some(lenient(&found).record_name().unwrap_or_else(|| "untitled".to_owned()))
 }
 
@@ -28,24 +28,18 @@ fn in_draft(draft: Draft, rest: &str) -> String {
 }
 
 #[test]
-fn in_every_version_these_references_lead_to_the_schema_with_the_title() {
+fn valid_references_resolve_in_every_draft() {
     let target = r#"{"title": "here"}"#;
     let cases = [
         ("a pointer", r##""properties": {"a": {"$ref": "#/definitions/b"}}, "definitions": {"b": @}"##),
-        (
-            "a pointer to a container of no version",
-            r##""properties": {"a": {"$ref": "#/x-parts/b"}}, "x-parts": {"b": @}"##,
-        ),
+        ("a pointer into an unknown keyword", r##""properties": {"a": {"$ref": "#/x-parts/b"}}, "x-parts": {"b": @}"##),
         ("an index", r##""properties": {"a": {"$ref": "#/allOf/1"}}, "allOf": [{}, @]"##),
         (
             "escapes",
             r##""properties": {"a": {"$ref": "#/definitions/x~1y~0z%25%20q"}}, "definitions": {"x/y~z% q": @}"##,
         ),
-        (
-            "a blank that should be escaped",
-            r##""properties": {"a": {"$ref": "#/definitions/x y"}}, "definitions": {"x y": @}"##,
-        ),
-        ("letters beyond ASCII", r##""properties": {"a": {"$ref": "#/definitions/%C3%A4"}}, "definitions": {"ä": @}"##),
+        ("an unescaped space", r##""properties": {"a": {"$ref": "#/definitions/x y"}}, "definitions": {"x y": @}"##),
+        ("non-ASCII characters", r##""properties": {"a": {"$ref": "#/definitions/%C3%A4"}}, "definitions": {"ä": @}"##),
         ("an empty key", r##""properties": {"a": {"$ref": "#/definitions/"}}, "definitions": {"": @}"##),
         ("the root", r##""title": "here", "properties": {"a": {"$ref": "#"}}"##),
         (
@@ -65,7 +59,7 @@ fn in_every_version_these_references_lead_to_the_schema_with_the_title() {
             r#""$id": "http://x.y/s.json", "properties": {"a": {"$ref": "t.json"}}, "definitions": {"b": {"$id": "t.json", "title": "here"}}"#,
         ),
         (
-            "an inner URI without an outer",
+            "an inner URI without a root URI",
             r#""properties": {"a": {"$ref": "t.json"}}, "definitions": {"b": {"$id": "t.json", "title": "here"}}"#,
         ),
         (
@@ -84,15 +78,15 @@ fn in_every_version_these_references_lead_to_the_schema_with_the_title() {
             "a URN",
             r#""$id": "urn:uuid:deadbeef-1234", "properties": {"a": {"$ref": "urn:uuid:deadbeef-1234#/definitions/b"}}, "definitions": {"b": @}"#,
         ),
-        ("another text by name", r#""properties": {"a": {"$ref": "other.json"}}"#),
-        ("another text by name and pointer", r#""properties": {"a": {"$ref": "./other.json#/definitions/deep"}}"#),
+        ("another file by name", r#""properties": {"a": {"$ref": "other.json"}}"#),
+        ("another file by name and pointer", r#""properties": {"a": {"$ref": "./other.json#/definitions/deep"}}"#),
         (
-            "another text relative to the URI",
+            "another file relative to the URI",
             r#""$id": "http://x.y/s.json", "properties": {"a": {"$ref": "http://x.y/other.json"}}"#,
         ),
-        ("another text by name under a URI", r#""$id": "urn:x:s", "properties": {"a": {"$ref": "other.json"}}"#),
-        ("another text by its own URI", r#""properties": {"a": {"$ref": "http://own.z/its.json"}}"#),
-        ("another text by a name that is no URI", r#""properties": {"a": {"$ref": "a b^c"}}"#),
+        ("another file by name under a URI", r#""$id": "urn:x:s", "properties": {"a": {"$ref": "other.json"}}"#),
+        ("another file by its own URI", r#""properties": {"a": {"$ref": "http://own.z/its.json"}}"#),
+        ("another file by a name that is not a URI", r#""properties": {"a": {"$ref": "a b^c"}}"#),
     ];
     for draft in DRAFTS {
         for (name, rest) in cases {
@@ -108,18 +102,15 @@ fn in_every_version_these_references_lead_to_the_schema_with_the_title() {
 }
 
 #[test]
-fn in_every_version_these_references_lead_nowhere() {
+fn invalid_references_are_unresolved_in_every_draft() {
     let cases = [
         ("no such key", r##""properties": {"a": {"$ref": "#/definitions/b"}}, "definitions": {"c": {}}"##),
-        ("an index with a zero before it", r##""properties": {"a": {"$ref": "#/allOf/00"}}, "allOf": [{}]"##),
+        ("an index with a leading zero", r##""properties": {"a": {"$ref": "#/allOf/00"}}, "allOf": [{}]"##),
         ("an index after the end", r##""properties": {"a": {"$ref": "#/allOf/1"}}, "allOf": [{}]"##),
-        ("a text", r##""title": "t", "properties": {"a": {"$ref": "#/title"}}"##),
+        ("a string", r##""title": "t", "properties": {"a": {"$ref": "#/title"}}"##),
         ("a pointer without a slash", r##""properties": {"a": {"$ref": "#definitions/b"}}, "definitions": {"b": {}}"##),
-        (
-            "bytes that are no text",
-            r##""properties": {"a": {"$ref": "#/definitions/%FF"}}, "definitions": {"%FF": {}}"##,
-        ),
-        ("an unknown text", r#""properties": {"a": {"$ref": "other.json"}}"#),
+        ("invalid UTF-8", r##""properties": {"a": {"$ref": "#/definitions/%FF"}}, "definitions": {"%FF": {}}"##),
+        ("an unknown file", r#""properties": {"a": {"$ref": "other.json"}}"#),
         ("a URI in an enum", r#""properties": {"a": {"$ref": "t.json"}}, "enum": [{"$id": "t.json"}]"#),
         (
             "a URI below an unknown keyword",
@@ -127,7 +118,7 @@ fn in_every_version_these_references_lead_nowhere() {
         ),
         ("a property called $id", r#""properties": {"a": {"$ref": "t.json"}, "$id": {"const": "t.json"}}"#),
         (
-            "the whole text from an inner URI",
+            "the whole file from an inner URI",
             r##""properties": {"a": {"$id": "t.json", "allOf": [{"$ref": "#/definitions/b"}]}}, "definitions": {"b": {}}"##,
         ),
     ];
@@ -135,13 +126,13 @@ fn in_every_version_these_references_lead_nowhere() {
         for (name, rest) in cases {
             let text = in_draft(draft, rest);
             let pointer = if name.starts_with("the whole") { "#/properties/a/allOf/0" } else { "#/properties/a" };
-            assert_eq!(leads(&text, &[], pointer), None, "{draft}, {name}: {text}");
+            assert_eq!(resolve_reference(&text, &[], pointer), None, "{draft}, {name}: {text}");
         }
     }
 }
 
 #[test]
-fn anchors_are_written_as_the_version_writes_them() {
+fn anchor_syntax_depends_on_the_draft() {
     let old = r##""properties": {"a": {"$ref": "#foo"}}, "definitions": {"b": {"$id": "#foo", "title": "here"}}"##;
     let new = r##""properties": {"a": {"$ref": "#foo"}}, "$defs": {"b": {"$anchor": "foo", "title": "here"}}"##;
     let dynamic =
@@ -153,11 +144,11 @@ fn anchors_are_written_as_the_version_writes_them() {
 }
 
 #[test]
-fn an_anchor_belongs_to_the_resource_around_it() {
+fn an_anchor_belongs_to_its_enclosing_resource() {
     let text = r##"{"$schema": "https://json-schema.org/draft/2020-12/schema", "$id": "http://x.y/s",
         "properties": {"a": {"$ref": "t#foo"}, "b": {"$ref": "#foo"}, "c": {"$id": "t", "$anchor": "foo", "title": "here"}}}"##;
     assert_eq!(title(text, &[]).as_deref(), Some("here"));
-    assert_eq!(leads(text, &[], "#/properties/b"), None);
+    assert_eq!(resolve_reference(text, &[], "#/properties/b"), None);
 }
 
 #[test]
@@ -169,7 +160,7 @@ fn an_id_beside_a_ref_counts_from_2019_09() {
 }
 
 #[test]
-fn a_text_without_a_schema_keyword_is_draft_7() {
+fn the_default_draft_is_draft_7() {
     for (schema, draft) in [
         (r#""http://json-schema.org/draft-04/schema""#, Draft::Draft4),
         (r#""https://json-schema.org/draft-06/schema#""#, Draft::Draft6),
@@ -186,7 +177,7 @@ fn a_text_without_a_schema_keyword_is_draft_7() {
 }
 
 #[test]
-fn an_embedded_schema_has_its_own_version() {
+fn an_embedded_resource_has_its_own_draft() {
     let text = r##"{"$schema": "https://json-schema.org/draft/2020-12/schema", "$defs": {"old":
         {"$id": "old.json", "$schema": "http://json-schema.org/draft-07/schema#", "items": {"$ref": "#", "type": "null"}}}}"##;
     let document = lenient(text);
@@ -197,11 +188,11 @@ fn an_embedded_schema_has_its_own_version() {
 }
 
 #[test]
-fn metaschemas_are_built_in_and_shown_where_they_are_referred_to() {
+fn built_in_metaschemas_are_located_at_their_reference() {
     for uri in ["http://json-schema.org/draft-07/schema#", "https://json-schema.org/draft-07/schema"] {
         let document = lenient(&format!(r#"{{"items": {{"$ref": "{uri}"}}}}"#));
         let node = document.resolve_pointer("/items").unwrap();
-        let metaschema = node.resolve(uri).expect("it is built in");
+        let metaschema = node.resolve(uri).expect("the metaschema is built in");
         assert_eq!(metaschema.get("title").and_then(|json| json.as_str()), Some("Core schema meta-schema"));
         assert!(metaschema.is_built_in());
         let inner = metaschema.children().find_map(|child| child.resolve(child.reference()?)).unwrap();
@@ -240,7 +231,7 @@ fn bases_are_absolute_or_unknown() {
 }
 
 #[test]
-fn references_that_leave_the_text_are_listed_without_being_there() {
+fn external_references_are_listed_even_if_unresolved() {
     let text = r##"{"$id": "http://x.y/s.json", "allOf": [{"$ref": "a.json#/b"}, {"$ref": "#/definitions/c"},
         {"$ref": "s.json"}, {"$ref": "http://json-schema.org/draft-07/schema#"}],
         "definitions": {"c": {"$ref": "http://z/d.json"}}, "enum": [{"$ref": "no.json"}], "properties": {"$ref": {}}}"##;
@@ -250,7 +241,7 @@ fn references_that_leave_the_text_are_listed_without_being_there() {
 }
 
 #[test]
-fn texts_refer_to_each_other() {
+fn referenced_files_can_reference_each_other() {
     let root = r#"{"properties": {"a": {"$ref": "dir/b.json"}}}"#;
     let b = r#"{"items": {"$ref": "c.json#/definitions/d"}}"#;
     let c = r#"{"definitions": {"d": {"title": "here"}}}"#;
@@ -264,7 +255,7 @@ fn texts_refer_to_each_other() {
 }
 
 #[test]
-fn wide_objects_answer_as_narrow_ones_do() {
+fn lookups_in_wide_objects_find_every_key() {
     let members: Vec<String> = (0..500).map(|number| format!(r#""k{number}": {{"title": "{number}"}}"#)).collect();
     let document = lenient(&format!(r#"{{"definitions": {{{}}}}}"#, members.join(",")));
     for number in 0..500 {
