@@ -87,10 +87,10 @@ fn exercise(syntax: Syntax, text: &str, before: &mut Option<Document>) {
         assert!(findings.iter().all(is_in_text), "{syntax:?}: {text:?}\n{findings:#?}");
         let Some(document) = document else { continue };
         assert_is_stable(syntax, text, strictness, &document);
-        if let Some(before) = before.replace(document) {
-            let document = before.clone();
-            let _ = compare(&document, &before, Policy::Lenient);
+        if let Some(before) = before {
+            let _ = compare(&document, before, Policy::Lenient);
         }
+        *before = Some(document);
     }
     let elapsed = cpu_time().saturating_sub(start);
     assert!(elapsed < MAX_CPU_TIME, "{syntax:?}: {elapsed:?} for {text:?}");
