@@ -2,23 +2,19 @@
 //!
 //! These are exactly the operations that the clients of generated services request. Read, Write and Delete imply
 //! Describe, so Describe is listed only where it is the only operation. Write on any topic implies idempotent writes,
-//! which needed a separate ACL before Kafka 3.0. `acl` has the resulting bindings and those that `access.acls` lists.
+//! which needed a separate ACL before Kafka 3.0. [`declared`] adds the bindings that `access.acls` lists.
 //! `provision` compares them with a cluster.
 
-use std::fmt;
 use std::time::Duration;
-
-use serde::{Deserialize, Serialize};
 
 use crate::ir::{FailureRole, Granted, Guarantee, Processor, Producer, Reading, Service, ServiceKind, Topology};
 use crate::name::{PrincipalName, ServiceName};
 use crate::source::Location;
 
-mod acl;
 #[cfg(test)]
 mod tests;
 
-pub use acl::{Acl, DeclaredAcl, declared, listed};
+pub use crate::kafka::acl::{Acl, Operation, Pattern, Resource, Right};
 
 /// An ACL that a principal needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,61 +31,33 @@ pub struct Need {
     pub place: Location,
 }
 
-/// An operation on a resource pattern.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Right {
-    /// The resource type.
-    pub resource: Resource,
-    /// The resource name or prefix.
-    pub name: String,
-    /// The pattern type.
-    pub pattern: Pattern,
-    /// The operation.
-    pub operation: Operation,
+/// An ACL that follows from a place in the manifest.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeclaredAcl {
+    /// The binding.
+    pub acl: Acl,
+    /// Why it is declared: a phrase.
+    pub reason: String,
+    /// The location in the manifest that causes it.
+    pub place: Location,
 }
 
-/// An ACL resource type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "these are Kafka's words")]
-pub enum Resource {
-    Topic,
-    Group,
-    TransactionalId,
-    Cluster,
-    DelegationToken,
-    User,
+/// Every ACL of a topology: those that services and grants need, then those of `access.acls`.
+pub fn declared(topology: &Topology) -> Vec<DeclaredAcl> {
+    let needed = needs(topology).into_iter().map(|Need { principal, right, reason, place, .. }| DeclaredAcl {
+        acl: Acl::granted(principal.as_str(), right),
+        reason,
+        place,
+    });
+    needed.chain(listed(topology)).collect()
 }
 
-/// An ACL pattern type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Pattern {
-    /// Matches the name exactly; `*` matches every name.
-    Literal,
-    /// Matches every name with this prefix.
-    Prefixed,
-}
-
-/// An ACL operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "these are Kafka's words")]
-pub enum Operation {
-    All,
-    Read,
-    Write,
-    Create,
-    Delete,
-    Alter,
-    Describe,
-    ClusterAction,
-    DescribeConfigs,
-    AlterConfigs,
-    IdempotentWrite,
-    CreateTokens,
-    DescribeTokens,
-    TwoPhaseCommit,
+/// The ACLs of `access.acls`, one for each operation and name of an entry.
+pub fn listed(topology: &Topology) -> impl Iterator<Item = DeclaredAcl> {
+    topology.access.iter().flat_map(|access| &access.acls).map(|acl| {
+        let verb = if acl.value.is_denial { "denies" } else { "allows" };
+        DeclaredAcl { acl: acl.value.clone(), reason: format!("an ACL {verb} it"), place: acl.location }
+    })
 }
 
 /// The ACLs that the services and grants of a topology need, in manifest order. An ACL appears once for each location
@@ -237,101 +205,5 @@ fn decides(holder: &mut Holder<'_, '_>) {
     if let Some(events) = service.writes().next() {
         let right = Right::topic(Operation::Read, &topology[events.value].name);
         holder.needs(right, "checks for existing events before it starts with empty state", events.location);
-    }
-}
-
-impl Right {
-    /// An operation on the resource with exactly this name.
-    pub fn of(resource: Resource, name: &str, operation: Operation) -> Self {
-        Self { resource, name: name.to_owned(), pattern: Pattern::Literal, operation }
-    }
-
-    /// An operation on a topic.
-    pub fn topic(operation: Operation, name: &impl fmt::Display) -> Self {
-        Self::of(Resource::Topic, &name.to_string(), operation)
-    }
-
-    fn group(operation: Operation, name: &impl fmt::Display) -> Self {
-        Self::of(Resource::Group, &name.to_string(), operation)
-    }
-
-    /// The same to everything whose name begins with this one.
-    fn with_all_names(self) -> Self {
-        Self { pattern: Pattern::Prefixed, ..self }
-    }
-
-    /// Whether it is about all that `other` is about, whatever is done.
-    fn is_about(&self, other: &Self) -> bool {
-        self.resource == other.resource
-            && match self.pattern {
-                Pattern::Literal => self.name == "*" || (self.name == other.name && other.pattern == Pattern::Literal),
-                Pattern::Prefixed => other.name.starts_with(&self.name),
-            }
-    }
-
-    /// Whether allowing this implies everything that `other` allows.
-    pub fn allows(&self, other: &Self) -> bool {
-        use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
-        let is_implied = match other.operation {
-            Describe => matches!(self.operation, Read | Write | Delete | Alter),
-            DescribeConfigs => self.operation == AlterConfigs,
-            _ => false,
-        };
-        self.is_about(other) && (self.operation == All || self.operation == other.operation || is_implied)
-    }
-
-    /// Whether denying this denies any part of what `other` allows.
-    pub fn denies(&self, other: &Self) -> bool {
-        let is_within =
-            self.resource == other.resource && other.pattern == Pattern::Prefixed && self.name.starts_with(&other.name);
-        (self.is_about(other) || is_within) && (self.operation == Operation::All || self.operation == other.operation)
-    }
-}
-
-impl fmt::Display for Right {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { resource, name, pattern, operation } = self;
-        match pattern {
-            // Without the remark this name would read like a prefix, and two ACLs would have one step id.
-            Pattern::Literal if name != "*" && name.ends_with('*') => {
-                write!(f, "{operation} {resource} {name} (literal)")
-            }
-            Pattern::Literal => write!(f, "{operation} {resource} {name}"),
-            Pattern::Prefixed => write!(f, "{operation} {resource} {name}*"),
-        }
-    }
-}
-
-impl fmt::Display for Resource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Topic => "topic",
-            Self::Group => "group",
-            Self::TransactionalId => "transactional id",
-            Self::Cluster => "cluster",
-            Self::DelegationToken => "delegation token",
-            Self::User => "user",
-        })
-    }
-}
-
-impl fmt::Display for Operation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::All => "perform all operations on",
-            Self::Read => "read",
-            Self::Write => "write",
-            Self::Create => "create",
-            Self::Delete => "delete",
-            Self::Alter => "alter",
-            Self::Describe => "describe",
-            Self::ClusterAction => "act as a broker on",
-            Self::DescribeConfigs => "describe the settings of",
-            Self::AlterConfigs => "alter the settings of",
-            Self::IdempotentWrite => "write idempotently to",
-            Self::CreateTokens => "create tokens of",
-            Self::DescribeTokens => "describe tokens of",
-            Self::TwoPhaseCommit => "prepare transactions of",
-        })
     }
 }

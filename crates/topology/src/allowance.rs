@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Allowance, Overrides, Topology};
 use crate::lint::BOUNDARY;
+use crate::rule::Rule;
 use crate::source::{FileId, Location};
 
 const UNUSED: Rule = Rule {
@@ -114,7 +114,8 @@ impl<'t> Scopes<'t> {
         let (Some(label), Some(allowances)) = (finding.labels.first(), self.by_code.get(finding.code)) else {
             return Vec::new();
         };
-        if !crate::explain::can_be_allowed(finding.code, finding.severity) || finding.code == crate::POLICY_VIOLATION {
+        if !crate::rule::can_be_allowed(finding.code, finding.severity) || finding.code == crate::rule::POLICY_VIOLATION
+        {
             return Vec::new();
         }
         let declared = self.schemas.get(&label.location.file).map_or(&[][..], Vec::as_slice);

@@ -1,5 +1,7 @@
 //! Collects all findings of a project: those of loading and of `lint`, except the allowed ones.
 
+mod suggested;
+
 use crate::allowance;
 use crate::compatibility;
 use crate::diagnostic::Diagnostic;
@@ -24,7 +26,7 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
     findings = allowance::settle(topology, findings, was_looked_for);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
-        finding.fix = crate::fix::suggested(finding, &loaded.sources);
+        finding.fix = suggested::fix(finding, &loaded.sources);
     }
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings

@@ -29,20 +29,19 @@ use schema::compatibility::{Difference, Direction, Failure, Report};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::{FileId, Location};
 
+pub use crate::rule::{FEWER_PARTITIONS, PRIMITIVE_CHANGED, STARTS_OVER, STATE_CHANGED};
 pub use abandoned::TOPIC_ABANDONED;
 pub use against::{Comparison, NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, compare, deployment_order};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
-pub use formats::PRIMITIVE_CHANGED;
 pub use identity::StateIdentities;
 pub(crate) use namespace::RULES as NAMESPACE_RULES;
 pub use namespace::{NO_LONGER_DEPLOYED, PREFIX_CHANGED};
 pub use partitioning::KEYS_MOVE;
-pub use progress::STARTS_OVER;
-pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
+pub use state::{AGGREGATES_MOVED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
 pub use stored::{RowSchemas, Unreadable};
 pub(crate) use topics::RULES as TOPIC_RULES;
-pub use topics::{FEWER_PARTITIONS, RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
+pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.

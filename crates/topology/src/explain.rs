@@ -5,57 +5,27 @@
 
 mod compiler;
 mod composition;
+mod environments;
+mod flows;
 mod import;
 mod json_schema;
 mod manifest;
 mod protobuf;
 mod references;
 mod retired;
+mod revisions;
 mod schema;
-mod wiring;
+mod service_tests;
+mod topics;
 mod yaml;
 #[cfg(test)]
 mod tests;
 
-use crate::diagnostic::{Diagnostic, Severity};
-use crate::{alias, allowance, lint};
+use crate::alias;
+use crate::allowance;
+use crate::lint;
 
-/// The explanation of one code.
-#[derive(Clone, Copy, Debug)]
-pub struct Rule {
-    /// The code, such as `topic::too-many-replicas`.
-    pub code: &'static str,
-    /// The severity.
-    pub severity: Severity,
-    /// What it finds, as one sentence.
-    pub summary: &'static str,
-    /// Why that matters, as sentences.
-    pub why: &'static str,
-    /// A minimal example that triggers the finding: part of a manifest, an Avro schema, or a JSON Schema (which starts
-    /// with its `$schema`). Empty if there is no such example.
-    pub example: &'static str,
-    /// The corrected example.
-    pub fix: &'static str,
-}
-
-impl Rule {
-    /// A finding of this rule.
-    pub(crate) fn finding(&self, message: impl Into<String>) -> Diagnostic {
-        match self.severity {
-            Severity::Advice => Diagnostic::advice(self.code, message),
-            Severity::Warning => Diagnostic::warning(self.code, message),
-            Severity::Error => Diagnostic::error(self.code, message),
-        }
-    }
-}
-
-/// Whether `allow` can suppress a finding. The errors that it can suppress are harmless for an empty topic or rebuilt state, which
-/// lint cannot see.
-pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
-    severity != Severity::Error
-        || [crate::compatibility::PRIMITIVE_CHANGED, crate::compatibility::STATE_CHANGED].contains(&code)
-        || code == crate::compatibility::FEWER_PARTITIONS
-}
+pub use crate::rule::Rule;
 
 /// The rule of a code, or of an old name of that code.
 pub fn explain(code: &str) -> Option<&'static Rule> {
@@ -69,7 +39,11 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .iter()
         .chain(manifest::RULES)
         .chain(composition::RULES)
-        .chain(wiring::RULES)
+        .chain(environments::RULES)
+        .chain(topics::RULES)
+        .chain(revisions::RULES)
+        .chain(flows::RULES)
+        .chain(service_tests::RULES)
         .chain(schema::RULES)
         .chain(crate::compatibility::TOPIC_RULES)
         .chain(crate::compatibility::NAMESPACE_RULES)

@@ -7,8 +7,8 @@ use indexmap::IndexSet;
 use schema::near::Search;
 
 use crate::diagnostic::{Diagnostic, Severity};
+use crate::limit;
 use crate::source::{FileId, Location};
-use crate::syntax::limit;
 
 /// The findings so far.
 #[derive(Clone, Debug)]

@@ -10,7 +10,6 @@
 //! expressions and fields are never applied, because a similar name may be another field.
 
 mod spelling;
-mod suggested;
 #[cfg(test)]
 mod tests;
 
@@ -20,12 +19,11 @@ use std::io;
 use crate::alias;
 use crate::diagnostic::{Diagnostic, Fix};
 use crate::editor::Project;
-use crate::editor::index::{Index, Role, walk};
+use crate::editor::index::{Index, Role};
 use crate::load::ProjectFiles;
 use crate::source::Location;
-use crate::syntax::{Kind, Tree, Value};
+use crate::syntax::{Kind, Tree, Value, boolean, walk};
 use spelling::{Vocabulary, is_near, is_same};
-pub(crate) use suggested::suggested;
 
 /// A fix can reveal others, as that of a section's key does for the keys in it. The limit ensures termination.
 const MOST_ROUNDS: usize = 1000;
@@ -73,15 +71,6 @@ pub fn fix(manifest: &str, files: &dyn ProjectFiles) -> io::Result<BTreeMap<Stri
         project = edited;
     }
     Ok(fixed)
-}
-
-/// The boolean that a word means in YAML 1.1 and other configuration formats.
-pub(crate) fn boolean(word: &str) -> Option<&'static str> {
-    match word.to_ascii_lowercase().as_str() {
-        "true" | "yes" | "y" | "on" | "1" => Some("true"),
-        "false" | "no" | "n" | "off" | "0" => Some("false"),
-        _ => None,
-    }
 }
 
 /// The safe fixes, in source order and without overlaps.

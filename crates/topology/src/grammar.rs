@@ -16,10 +16,11 @@ pub(crate) mod service;
 pub(crate) mod stage;
 pub(crate) mod test;
 pub(crate) mod topic;
+pub(crate) mod word;
 pub(crate) mod workload;
 
 use crate::alias;
-use crate::resolve::word::{self, Word};
+use word::Word;
 
 /// The keys that a kind of mapping may have.
 #[derive(Debug)]
@@ -163,7 +164,7 @@ impl Symbol {
 
 /// The names of Kafka's topic configuration keys.
 pub fn topic_configs() -> impl Iterator<Item = &'static str> {
-    crate::lint::config_keys()
+    crate::kafka::topic_config::keys()
 }
 
 pub(crate) const fn key(name: &'static str, value: Type, doc: &'static str) -> Key {
@@ -280,7 +281,7 @@ pub(crate) const RUNTIME: Shape = Shape {
 pub(crate) const COST: Shape = Shape {
     noun: "`cost`",
     keys: &[
-        key("provider", word::<crate::cost::Provider>(), "The provider whose prices apply."),
+        key("provider", word::<crate::pricing::Provider>(), "The provider whose prices apply."),
         key("budget", Type::Number, "The budget, in US dollars per month."),
     ],
     later: &["region", "prices"],

@@ -24,7 +24,7 @@ use std::fmt::Write as _;
 use ::schema::Format;
 
 pub use self::clients::FoundAccess;
-pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS, UNRESOLVED_TAG, unresolved};
+pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS};
 
 use self::schemas::Schemas;
 use crate::access::Acl;

@@ -23,7 +23,6 @@ mod workload;
 mod kubernetes;
 mod traffic;
 mod flow;
-mod accumulator;
 mod aggregate;
 mod time_zone;
 mod extremes;
@@ -41,6 +40,7 @@ mod upstream;
 mod event_time;
 mod rebuild;
 mod stored;
+mod damage;
 mod test;
 
 use std::collections::BTreeMap;
@@ -52,8 +52,9 @@ use indexmap::IndexMap;
 use crate::name::{TopicName, TopologyName};
 use crate::source::{FileId, Location, Spanned};
 
+pub use crate::kafka::SaslMechanism;
+pub use crate::setting_kind::SettingKind;
 pub use access::{Access, Grant, Granted};
-pub use accumulator::StoredAccumulator;
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Results, Window, WindowShape};
 pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
@@ -65,9 +66,10 @@ pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
 };
+pub(crate) use damage::Damage;
 pub use environment::{
     Cluster, Coordination, EmbeddedCluster, Environment, EnvironmentSetting, ExternalCluster, KafkaCluster, Registry,
-    Sasl, SaslMechanism, Security, SecurityProtocol,
+    Sasl, Security, SecurityProtocol,
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
@@ -89,8 +91,8 @@ pub use service::{
     Command, Consumer, Database, Functions, Guarantee, Implementation, Medium, OnError, Processor, Producer, Reading,
     Service, ServiceKind, Start, Then,
 };
-pub use setting::{Setting, SettingKind};
-pub use stored::StoredRows;
+pub use setting::Setting;
+pub use stored::{StoredAccumulator, StoredRows};
 #[doc(hidden)]
 pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{
@@ -143,7 +145,7 @@ pub struct Topology {
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
     /// The parts that the errors of the manifest have affected.
-    pub(crate) damage: Arc<crate::damage::Damage>,
+    pub(crate) damage: Arc<Damage>,
     /// If topics are omitted: the same manifest with `bytes` for each key or value type that has an error, so that their other values
     /// can be compared with a revision.
     pub(crate) with_untyped_topics: Option<Arc<Topology>>,

@@ -1,80 +1,107 @@
 //! Parses and resolves a manifest, and provides all pure analyses of the resulting topology.
 //!
-//! In reading order:
-//! * [`source`]: source files and locations.
-//! * [`diagnostic`]: a finding, as a value.
-//! * [`name`]: validated names.
-//! * [`alias`]: the old names of manifest keys and lint codes.
-//! * [`template`]: strings with environment variables; secrets.
-//! * [`verbatim`]: maps positions in a YAML scalar to the file.
-//! * [`expression`]: a Rust expression written in the manifest.
-//! * [`platform`]: the restrictions of managed Kafka platforms.
-//! * [`ir`]: the resolved topology, which everything downstream reads.
-//! * [`grammar`]: the keys of the manifest, with their types and descriptions.
-//! * `encoding`: UTF-8 decoding.
-//! * `findings`: collects the findings of a run; `damage`: the parts of a topology that its errors affect.
-//! * `secret`: finds secrets in URLs and in text that does not parse.
-//! * `syntax`: parses YAML to a tree with source locations.
-//! * `resolve`: resolves that tree to a topology, and reports errors.
-//! * [`mod@load`]: the entry point, from the bytes of a manifest to findings and a topology.
-//! * [`rust`]: the Rust names and types of schemas in generated code.
-//! * [`fn@lint`]: finds declarations that cannot work, lose data or are likely mistakes.
-//! * `allowance`: suppresses allowed findings.
-//! * [`fn@check`]: collects all findings of a project.
-//! * [`effective`]: the effective values of an environment, and where each comes from.
-//! * [`mod@explain`]: the explanation of each finding.
-//! * [`compatibility`]: compares two versions of a schema or a topology.
-//! * [`mod@graph`]: diagrams of the system.
-//! * [`cost`]: monthly cost estimates.
-//! * [`yaml`]: the YAML writer, for imports and exports.
-//! * [`mod@import`]: generates a manifest from an existing cluster.
-//! * [`mod@convert`]: generates a manifest from the files of other tools.
-//! * [`access`]: derives the ACLs that services need.
-//! * [`json_schema`]: the JSON Schema of the manifest.
-//! * [`editor`]: completion, hover, navigation and rename.
-//! * [`fix`]: applies the fixes that are safe.
+//! Start at [`mod@load`], which turns the bytes of a manifest into findings and a [`Topology`]. This crate uses no network, no
+//! files and no clock.
 //!
-//! This crate uses no network, no files and no clock.
+//! The modules form eight layers, lowest first. A module imports only modules that are listed before it, which
+//! `cargo xtask guard` enforces. Some modules add methods to a type of a lower layer; the same order applies to calling them.
+//!
+//! 1. **Source**
+//!    * [`source`]: source files and locations; `limit`: their size limits; `files`: access to the files of a project.
+//!    * [`name`]: validated names; `case`: their conversion to Rust identifiers.
+//!    * [`alias`]: the old names of manifest keys and lint codes.
+//!    * [`diagnostic`]: a finding, as a value; `rule`: the definition of its code.
+//!    * [`template`]: strings with environment variables.
+//!    * [`verbatim`]: maps positions in a YAML scalar to the file.
+//!    * `encoding`: UTF-8 decoding.
+//! 2. **Syntax**
+//!    * `findings`: collects the findings of a run.
+//!    * `syntax`: parses YAML to a tree with source locations.
+//!    * [`yaml`]: writes YAML, for imports and exports, and reads it back.
+//! 3. **Intermediate representation**
+//!    * `kafka`: ACL bindings, SASL mechanisms and topic configs; [`platform`]: the restrictions of managed Kafka platforms.
+//!    * `pricing`: providers and their prices.
+//!    * `setting_kind`: the types of application settings; `secret`: finds secrets in URLs and in text that does not parse.
+//!    * [`expression`]: a Rust expression written in the manifest.
+//!    * [`ir`]: the resolved topology, which every higher layer reads.
+//!    * [`rust`]: the Rust names and types of schemas in generated code.
+//! 4. **Resolution**
+//!    * [`grammar`]: the keys of the manifest, with their types and descriptions.
+//!    * `resolve`: resolves the syntax tree to a topology, and reports errors.
+//! 5. **Analysis**
+//!    * [`access`]: derives the ACLs that services need.
+//!    * [`cost`]: monthly cost estimates.
+//!    * [`mod@graph`]: diagrams of the system.
+//!    * [`effective`]: the effective values of an environment, and where each comes from.
+//! 6. **Lint**
+//!    * [`fn@lint`]: finds declarations that cannot work, lose data or are likely mistakes.
+//!    * `allowance`: suppresses allowed findings.
+//!    * [`compatibility`]: compares two versions of a schema or a topology.
+//!    * [`mod@explain`]: every rule, with its explanation.
+//!    * [`mod@load`]: parses and resolves a project. It is in this layer because `allow` can name any rule.
+//!    * [`fn@check`]: collects all findings of a project.
+//! 7. **Import**
+//!    * [`mod@import`]: generates a manifest from an existing cluster.
+//!    * [`mod@convert`]: generates a manifest from the files of other tools.
+//! 8. **Editor**
+//!    * [`json_schema`]: the JSON Schema of the manifest.
+//!    * [`editor`]: completion, hover, navigation and rename.
+//!    * [`fix`]: applies the fixes that are safe.
 
-#[cfg(test)]
-mod testing;
 pub mod source;
-pub mod diagnostic;
+mod limit;
+mod files;
 pub mod name;
+mod case;
 pub mod alias;
+pub mod diagnostic;
+mod rule;
 pub mod template;
 pub mod verbatim;
-pub mod expression;
-pub mod platform;
-pub mod ir;
-pub mod grammar;
 mod encoding;
+
 mod findings;
-mod damage;
-mod secret;
 mod syntax;
-mod resolve;
-pub mod load;
+pub mod yaml;
+
+mod kafka;
+pub mod platform;
+mod pricing;
+mod setting_kind;
+mod secret;
+pub mod expression;
+pub mod ir;
 pub mod rust;
+
+pub mod grammar;
+mod resolve;
+
+pub mod access;
+pub mod cost;
+pub mod graph;
+pub mod effective;
+
 mod lint;
 mod allowance;
-mod check;
-pub mod effective;
-pub mod explain;
 pub mod compatibility;
-pub mod graph;
-pub mod cost;
-pub mod yaml;
+pub mod explain;
+pub mod load;
+mod check;
+
 pub mod import;
 pub mod convert;
-pub mod access;
+
 pub mod json_schema;
 pub mod editor;
 pub mod fix;
 
+#[cfg(test)]
+mod testing;
+
 pub use check::{check, check_on};
 pub use diagnostic::{Diagnostic, Severity};
 pub use ir::Topology;
-pub use lint::{POLICY_VIOLATION, UPDATES_AS_RECORDS, lint};
+pub use lint::{UPDATES_AS_RECORDS, lint};
 pub use load::{Loaded, load, load_project};
+pub use rule::POLICY_VIOLATION;
 pub use secret::mask_passwords;

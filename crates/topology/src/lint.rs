@@ -42,13 +42,11 @@ mod policy;
 mod tests;
 
 use crate::diagnostic::Diagnostic;
-use crate::explain::Rule;
 use crate::ir::{Date, Topic, Topology};
+use crate::rule::Rule;
 
 pub(crate) use boundary::BOUNDARY;
-pub(crate) use config::{keys as config_keys, needs_external_cluster, refusal};
 pub(crate) use environments::merged;
-pub use policy::POLICY_VIOLATION;
 pub(crate) use topics::is_internal;
 pub use updates::UPDATES_AS_RECORDS;
 pub(crate) use usage::depends_on_grants;

@@ -10,11 +10,15 @@ use typed_arena::Arena;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::encoding;
+use crate::explain;
 use crate::findings::Findings;
 use crate::ir::Topology;
+use crate::limit;
 use crate::resolve::{self, Project};
 use crate::source::{Location, Sources};
-use crate::syntax::{self, limit};
+use crate::syntax;
+
+pub use crate::files::{DirectoryEntry, ProjectFiles};
 
 /// A manifest that has been read.
 #[derive(Debug)]
@@ -36,24 +40,6 @@ impl Loaded {
     pub fn is_whole(&self) -> bool {
         self.topology.is_some() && self.diagnostics.iter().all(|finding| finding.severity < Severity::Error)
     }
-}
-
-/// The files of a project. Paths are relative to the directory of the manifest, with `/` as the separator.
-pub trait ProjectFiles {
-    /// The contents of a file.
-    fn read(&self, path: &str) -> io::Result<Vec<u8>>;
-
-    /// The entries of a directory, in any order. The empty path is the directory of the manifest.
-    fn list(&self, directory: &str) -> io::Result<Vec<DirectoryEntry>>;
-}
-
-/// A file or a subdirectory.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct DirectoryEntry {
-    /// Its name, without the directory.
-    pub name: String,
-    /// Whether it is a directory.
-    pub is_directory: bool,
 }
 
 /// Files that can be read but not listed.
@@ -97,7 +83,8 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     let mut findings = Findings::new();
     let texts = Arena::new();
     let root = syntax::parse(manifest, &text, &mut findings);
-    let mut project = Project { sources: &mut sources, files };
+    let rules: Vec<_> = explain::rules().collect();
+    let mut project = Project { sources: &mut sources, files, rules: &rules };
     let included = resolve::included(&root, &texts, &mut project, &mut findings);
     let topology = resolve::resolve(&root, &included, &mut project, &mut findings);
     let (secrets, diagnostics) = (findings.concealed().to_vec(), findings.finish());

@@ -3,7 +3,7 @@
 //!
 //! This module makes no decisions; `lint` checks a manifest against it.
 
-use crate::ir::SaslMechanism;
+use crate::kafka::SaslMechanism;
 
 /// A Kafka platform, as named by `profile` in the manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@
 //!
 //! In reading order:
 //! * [`fields`]: reads keys by name and values by type.
-//! * [`word`], [`mod@unit`], [`mod@time`]: enumerated values; durations and sizes.
+//! * [`mod@unit`], [`mod@time`]: durations, sizes and timestamps.
 //! * [`mod@include`]: finds and parses included files; [`section`]: merges the sections of all files.
 //! * [`declared`]: names and references to them.
 //! * [`allowance`]: `allow` entries.
@@ -24,7 +24,6 @@
 //! * [`damage`]: the declarations that the errors have affected.
 
 mod fields;
-pub(crate) mod word;
 mod unit;
 mod time;
 mod include;
@@ -55,7 +54,7 @@ mod tests;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-pub(crate) use contract::{PAYLOAD_WORDS, Project};
+pub(crate) use contract::Project;
 pub(crate) use include::included;
 #[cfg(test)]
 pub(crate) use include::tests::project as test_project;
@@ -65,9 +64,9 @@ use fields::{Field, Fields};
 use include::Included;
 use section::Roots;
 use service::Services;
-use word::Grammar;
 
 use crate::findings::Findings;
+use crate::grammar::word::Grammar;
 use crate::grammar::{MANIFEST, RUNTIME};
 use crate::ir::{Layers, Payload, RuntimeSource, Topology};
 use crate::name::TopologyName;
@@ -85,7 +84,7 @@ pub(crate) fn resolve(
     if !topology.damage.omitted_topics.is_empty() {
         // The sources and findings of this second pass are discarded.
         let mut sources = project.sources.clone();
-        let mut copy = Project { sources: &mut sources, files: project.files };
+        let mut copy = Project { sources: &mut sources, files: project.files, rules: project.rules };
         let untyped = resolve_with((tree, included), Some(Payload::Bytes), &mut copy, &mut findings.clone());
         topology.with_untyped_topics = untyped.map(Arc::new);
     }
@@ -106,7 +105,8 @@ fn resolve_with(
         field.word::<Grammar>(findings);
     }
     let runtime = root.get("runtime").map_or(RuntimeSource::Vendored, |field| runtime(&field, findings));
-    let allowances = roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, findings)).collect();
+    let allowances =
+        roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, project.rules, findings)).collect();
     let defaults = topic::defaults(root.get("defaults"), findings);
     let internal_retention = internal::defaults(root.get("defaults"), findings);
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);

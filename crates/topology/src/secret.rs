@@ -8,7 +8,7 @@ use std::ops::Range;
 use schema::Span;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::SettingKind;
+use crate::setting_kind::SettingKind;
 use crate::source::{Location, Sources};
 
 /// A login that is written into a URL.

@@ -10,9 +10,9 @@
 //! * [`errors`]: converts parser errors to findings.
 
 mod build;
-pub(crate) mod limit;
 pub(crate) mod look_alike;
 mod errors;
+mod unresolved;
 #[cfg(test)]
 mod tests;
 
@@ -24,6 +24,7 @@ use crate::source::{FileId, Location};
 use crate::verbatim::Verbatim;
 
 pub(crate) use build::{parse, parse_all};
+pub(crate) use unresolved::{UNRESOLVED_TAG, unresolved};
 
 /// A parsed text.
 #[derive(Debug)]
@@ -199,5 +200,27 @@ impl<'t> Items<'t> {
     pub(crate) fn iter(self) -> impl Iterator<Item = Value<'t>> {
         let Self { tree, alias, links } = self;
         links.iter().map(move |link| Value::new(tree, Link { alias: link.alias.or(alias), ..*link }))
+    }
+}
+
+/// Calls `visit` for every key and value below `value`, once for each alias that repeats it.
+pub(crate) fn walk<'t>(value: Value<'t>, visit: &mut impl FnMut(Value<'t>)) {
+    let mut open = vec![value];
+    while let Some(value) = open.pop() {
+        visit(value);
+        match value.kind() {
+            Kind::Mapping(entries) => open.extend(entries.iter().flat_map(<[_; 2]>::from)),
+            Kind::Sequence(items) => open.extend(items.iter()),
+            _ => {}
+        }
+    }
+}
+
+/// The boolean that a word means in YAML 1.1 and other configuration formats.
+pub(crate) fn boolean(word: &str) -> Option<&'static str> {
+    match word.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "y" | "on" | "1" => Some("true"),
+        "false" | "no" | "n" | "off" | "0" => Some("false"),
+        _ => None,
     }
 }

@@ -6,7 +6,7 @@ mod reader;
 use serde_json::Value;
 
 pub use self::reader::read;
-use crate::import::UNRESOLVED_TAG;
+use crate::syntax::UNRESOLVED_TAG;
 
 /// The longest line on which a manifest has a mapping in flow style.
 const WIDTH: usize = 120;

@@ -6,9 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::diagnostic::Diagnostic;
 use crate::ir::{Payload, Side, Topic, Topology};
-
-/// The code for such a change.
-pub const PRIMITIVE_CHANGED: &str = "topic::format-changed";
+use crate::rule::PRIMITIVE_CHANGED;
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let earlier: BTreeMap<_, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();

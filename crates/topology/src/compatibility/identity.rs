@@ -20,12 +20,12 @@ use codec::state_identity::{
 };
 use schema::avro::NamedKind;
 
+use crate::case::snake_case;
 use crate::ir::{
     Aggregate, Environment, FlowRole, Input, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind,
     Setting, SettingKind, Stage, StageId, Topic, Topology,
 };
 use crate::name::TopicName;
-use crate::rust::ident::snake_case;
 use crate::source::Spanned;
 use lineage::{Lineage, Need};
 

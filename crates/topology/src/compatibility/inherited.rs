@@ -2,10 +2,10 @@
 //!
 //! Such an entry announces one rebuild. If it stays in the manifest, it would hide every later edit that needs another.
 
-use super::state::STATE_CHANGED;
 use crate::allowance::settle;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Allowance, Topology};
+use crate::rule::STATE_CHANGED;
 
 /// Those of the findings, as warnings.
 pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {

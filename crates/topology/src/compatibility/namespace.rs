@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Environment, Service, Topic, Topology};
 use crate::name::TopicName;
+use crate::rule::Rule;
 
 /// The code for another prefix of an environment, or of one of its topics.
 pub const PREFIX_CHANGED: &str = "environment::prefix-changed";

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use codec::offset_metadata::{PendingResults, rows_of};
 
 use super::identity::{predecessor, row_holders, topic_names, undeleted_rows};
-use super::state::STATE_CHANGED;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Start, TopicId, Topology};
+use crate::rule::STATE_CHANGED;
 use crate::source::Spanned;
 
 impl Topology {

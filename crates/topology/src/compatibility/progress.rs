@@ -8,9 +8,7 @@ use std::collections::BTreeSet;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{Reading, Service, Start, Topology};
 use crate::name::{GroupId, TopicName};
-
-/// The code for a service that would lose its committed offsets.
-pub const STARTS_OVER: &str = "service::starts-over";
+use crate::rule::STARTS_OVER;
 
 /// A service that reads, with the names of its topics.
 struct Reader<'t> {

@@ -23,11 +23,9 @@ use crate::ir::{
     Topology, WindowShape,
 };
 use crate::name::{StageName, TopicName};
+use crate::rule::STATE_CHANGED;
 use crate::rust::record;
 use crate::source::Location;
-
-/// The code for a stage whose existing state is incompatible.
-pub const STATE_CHANGED: &str = "flow::state-changed";
 
 /// The code for a stage that would start with empty state.
 pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";

@@ -1,6 +1,8 @@
 //! Decides whether a state store can read the rows of another version: an earlier revision, or one that its changelog has recorded.
 
+mod accumulator;
 mod aliases;
+mod rows;
 
 use std::sync::Arc;
 

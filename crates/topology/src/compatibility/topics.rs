@@ -10,14 +10,11 @@ use std::time::Duration;
 use super::environments::{Evidence, pairs};
 use crate::allowance::settle;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Environment, Payload, Topic, TopicId, Topology, written_duration};
 use crate::lint::{merged, subject};
 use crate::name::{ServiceName, TopicName};
+use crate::rule::{FEWER_PARTITIONS, Rule};
 use crate::source::Location;
-
-/// The code for a lower partition count.
-pub const FEWER_PARTITIONS: &str = "topic::fewer-partitions";
 
 /// The code for a retention or cleanup policy that deletes records sooner.
 pub const SHORTER_RETENTION: &str = "topic::shorter-retention";

@@ -4,10 +4,10 @@
 //! stage has held back.
 
 use super::identity::{predecessor, same_stage};
-use super::state::STATE_CHANGED;
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{Service, Topology};
+use crate::rule::STATE_CHANGED;
 use crate::source::Location;
 
 /// The findings that apply in addition to those of [`against`](super::against()) if release 0.1.0 has generated the earlier revision.

@@ -11,6 +11,7 @@ use super::acls::Rule;
 use super::node::{Kind, Node, Settings};
 use super::number::whole;
 use crate::import::{Found, FoundService, FoundTopic};
+use crate::kafka::topic_config;
 use crate::lint;
 use crate::name::{GroupId, ServiceName, TopicName};
 use crate::source::Location;
@@ -240,7 +241,7 @@ impl Draft {
             match setting(key, node) {
                 Ok(value) => {
                     let is_first = || !self.unresolved.iter().any(|(slot, _)| matches!(slot, Slot::Cluster));
-                    if lint::needs_external_cluster(key, &value) && is_first() {
+                    if topic_config::needs_external_cluster(key, &value) && is_first() {
                         let why = "it needs an external cluster; set `bootstrap_servers` and delete this line";
                         self.mark(Slot::Cluster, *place, what, why);
                     }
@@ -260,6 +261,9 @@ fn setting(key: &str, node: &Node) -> Result<String, String> {
         _ => node.part()?,
     };
     let value = value.trim();
-    let Some(why) = lint::refusal(key, value) else { return Ok(value.to_owned()) };
-    whole(value).map(|number| number.to_string()).filter(|number| lint::refusal(key, number).is_none()).ok_or(why)
+    let Some(why) = topic_config::refusal(key, value) else { return Ok(value.to_owned()) };
+    whole(value)
+        .map(|number| number.to_string())
+        .filter(|number| topic_config::refusal(key, number).is_none())
+        .ok_or(why)
 }

@@ -3,94 +3,19 @@
 //! Published prices ship with this crate in `data/prices.yaml`, and a file of the same format overrides individual
 //! ones. An unknown price is absent and is reported in the estimate; it is never treated as 0.
 
-use std::collections::BTreeMap;
-
 use schema::Span;
 
 use crate::diagnostic::Diagnostic;
 use crate::encoding;
 use crate::findings::Findings;
+use crate::limit;
 use crate::resolve;
 use crate::source::{Location, Sources};
-use crate::syntax::{self, limit};
+use crate::syntax;
 
-/// The region of prices that are the same everywhere.
-pub const ANYWHERE: &str = "any";
+pub use crate::pricing::{ANYWHERE, ITEMS, Price, Prices};
 
 const PUBLISHED: &str = include_str!("../../data/prices.yaml");
-
-/// Every price item that an estimate uses, with its billing unit.
-pub const ITEMS: &[(&str, &str)] = &[
-    ("aws.msk.m7g.large", "broker-hour"),
-    ("aws.msk.m7g.xlarge", "broker-hour"),
-    ("aws.msk.m7g.2xlarge", "broker-hour"),
-    ("aws.msk.m7g.4xlarge", "broker-hour"),
-    ("aws.msk.m7g.8xlarge", "broker-hour"),
-    ("aws.msk.m7g.12xlarge", "broker-hour"),
-    ("aws.msk.m7g.16xlarge", "broker-hour"),
-    ("aws.msk.storage", "GiB-month"),
-    ("aws.msk-express.m7g.large", "broker-hour"),
-    ("aws.msk-express.m7g.xlarge", "broker-hour"),
-    ("aws.msk-express.m7g.2xlarge", "broker-hour"),
-    ("aws.msk-express.m7g.4xlarge", "broker-hour"),
-    ("aws.msk-express.m7g.8xlarge", "broker-hour"),
-    ("aws.msk-express.m7g.12xlarge", "broker-hour"),
-    ("aws.msk-express.m7g.16xlarge", "broker-hour"),
-    ("aws.msk-express.storage", "GiB-month"),
-    ("aws.msk-express.written", "GiB"),
-    ("aws.msk-serverless.cluster", "hour"),
-    ("aws.msk-serverless.partition", "partition-hour"),
-    ("aws.msk-serverless.written", "GiB"),
-    ("aws.msk-serverless.read", "GiB"),
-    ("aws.msk-serverless.storage", "GiB-month"),
-    ("aws.ec2.m5.large", "machine-hour"),
-    ("aws.ec2.m5.xlarge", "machine-hour"),
-    ("aws.ec2.t3.medium", "machine-hour"),
-    ("aws.ebs.gp3", "GiB-month"),
-    ("aws.load-balancer", "hour"),
-    ("aws.load-balancer.capacity", "capacity unit and month"),
-    ("aws.zones", "GiB"),
-    ("aws.internet.first-10-tb", "GB"),
-    ("aws.internet.next-40-tb", "GB"),
-    ("aws.internet.next-100-tb", "GB"),
-    ("aws.internet.more", "GB"),
-    ("google.kafka.compute", "DCU-hour"),
-    ("google.kafka.disk", "GiB-month"),
-    ("google.kafka.storage", "GiB-month"),
-    ("google.kafka.zones", "GiB"),
-    ("google.machine", "machine-hour"),
-    ("google.load-balancer", "hour"),
-    ("google.internet", "GB"),
-    ("confluent.basic.unit", "eCKU-hour"),
-    ("confluent.basic.traffic", "GiB"),
-    ("confluent.basic.storage", "GiB-month"),
-    ("confluent.standard.unit", "eCKU-hour"),
-    ("confluent.standard.traffic", "GiB"),
-    ("confluent.standard.storage", "GiB-month"),
-    ("aiven.startup", "month"),
-    ("aiven.business", "month"),
-    ("aiven.premium", "month"),
-    ("warpstream.cluster", "15 minutes"),
-    ("warpstream.agent", "machine-hour"),
-    ("warpstream.storage", "GiB-month"),
-];
-
-/// One price in US dollars.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Price {
-    /// The lower bound.
-    pub least: f64,
-    /// The upper bound; `None` if only a starting price is published.
-    pub most: Option<f64>,
-    /// When it was published: `2026-06-23`, `2026-06` or `2026`.
-    pub date: String,
-    /// The source of the price.
-    pub source: String,
-}
-
-/// Prices by region and item.
-#[derive(Clone, Debug, Default)]
-pub struct Prices(pub(crate) BTreeMap<String, BTreeMap<String, Price>>);
 
 /// The error for a price file that is not valid.
 #[derive(Debug)]
@@ -134,35 +59,5 @@ impl Prices {
             Some(prices) if findings.is_empty() => Ok(prices),
             _ => Err(Misread { sources, diagnostics: findings.finish() }),
         }
-    }
-
-    /// Overrides these prices with those of `others`.
-    pub fn with(mut self, others: Self) -> Self {
-        for (region, prices) in others.0 {
-            self.0.entry(region).or_default().extend(prices);
-        }
-        self
-    }
-
-    /// The regions that have prices, except [`ANYWHERE`].
-    pub fn regions(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str).filter(|region| *region != ANYWHERE)
-    }
-
-    /// Every price with its region and item.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str, &Price)> {
-        self.0.iter().flat_map(|(region, prices)| {
-            prices.iter().map(move |(item, price)| (region.as_str(), item.as_str(), price))
-        })
-    }
-
-    /// Whether a region has prices of a provider, whose items all begin with `prefix`.
-    pub(super) fn has(&self, region: &str, prefix: &str) -> bool {
-        self.0.get(region).is_some_and(|prices| prices.keys().any(|item| item.starts_with(prefix)))
-    }
-
-    /// The price of an item in a region, if it is known.
-    pub fn find(&self, region: &str, item: &str) -> Option<&Price> {
-        [region, ANYWHERE].into_iter().find_map(|region| self.0.get(region)?.get(item))
     }
 }

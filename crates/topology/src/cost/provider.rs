@@ -8,26 +8,7 @@ use super::load::{Load, gib};
 use super::price::Prices;
 use super::{HOURS, services};
 
-/// A way to run Kafka that has a price.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Provider {
-    /// Amazon MSK with standard brokers.
-    AwsMsk,
-    /// Amazon MSK with Express brokers.
-    AwsMskExpress,
-    /// Amazon MSK Serverless.
-    AwsMskServerless,
-    /// Self-managed Apache Kafka on AWS.
-    AwsSelfManaged,
-    /// Confluent Cloud: Basic or Standard, whichever has the cheaper eCKUs.
-    Confluent,
-    /// Aiven for Apache Kafka.
-    Aiven,
-    /// Google Cloud Managed Service for Apache Kafka.
-    Google,
-    /// WarpStream.
-    WarpStream,
-}
+pub use crate::pricing::Provider;
 
 /// What a provider runs for a load.
 #[derive(Clone, Debug)]
@@ -39,32 +20,6 @@ pub(super) struct Shape {
 }
 
 impl Provider {
-    /// All variants, in display order.
-    pub const ALL: [Self; 8] = [
-        Self::AwsMsk,
-        Self::AwsMskExpress,
-        Self::AwsMskServerless,
-        Self::AwsSelfManaged,
-        Self::Confluent,
-        Self::Aiven,
-        Self::Google,
-        Self::WarpStream,
-    ];
-
-    /// Its name on the command line and in JSON output.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::AwsMsk => "aws-msk",
-            Self::AwsMskExpress => "aws-msk-express",
-            Self::AwsMskServerless => "aws-msk-serverless",
-            Self::AwsSelfManaged => "aws-self-managed",
-            Self::Confluent => "confluent",
-            Self::Aiven => "aiven",
-            Self::Google => "google",
-            Self::WarpStream => "warpstream",
-        }
-    }
-
     /// The region that is estimated where nobody names one.
     pub(super) fn default_region(self) -> &'static str {
         if self == Self::Google { "us-central1" } else { "us-east-1" }

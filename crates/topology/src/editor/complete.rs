@@ -11,6 +11,7 @@ use crate::explain;
 use crate::grammar::environment::{CLUSTER, PROVIDERS};
 use crate::grammar::{self, MANIFEST, MapKey, Shape, Symbol, Type};
 use crate::load::ProjectFiles;
+use crate::rule::can_be_allowed;
 use crate::source::FileId;
 
 /// What can be written at a position.
@@ -123,7 +124,7 @@ impl Completer<'_> {
                 grammar::topic_configs().map(|name| CompletionKind::Key.item(name, "")).collect()
             }
             Type::Map(MapKey::LintCode, _) => {
-                let allowed = explain::rules().filter(|rule| explain::can_be_allowed(rule.code, rule.severity));
+                let allowed = explain::rules().filter(|rule| can_be_allowed(rule.code, rule.severity));
                 allowed.map(|rule| CompletionKind::Value.item(rule.code, rule.summary)).collect()
             }
             _ => Vec::new(),

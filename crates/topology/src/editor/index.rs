@@ -207,19 +207,6 @@ pub(super) fn entry<'t>(mapping: Value<'t>, key: &str) -> Option<(Value<'t>, Val
     entries.iter().find(|(own, _)| own.text() == key)
 }
 
-/// Calls `visit` for every key and value below `value`, once for each alias that repeats it.
-pub(crate) fn walk<'t>(value: Value<'t>, visit: &mut impl FnMut(Value<'t>)) {
-    let mut open = vec![value];
-    while let Some(value) = open.pop() {
-        visit(value);
-        match value.kind() {
-            Kind::Mapping(entries) => open.extend(entries.iter().flat_map(<[_; 2]>::from)),
-            Kind::Sequence(items) => open.extend(items.iter()),
-            _ => {}
-        }
-    }
-}
-
 /// The items of the list under a key, or its single value.
 fn items<'t>(mapping: Value<'t>, key: &str) -> Vec<Value<'t>> {
     let Some((_, value)) = entry(mapping, key) else { return Vec::new() };

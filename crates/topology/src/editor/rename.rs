@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use thiserror::Error;
 
-use super::index::{Index, Name, Occurrence, Role, entry, walk};
+use super::index::{Index, Name, Occurrence, Role, entry};
 use super::{Project, was};
 use crate::check::check;
 use crate::diagnostic::{Diagnostic, Fix, Severity};
@@ -15,6 +15,7 @@ use crate::load::ProjectFiles;
 use crate::name::{SchemaName, ServiceName, StageName, TopicName};
 use crate::source::{FileId, Location};
 use crate::syntax::Tree;
+use crate::syntax::walk;
 
 /// Why a rename is refused, and what to do about it.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

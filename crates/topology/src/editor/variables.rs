@@ -11,10 +11,10 @@ use super::Project;
 use super::complete::{Completion, CompletionKind, is_identifier};
 use super::cursor::Cursor;
 use super::outline::{Outline, ROOT};
+use crate::case::snake_case;
 use crate::diagnostic::Fix;
 use crate::ir::{Function, Schema, Side, Topology};
 use crate::load::ProjectFiles;
-use crate::rust::ident::snake_case;
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{FileId, Location};
 

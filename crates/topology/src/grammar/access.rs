@@ -1,8 +1,8 @@
 //! The keys of `access`.
 
 use super::{Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
-use crate::access::{Operation, Pattern};
 use crate::ir::ScramMechanism;
+use crate::kafka::acl::{Operation, Pattern};
 
 const PRINCIPAL: Key = key("principal", Type::Text, "The principal, such as `User:analytics`. Required.");
 /// Names of topics, or prefixes such as `orders-*`.

@@ -4,11 +4,11 @@ use super::internal::INTERNAL_TOPICS_KEY;
 use super::kubernetes::KUBERNETES_KEY;
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
+use super::word::{Mechanism, Provider};
 use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
 use crate::ir::{Coordination, SecurityProtocol};
 use crate::platform::Platform;
-use crate::resolve::word::{Mechanism, Provider};
 
 pub(crate) const ENVIRONMENT: Shape = Shape {
     noun: "environment",

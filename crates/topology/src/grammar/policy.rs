@@ -2,11 +2,11 @@
 
 use schema::compatibility::Level;
 
+use super::word::Cleanup;
 use super::{Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
-use crate::access::{Operation, Resource};
 use crate::diagnostic::Severity;
 use crate::ir::{Guarantee, InternalKind, Medium, Required, Start, Then};
-use crate::resolve::word::Cleanup;
+use crate::kafka::acl::{Operation, Resource};
 
 const MATCHING: Key =
     key("matching", Type::Text, "A regular expression for the whole names to which these rules apply. Default: all.");

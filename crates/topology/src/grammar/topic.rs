@@ -2,10 +2,10 @@
 
 use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
+use super::word::Cleanup;
+use super::word::PAYLOAD_WORDS;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::ir::SubjectNameStrategy;
-use crate::resolve::PAYLOAD_WORDS;
-use crate::resolve::word::Cleanup;
 
 const PRIMITIVE: Type = Type::Word(|| PAYLOAD_WORDS.to_vec());
 const SCHEMA: Type = Type::Reference(Symbol::Schema);

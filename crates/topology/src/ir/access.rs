@@ -1,7 +1,7 @@
 //! The `access` section of a manifest. [`access`](crate::access) derives the ACLs that services need.
 
 use super::{Producer, Quota, Service, TopicId, Topology, User};
-use crate::access::Acl;
+use crate::kafka::acl::Acl;
 use crate::name::{GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 

@@ -4,6 +4,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use super::{Authentication, KubernetesSettings, Overrides, Setting, SettingKind};
+use crate::kafka::SaslMechanism;
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
 use crate::secret::has_password;
@@ -130,17 +131,6 @@ pub struct Sasl {
     pub username: Template,
     /// The password.
     pub password: Template,
-}
-
-/// Kafka's `sasl.mechanism`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SaslMechanism {
-    /// `PLAIN`
-    Plain,
-    /// `SCRAM-SHA-256`
-    ScramSha256,
-    /// `SCRAM-SHA-512`
-    ScramSha512,
 }
 
 /// A schema registry.

@@ -6,8 +6,8 @@ use super::{
     Aggregate, ChangelogMode, Deletion, Function, Mapping, Operation, Outcome, Processor, RowKey, Stage, StageId,
     Updates, Window,
 };
+use crate::case::snake_case;
 use crate::expression::Expression;
-use crate::rust::ident::snake_case;
 
 impl Processor {
     /// Whether a function of a stage stores all its values, so that it can retract the one that is its result.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
-use crate::access::{Acl, Pattern, Resource, Right};
+use crate::kafka::acl::{Acl, Pattern, Resource, Right};
 use crate::name::{NamePrefix, TopicName};
 use crate::source::{Location, Spanned};
 

@@ -7,8 +7,8 @@ use regex_lite::Regex;
 use schema::compatibility::Level;
 
 use super::{InternalKind, Property, SchemaId, ServiceId, TopicId, ValueRule};
-use crate::access::Operation;
 use crate::diagnostic::Severity;
+use crate::kafka::acl::Operation;
 use crate::source::{Location, Spanned};
 
 /// A policy.

@@ -1,10 +1,11 @@
 //! The application settings of a service.
 
 use super::{Service, Stage};
+use crate::case::snake_case;
 use crate::expression::{Expression, Used};
 use crate::name::SettingName;
-use crate::rust::ident::snake_case;
 use crate::secret::has_password;
+use crate::setting_kind::SettingKind;
 use crate::source::Location;
 
 /// A configuration value that a service reads at startup.
@@ -68,61 +69,4 @@ impl Service {
         processor.functions.as_ref().is_some_and(|functions| functions.reads_settings)
             || processor.flow.iter().flat_map(Stage::expressions).any(|(expression, _)| reads(expression))
     }
-}
-
-/// The type of a setting.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SettingKind {
-    /// Any string.
-    String,
-    /// A 64-bit integer.
-    Int,
-    /// A number.
-    Float,
-    /// `true` or `false`.
-    Bool,
-    /// A duration such as `30s`.
-    Duration,
-    /// A string that is never printed, and has no default.
-    Secret,
-}
-
-impl SettingKind {
-    /// Whether a string is a valid value of this type.
-    pub fn takes(self, text: &str) -> bool {
-        match self {
-            Self::String | Self::Secret => true,
-            Self::Int => text.parse::<i64>().is_ok(),
-            Self::Float => text.parse::<f64>().is_ok(),
-            Self::Bool => matches!(text, "true" | "false"),
-            Self::Duration => codec::duration::parse(text).is_ok(),
-        }
-    }
-
-    /// Its name in the manifest.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::String => "string",
-            Self::Int => "int",
-            Self::Float => "float",
-            Self::Bool => "bool",
-            Self::Duration => "duration",
-            Self::Secret => "secret",
-        }
-    }
-
-    /// The narrowest kind that a plain value is of.
-    pub(crate) fn of(text: &str) -> Self {
-        let kind = [Self::Bool, Self::Int, Self::Float].into_iter().find(|kind| kind.takes(text));
-        kind.unwrap_or(if implies_duration(text) { Self::Duration } else { Self::String })
-    }
-}
-
-/// Whether a setting without `type` is inferred to be a duration: one number and one unit other than `w`.
-///
-/// This is narrower than the grammar on purpose. `1w` and `1h30m` have always been inferred as strings, and the inferred type
-/// is that of a generated field.
-fn implies_duration(text: &str) -> bool {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    digits > 0 && matches!(&text[digits..], "ms" | "s" | "m" | "h" | "d") && text[..digits].parse::<u32>().is_ok()
 }

@@ -1,6 +1,6 @@
 //! The expected traffic of topics and the cost budget, for estimates.
 
-use crate::cost::Provider;
+use crate::pricing::Provider;
 use crate::source::{Location, Spanned};
 
 /// The expected traffic of a topic.

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use crate::access::{Need, Pattern, Resource, needs};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Granted, Topology};
 use crate::name::PrincipalName;
+use crate::rule::Rule;
 
 const HELD: Rule = Rule {
     code: "access::already-held",

@@ -8,8 +8,8 @@ use schema::compatibility::Level;
 
 use super::flows::Flows;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Operation, Payload, Processor, Schema, Service, Stage, Topic, TopicId, Topology, Upcast};
+use crate::rule::Rule;
 use crate::rust::aggregate;
 use skeleton::skeleton;
 

@@ -12,10 +12,10 @@ mod subjects;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::Diagnostic;
+use crate::grammar::word::text_of;
 use crate::ir::{
     Action, Declaration, DelegatedScope, Delegation, Environment, Service, ServiceId, Topic, TopicId, Topology,
 };
-use crate::resolve::word::text_of;
 use crate::source::{FileId, Location, Spanned};
 
 /// The code of a crossing that no policy covers.

@@ -2,8 +2,8 @@
 
 use crate::cost::{Estimate, Load, Prices, estimate};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Budget, Topology};
+use crate::rule::Rule;
 
 const OVER_BUDGET: Rule = Rule {
     code: "cost::over-budget",

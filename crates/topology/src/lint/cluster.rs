@@ -1,11 +1,11 @@
 //! Checks environments: Kafka versions, quorums, registries and unprotected secrets.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{
     AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
     SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topic, Topology,
 };
+use crate::rule::Rule;
 use crate::secret::has_password;
 use crate::source::Location;
 use crate::template::Template;

@@ -1,8 +1,8 @@
 //! Checks that the inputs of a cogroup can be aggregated together.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Aggregate, Gives, Operation, Processor, Stage, Topology};
+use crate::rule::Rule;
 
 const COGROUP: Rule = Rule {
     code: "flow::cogroup",

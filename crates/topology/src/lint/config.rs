@@ -1,7 +1,6 @@
 //! Checks that the settings under `config` are known Kafka topic configs with valid values.
 
 mod conflicts;
-mod settings;
 
 use std::collections::BTreeMap;
 
@@ -9,8 +8,9 @@ use schema::near::nearest;
 
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Topic, Topology};
+use crate::kafka::topic_config::{self, REMOVED, VENDORS, is_of_kafka_3, keys};
+use crate::rule::Rule;
 use crate::source::Location;
 
 const UNKNOWN_CONFIG: Rule = Rule {
@@ -71,12 +71,6 @@ pub(super) const RULES: &[Rule] = &[UNKNOWN_CONFIG, CONFIG_VALUE, REMOVED_CONFIG
 
 /// What Kafka writes where it has no limit.
 const NO_LIMIT: &str = "9223372036854775807";
-/// Settings of Kafka 3 that Kafka 4 has no more.
-const REMOVED: [&str; 3] =
-    ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
-/// What vendors put before their own settings; only they know them.
-const VENDORS: [&str; 3] = ["confluent.", "redpanda.", "automq."];
-
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut groups: BTreeMap<(Location, &str), Vec<&Topic>> = BTreeMap::new();
     for topic in topology.existing_topics() {
@@ -90,30 +84,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     conflicts::check(topology, findings);
 }
 
-/// The names of all topic settings.
-pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
-    settings::SETTINGS.iter().map(|setting| setting.key)
-}
-
-/// Why no version of Kafka accepts this value for a setting that topics have.
-pub(crate) fn refusal(key: &str, value: &str) -> Option<String> {
-    let setting = settings::find(key).filter(|setting| !setting.kind.allows(value) && !is_of_kafka_3(key, value))?;
-    Some(format!("`{value}` is not {}", setting.kind))
-}
-
-/// Whether only an external cluster can have this setting: it is a vendor's, or Kafka 4 no longer accepts it.
-pub(crate) fn needs_external_cluster(key: &str, value: &str) -> bool {
-    REMOVED.contains(&key) || is_of_kafka_3(key, value) || VENDORS.iter().any(|vendor| key.starts_with(vendor))
-}
-
-/// Kafka 4 raised the minimum segment size from 14 bytes to 1 MiB.
-fn is_of_kafka_3(key: &str, value: &str) -> bool {
-    key == "segment.bytes" && value.parse().is_ok_and(|bytes: u32| (14..1 << 20).contains(&bytes))
-}
-
 fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]) -> Option<Diagnostic> {
     let value = &topics.first()?.config.get(key)?.value;
-    if let Some(setting) = settings::find(key) {
+    if let Some(setting) = topic_config::find(key) {
         let is_accepted = setting.kind.allows(value) || (is_of_kafka_3(key, value) && kafka_4(topology).is_none());
         return (!is_accepted).then(|| wrong_value(setting, value, location, topics));
     }
@@ -129,20 +102,21 @@ fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]
         .label(location, format!("`{key}` is set here"))
         .note("Kafka refuses to create a topic with an unknown setting.");
     // Brokers have many of the settings under a longer name.
-    let near = key.strip_prefix("log.").filter(|key| settings::find(key).is_some()).or_else(|| nearest(key, keys()));
+    let near =
+        key.strip_prefix("log.").filter(|key| topic_config::find(key).is_some()).or_else(|| nearest(key, keys()));
     Some(match near {
         Some(near) => finding.help(format!("did you mean `{near}`?")),
         None => finding.help("remove it; Kafka's documentation lists the settings under \"Topic Configs\""),
     })
 }
 
-fn wrong_value(setting: &settings::Setting, value: &str, location: Location, topics: &[&Topic]) -> Diagnostic {
+fn wrong_value(setting: &topic_config::Setting, value: &str, location: Location, topics: &[&Topic]) -> Diagnostic {
     let key = setting.key;
     let finding = CONFIG_VALUE
         .finding(format!("`{key}` of {} cannot be `{value}`", subject(topics)))
         .label(location, format!("expected {}", setting.kind))
         .note("Kafka refuses to create a topic with this value.");
-    if let Some(meant) = crate::fix::boolean(value).filter(|_| matches!(setting.kind, settings::Kind::Boolean)) {
+    if let Some(meant) = crate::syntax::boolean(value).filter(|_| matches!(setting.kind, topic_config::Kind::Boolean)) {
         return finding.help(format!("write `{meant}`")).fix(location, meant);
     }
     match nearest(value, setting.kind.words().iter().copied()) {

@@ -6,8 +6,8 @@ use schema::Format;
 use schema::compatibility::Level;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Mode, Payload, RuleMode, Schema, SchemaId, Side, SubjectNameStrategy, Topic, Topology};
+use crate::rule::Rule;
 use crate::source::Location;
 
 const SEVERAL_TYPES: Rule = Rule {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::flows::Flows;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Processor, ServiceId, TopicId, Topology};
+use crate::rule::Rule;
 use crate::source::Location;
 
 const CYCLE: Rule = Rule {

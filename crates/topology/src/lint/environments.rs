@@ -8,9 +8,9 @@ use std::borrow::Cow;
 use indexmap::{IndexMap, IndexSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Environment, Topic, Topology};
 use crate::name::EnvironmentName;
+use crate::rule::Rule;
 use crate::source::Location;
 
 const COMPILED_SETTING: Rule = Rule {

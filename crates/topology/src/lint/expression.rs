@@ -29,12 +29,12 @@ use std::iter;
 use schema::avro::NamedKind;
 
 use crate::diagnostic::Diagnostic;
-use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{
     Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, SchemaId,
     Stage, Topology,
 };
+use crate::rule::Rule;
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
 use aggregate::Call;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Topic, TopicId, Topology};
+use crate::rule::Rule;
 
 const UNKNOWN_PARTITIONS: Rule = Rule {
     code: "topic::unknown-partitions",

@@ -1,8 +1,8 @@
 //! Checks the retention that `internal_topics` sets.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{InternalKind, InternalTopic, Service, Topic, Topology, written_duration};
+use crate::rule::Rule;
 
 const RETRY_RETENTION: Rule = Rule {
     code: "service::retry-retention",

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{
     ChangelogMode, Gives, Input, Join, JoinKind, Operation, Part, Payload, Processor, Stage, StageId, Topic, Topology,
 };
+use crate::rule::Rule;
 use crate::source::Spanned;
 
 /// A manifest that puts clicks beside the names of pages.

@@ -1,8 +1,8 @@
 //! Finds the parts of JSON Schemas that have no Rust type.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{SchemaKind, Topology};
+use crate::rule::Rule;
 use crate::rust::json::JsonTypes;
 
 const ANY_JSON: Rule = Rule {

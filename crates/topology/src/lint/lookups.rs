@@ -1,8 +1,8 @@
 //! Stream-table joins whose records do not meet the row of their event time.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{EventTime, Operation, Processor, Stage, StageId, Topology};
+use crate::rule::Rule;
 
 /// A manifest that puts prices to orders.
 macro_rules! prices {

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use super::environments::share_cluster;
 use crate::access::{self, Operation, Pattern, Resource, Right};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Environment, Implementation, Service, Side, SubjectNameStrategy, Topic, Topology};
 use crate::name::TopicName;
+use crate::rule::Rule;
 use crate::source::Location;
 
 const MISSING_TOPIC: Rule = Rule {

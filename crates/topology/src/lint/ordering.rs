@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{
     Aggregate, EventTime, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology,
     Watermark, WindowShape, written_duration,
 };
+use crate::rule::Rule;
 
 /// A manifest in which one processor copies clicks, and another counts the copies.
 macro_rules! copies {

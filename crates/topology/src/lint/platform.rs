@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use super::subject;
 use crate::access::{DeclaredAcl, declared};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Environment, Topic, Topology, User};
 use crate::platform::{FACTS, Fact, Lack, Platform};
+use crate::rule::Rule;
 use crate::source::{Location, Spanned};
 
 const SETTING: Rule = Rule {

@@ -12,14 +12,11 @@ mod shared;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Property, SchemaId, Topic, Topology};
+use crate::rule::{POLICY_VIOLATION, Rule};
 use crate::source::Location;
 use breach::Breach;
 pub(super) use breach::describe;
-
-/// The code of a policy violation.
-pub const POLICY_VIOLATION: &str = "policy::violation";
 
 const VIOLATION: Rule = Rule {
     code: POLICY_VIOLATION,

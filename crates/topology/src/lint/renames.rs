@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Service, Topology};
 use crate::name::ServiceName;
+use crate::rule::Rule;
 use crate::source::Spanned;
 
 const STILL_THERE: Rule = Rule {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::topics::groups;
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Environment, Topic, Topology};
+use crate::rule::Rule;
 use crate::source::{Location, Spanned};
 
 const TOO_MANY_REPLICAS: Rule = Rule {

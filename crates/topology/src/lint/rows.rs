@@ -1,8 +1,8 @@
 //! Checks stages that read tables, which must be able to retract the previous value of a row.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Aggregate, Emit, Function, Gives, Operation, Outcome, Processor, Stage, Topology};
+use crate::rule::Rule;
 
 /// A manifest that puts together what is in the stores of a country.
 macro_rules! stores {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::renames;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, TopicId, Topology};
 use crate::name::GroupId;
+use crate::rule::Rule;
 
 const IDLE_INSTANCES: Rule = Rule {
     code: "service::idle-instances",

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{EnvironmentSetting, Service, Topology};
+use crate::rule::Rule;
 
 const UNKNOWN_SETTING: Rule = Rule {
     code: "environment::unknown-setting",

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use syn::{Expr, Lit, LitStr, Stmt};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
+use crate::rule::Rule;
 
 /// A manifest that sorts amounts: what its sink says, what the topic `large` has besides, and who reads that.
 macro_rules! amounts {

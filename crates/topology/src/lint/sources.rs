@@ -1,9 +1,9 @@
 //! Checks how a flow uses its sources: tables, branches, `enrich` stages and repartitioning.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{Cluster, Guarantee, Operation, Processor, Service, Stage, Topic, Topology, Traffic};
+use crate::rule::Rule;
 
 /// From so many bytes a second on, a repartition is worth a word.
 const HEAVY: f64 = 1e6;

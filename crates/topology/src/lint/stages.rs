@@ -1,8 +1,8 @@
 //! Checks that the output of every stage is used, and matches the type of its destination.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Operation, Payload, Processor, Service, Stage, Topic, TopicId, Topology};
+use crate::rule::Rule;
 use crate::source::Spanned;
 
 const SINK_MISMATCH: Rule = Rule {

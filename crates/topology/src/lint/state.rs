@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Aggregate, Medium, Operation, Payload, Processor, Reading, Service, Stage, Topology, WindowShape};
 use crate::name::TopicName;
+use crate::rule::Rule;
 
 /// Kafka's limit for names of topics.
 const LONGEST_NAME: usize = 249;

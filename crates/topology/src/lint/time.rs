@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{
     Aggregate, Join, Lateness, Operation, Processor, Service, Stage, StageId, Then, Topology, Window, WindowShape,
 };
+use crate::rule::Rule;
 
 /// A manifest that counts clicks in windows.
 macro_rules! windows {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Payload, Topic, Topology};
+use crate::rule::Rule;
 use crate::source::Location;
 
 const NAME_COLLISION: Rule = Rule {

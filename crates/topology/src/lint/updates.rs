@@ -5,11 +5,11 @@
 //! The CLI refuses to deploy a flow with [`UPDATES_AS_RECORDS`], unless the manifest allows it.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{
     Aggregate, ChangelogMode, Deletion, Function, Join, Operation, Outcome, Processor, Retractions, RowKey, Stage,
     StageId, Topology, Updates,
 };
+use crate::rule::Rule;
 use crate::source::Spanned;
 
 /// A manifest whose processor has these stages downstream of a stream of sales.

@@ -6,8 +6,8 @@ use schema::avro::{NamedKind, Type, TypeId};
 
 use super::flows::Flows;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Operation, SchemaId, TopicId, Topology};
+use crate::rule::Rule;
 use crate::source::FileId;
 
 const UNUSED_SCHEMA: Rule = Rule {

@@ -3,33 +3,34 @@
 //! It is read in a separate pass, because it has the same meaning everywhere.
 
 use super::fields::{Field, Fields, Shortened, Subject, both_names};
+use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::Allowance;
+use crate::rule::{Rule, can_be_allowed};
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
-use crate::{alias, explain};
 
 /// The sections whose entries may have `allow`.
 const SECTIONS: [&str; 7] = ["environments", "schemas", "topics", "producers", "consumers", "processors", "aggregates"];
 
 /// Every allowance of the manifest.
-pub(super) fn resolve(root: &Fields<'_>, whole: Location, findings: &mut Findings) -> Vec<Allowance> {
+pub(super) fn resolve(root: &Fields<'_>, whole: Location, rules: &[&Rule], findings: &mut Findings) -> Vec<Allowance> {
     let mut found = Vec::new();
-    read(root.get("allow"), whole, &mut found, findings);
+    read(root.get("allow"), whole, rules, &mut found, findings);
     if let Some(topics) = root.get("defaults").and_then(|defaults| child(defaults.value, "topics")) {
-        entry(topics, &mut found, findings);
+        entry(topics, rules, &mut found, findings);
     }
     for section in SECTIONS.iter().filter_map(|name| root.get(name)) {
         for (key, value) in children(section.value) {
-            entry((key, value), &mut found, findings);
+            entry((key, value), rules, &mut found, findings);
             let defaults = child(value, "defaults").filter(|_| section.key_name() == "environments");
             if let Some(topics) = defaults.and_then(|(_, defaults)| child(defaults, "topics")) {
-                entry(topics, &mut found, findings);
+                entry(topics, rules, &mut found, findings);
             }
             let flow = child(value, "flow").filter(|_| section.key_name() == "processors");
             for stage in flow.into_iter().flat_map(|(_, stages)| children(stages)) {
-                entry(stage, &mut found, findings);
+                entry(stage, rules, &mut found, findings);
             }
         }
     }
@@ -37,11 +38,11 @@ pub(super) fn resolve(root: &Fields<'_>, whole: Location, findings: &mut Finding
 }
 
 /// Reads the `allow` of an entry; what comes through an alias stands where it is written.
-fn entry((key, value): (Value<'_>, Value<'_>), found: &mut Vec<Allowance>, findings: &mut Findings) {
+fn entry((key, value): (Value<'_>, Value<'_>), rules: &[&Rule], found: &mut Vec<Allowance>, findings: &mut Findings) {
     let allow = child(value, "allow").filter(|(key, _)| key.alias().is_none());
     let subject = Subject { noun: "entry", name: Some(key.text()) };
     let field = allow.map(|(key, value)| Field { subject, key, value });
-    read(field, key.location().to(value.location()), found, findings);
+    read(field, key.location().to(value.location()), rules, found, findings);
 }
 
 fn children(value: Value<'_>) -> impl Iterator<Item = (Value<'_>, Value<'_>)> {
@@ -53,7 +54,13 @@ fn child<'t>(value: Value<'t>, name: &str) -> Option<(Value<'t>, Value<'t>)> {
     children(value).find(|(key, _)| key.text() == name)
 }
 
-fn read(field: Option<Field<'_>>, scope: Location, found: &mut Vec<Allowance>, findings: &mut Findings) {
+fn read(
+    field: Option<Field<'_>>,
+    scope: Location,
+    rules: &[&Rule],
+    found: &mut Vec<Allowance>,
+    findings: &mut Findings,
+) {
     let Some(field) = field else { return };
     let Kind::Mapping(entries) = field.value.kind() else {
         field.report_mismatch("a mapping of codes to reasons", findings);
@@ -67,7 +74,7 @@ fn read(field: Option<Field<'_>>, scope: Location, found: &mut Vec<Allowance>, f
             findings.push(both_names(key, current));
             continue;
         }
-        if let Some(finding) = refusal(&code, findings) {
+        if let Some(finding) = refusal(&code, rules, findings) {
             findings.push(finding);
             continue;
         }
@@ -83,17 +90,17 @@ fn read(field: Option<Field<'_>>, scope: Location, found: &mut Vec<Allowance>, f
 }
 
 /// Why a code cannot be allowed.
-fn refusal(code: &Spanned<String>, findings: &mut Findings) -> Option<Diagnostic> {
-    let Some(rule) = explain::explain(&code.value) else {
+fn refusal(code: &Spanned<String>, rules: &[&Rule], findings: &mut Findings) -> Option<Diagnostic> {
+    let Some(rule) = rules.iter().find(|rule| rule.code == code.value) else {
         let message = format!("`{}` is not a known lint code", Shortened(&code.value));
         let finding = Diagnostic::error("allow::unknown-code", message).label(code.location, "no such code");
-        let nearest = findings.nearest(&code.value, explain::rules().map(|rule| rule.code));
+        let nearest = findings.nearest(&code.value, rules.iter().map(|rule| rule.code));
         return Some(match nearest {
             Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(code.location, nearest),
             None => finding.help("write the code that `topology lint` prints above the finding"),
         });
     };
-    (!crate::explain::can_be_allowed(rule.code, rule.severity)).then(|| {
+    (!can_be_allowed(rule.code, rule.severity)).then(|| {
         Diagnostic::error("allow::error", format!("`{code}` is an error, which cannot be allowed"))
             .label(code.location, "this code")
             .note("A topology with an error cannot run.")

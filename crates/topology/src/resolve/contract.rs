@@ -27,15 +27,13 @@ use std::collections::BTreeMap;
 
 use super::declared::Declared;
 use super::section::Section;
+use crate::files::ProjectFiles;
 use crate::findings::Findings;
 use crate::ir::{Schema, SchemaFile, SchemaId};
-use crate::load::ProjectFiles;
+use crate::rule::Rule;
 use crate::source::{FileId, Location, Sources};
 
 use draft::Draft;
-
-/// Words that `key` and `value` of a topic give another meaning.
-pub(crate) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "none"];
 
 /// The files of a project.
 pub(crate) struct Project<'p> {
@@ -43,6 +41,8 @@ pub(crate) struct Project<'p> {
     pub(crate) sources: &'p mut Sources,
     /// Reads and lists files.
     pub(crate) files: &'p dyn ProjectFiles,
+    /// The rules whose codes `allow` can name.
+    pub(crate) rules: &'p [&'p Rule],
 }
 
 /// The schemas and the types in their files.

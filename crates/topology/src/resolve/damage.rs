@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::include::Included;
-use crate::damage::Damage;
-use crate::editor::index::walk;
 use crate::findings::Findings;
+use crate::ir::Damage;
 use crate::ir::{Schema, Topology};
 use crate::source::{FileId, Location, Sources};
-use crate::syntax::{Kind, Tree, Value};
+use crate::syntax::{Kind, Tree, Value, walk};
 
 const SERVICES: [&str; 4] = ["producers", "consumers", "processors", "aggregates"];
 /// The keys of a service whose absence causes no warning.

@@ -7,24 +7,12 @@ use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened};
 use super::include::{self, Included};
 use super::policy::non_empty;
-use super::word::Word;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::delegation::DELEGATION;
 use crate::ir::{Action, Boundaries, DelegatedScope, Delegation};
 use crate::source::{FileId, Sources};
 use crate::syntax::Kind;
-
-impl Word for Action {
-    const NOUN: &'static str = "an action that can be delegated";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        ("override", Self::Override),
-        ("grant", Self::Grant),
-        ("write", Self::Write),
-        ("define_environments", Self::DefineEnvironments),
-        ("set_policies", Self::SetPolicies),
-    ];
-}
 
 /// What delegations refer to.
 struct Names<'s, 't> {

@@ -20,8 +20,9 @@ use super::fields::{Field, Shortened, Subject};
 use crate::diagnostic::Diagnostic;
 use crate::encoding;
 use crate::findings::Findings;
+use crate::limit;
 use crate::source::{FileId, Location};
-use crate::syntax::{self, Kind, Tree, limit};
+use crate::syntax::{self, Kind, Tree};
 
 /// How deeply includes may be nested. Symbolic links can form a loop whose paths never repeat.
 const DEEPEST: usize = 32;

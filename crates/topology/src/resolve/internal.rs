@@ -4,21 +4,11 @@ use std::collections::BTreeMap;
 
 use super::fields::{Field, Fields};
 use super::topic::retention_ms;
-use super::word::Word;
 use crate::findings::Findings;
 use crate::grammar::internal::{INTERNAL_TOPIC, INTERNAL_TOPICS};
 use crate::grammar::topic::DEFAULTS;
+use crate::grammar::word::Word;
 use crate::ir::{InternalKind, InternalRetention, Service, Topology};
-
-impl Word for InternalKind {
-    const NOUN: &'static str = "a kind of internal topic";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        (Self::DeadLetter.key(), Self::DeadLetter),
-        (Self::Retry.key(), Self::Retry),
-        (Self::Repartition.key(), Self::Repartition),
-        (Self::Changelog.key(), Self::Changelog),
-    ];
-}
 
 /// Reads `internal_topics` of a service, of its override or of `defaults`.
 pub(super) fn retention(owner: &Fields<'_>, findings: &mut Findings) -> InternalRetention {

@@ -1,13 +1,12 @@
 //! Resolves `kubernetes` of a service or an environment, by the rules that an API server has for these values.
 
 use super::fields::{Field, Fields, Shortened};
-use super::word::Word;
 use super::workload::{amount, is_label, memory};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::kubernetes::{AUTOSCALING, KUBERNETES, SPREAD, TOLERATION, VOLUME};
-use crate::ir::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
+use crate::ir::{KubernetesSettings, SpreadConstraint, Toleration};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
@@ -39,15 +38,6 @@ const LABEL_VALUE: NameRule = NameRule {
     is_valid: |value| value.is_empty() || is_label_name(value),
     help: "write up to 63 letters and digits, with `-`, `_` and `.` between them",
 };
-
-impl Word for TaintEffect {
-    const NOUN: &'static str = "a taint effect";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        (Self::NoSchedule.as_str(), Self::NoSchedule),
-        (Self::PreferNoSchedule.as_str(), Self::PreferNoSchedule),
-        (Self::NoExecute.as_str(), Self::NoExecute),
-    ];
-}
 
 /// Reads the key `kubernetes` of a mapping.
 pub(super) fn resolve(parent: &Fields<'_>, findings: &mut Findings) -> KubernetesSettings {

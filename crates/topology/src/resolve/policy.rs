@@ -10,18 +10,18 @@ use schema::compatibility::Level;
 use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened};
 use super::section::Section;
-use super::word::{Cleanup, Word};
 use super::{topic, unit};
-use crate::access::{Acl, Operation};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::policy::{ACLS, BOUNDS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
+use crate::grammar::word::{Cleanup, Word};
 use crate::ir::{
     Bounds, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyRules, Property, Required, SchemaId,
     ServiceId, TopicId,
 };
-use crate::lint::{config_keys, needs_external_cluster};
+use crate::kafka::acl::{Acl, Operation};
+use crate::kafka::topic_config;
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
@@ -165,12 +165,12 @@ fn internal_kinds(field: &Field<'_>, findings: &mut Findings) -> Vec<InternalKin
 
 fn check_config_key(entry: &Field<'_>, findings: &mut Findings) {
     let key = entry.key_name();
-    if config_keys().any(|known| known == key) || needs_external_cluster(key, "") {
+    if topic_config::keys().any(|known| known == key) || topic_config::needs_external_cluster(key, "") {
         return;
     }
     let finding = Diagnostic::error("topic::unknown-config", format!("`{}` is not a topic setting", Shortened(key)));
     let finding = finding.label(entry.key.location(), "no topic can have this setting");
-    let nearest = findings.nearest(key, config_keys().collect::<Vec<&str>>().into_iter());
+    let nearest = findings.nearest(key, topic_config::keys().collect::<Vec<&str>>().into_iter());
     findings.push(finding.help(nearest.map_or_else(|| "remove it".to_owned(), |key| format!("did you mean `{key}`?"))));
 }
 

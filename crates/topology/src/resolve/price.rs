@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::fields::{Field, Fields, Shortened};
 use super::unit;
-use super::word::Grammar;
-use crate::cost::price::{ITEMS, Price, Prices};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::word::Grammar;
 use crate::grammar::{Shape, Type, key};
+use crate::pricing::{ITEMS, Price, Prices};
 use crate::syntax::Tree;
 
 const FILE: Shape = Shape {

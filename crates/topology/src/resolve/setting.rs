@@ -72,7 +72,7 @@ fn check_default(kind: SettingKind, text: &str, field: &Field<'_>, findings: &mu
             Diagnostic::error("manifest::wrong-type", format!("`default` of {} is not a {word}", field.subject));
         let finding =
             field.point(finding, format!("not a {word}")).help(format!("write a {word}, or change the `type`"));
-        findings.push(match crate::fix::boolean(text).filter(|_| kind == SettingKind::Bool) {
+        findings.push(match crate::syntax::boolean(text).filter(|_| kind == SettingKind::Bool) {
             Some(meant) => finding.fix(field.location(), meant),
             None => finding,
         });

@@ -12,8 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::{Document, Format};
 
 use super::ident::{allocate, snake_case, type_name, upper_camel_case};
-use crate::Topology;
-use crate::ir::{Schema, SchemaId};
+use crate::ir::{Schema, SchemaId, Topology};
 use crate::source::{FileId, Location};
 use read::Reader;
 

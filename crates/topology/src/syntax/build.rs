@@ -8,10 +8,11 @@ use indexmap::map::Entry as Slot;
 use indexmap::{IndexMap, IndexSet};
 use schema::Span;
 
-use super::{Content, Entry, Link, Node, Scalar, Tree, errors, limit, look_alike};
+use super::{Content, Entry, Link, Node, Scalar, Tree, errors, look_alike};
+use super::{UNRESOLVED_TAG, unresolved};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::import::{UNRESOLVED_TAG, unresolved};
+use crate::limit;
 use crate::source::{FileId, Location};
 use crate::verbatim::{Quotes, Verbatim};
 

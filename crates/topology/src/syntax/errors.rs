@@ -3,8 +3,9 @@
 use granit_parser::{ErrorKind, ScanError};
 use schema::Span;
 
-use super::{limit, look_alike};
+use super::look_alike;
 use crate::diagnostic::Diagnostic;
+use crate::limit;
 use crate::source::{FileId, Location};
 
 /// The finding of a parser's error. `opened` is the innermost collection that was open.

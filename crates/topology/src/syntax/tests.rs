@@ -2,8 +2,9 @@
 
 mod peer;
 
-use super::{Kind, Tree, Value, limit, parse};
+use super::{Kind, Tree, Value, parse};
 use crate::findings::Findings;
+use crate::limit;
 use crate::source::Sources;
 use crate::testing::{chapters, codes, findings, load_manifest, render, repeat, section_findings};
 

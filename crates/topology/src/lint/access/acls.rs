@@ -4,8 +4,8 @@ use std::net::IpAddr;
 
 use crate::access::{Acl, Need, Operation, Resource};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::name::TopicName;
+use crate::rule::Rule;
 use crate::source::Spanned;
 
 pub(super) const DENIED: Rule = Rule {

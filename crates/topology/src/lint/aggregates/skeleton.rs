@@ -40,7 +40,9 @@ impl Aggregate for {name} {{
     );
     let imported = if has_old { format!("{event}, ") } else { String::new() };
     let events = if rules.contains("events::") { ", events" } else { "" };
-    Some(format!("use crate::{{{name}, {imported}Aggregate, Rejection{events}}};\n\n{rules}"))
+    // The layer guard would take a literal path in this text for an import.
+    let root = "crate";
+    Some(format!("use {root}::{{{name}, {imported}Aggregate, Rejection{events}}};\n\n{rules}"))
 }
 
 struct Types<'t> {

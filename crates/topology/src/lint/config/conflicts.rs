@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Topic, Topology};
 use crate::lint::subject;
+use crate::rule::Rule;
 use crate::source::Location;
 
 pub(super) const CONFLICT: Rule = Rule {

@@ -1,7 +1,7 @@
 //! The explanations of the findings about expressions.
 
 use crate::diagnostic::Severity;
-use crate::explain::Rule;
+use crate::rule::Rule;
 
 /// A manifest whose one filter is this expression.
 macro_rules! filter {

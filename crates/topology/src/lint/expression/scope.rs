@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::{NamedKind, TypeId};
 
+use crate::case::snake_case;
 use crate::ir::{Payload, RecordContext, Setting, Topology};
-use crate::rust::ident::snake_case;
 use crate::rust::{NullPlace, RustField, RustType, RustTypes, record};
 use crate::source::Location;
 

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::breach::{Breach, describe};
 use crate::diagnostic::Diagnostic;
+use crate::grammar::word::text_of;
 use crate::ir::{
     Declaration, Guarantee, Medium, Policy, Processor, Property, Service, SettingKind, Topic, Topology, ValueRule,
 };
 use crate::lint::environments::suffix;
-use crate::resolve::word::text_of;
 use crate::source::Location;
 
 /// A value with the place that sets it; `None` if the manifest leaves it unset.

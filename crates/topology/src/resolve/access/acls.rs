@@ -4,23 +4,12 @@
 //! manifest's topics, because an ACL may be about topics that another team declares.
 
 use super::super::fields::{Field, Fields, Shortened, either};
-use super::super::word::Word;
-use crate::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::ACL;
+use crate::kafka::acl::{Acl, Operation, Pattern, Resource, Right};
 use crate::source::Spanned;
 use crate::syntax::Kind;
-
-impl Word for Operation {
-    const NOUN: &'static str = "an ACL operation";
-    const WORDS: &'static [(&'static str, Self)] = Self::KEYS;
-}
-
-impl Word for Pattern {
-    const NOUN: &'static str = "a pattern type";
-    const WORDS: &'static [(&'static str, Self)] = &[("literal", Self::Literal), ("prefixed", Self::Prefixed)];
-}
 
 pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<Acl>> {
     let Some(items) = field.items("a list of ACLs", findings) else { return Vec::new() };

@@ -1,10 +1,10 @@
 //! Resolves the SCRAM users under `access`, and the sources of their passwords.
 
 use super::super::fields::{Field, Fields, name};
-use super::super::word::Word as _;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::USER;
+use crate::grammar::word::Word as _;
 use crate::ir::{PasswordSource, ScramMechanism, User};
 use crate::source::{Sources, Spanned};
 use crate::syntax::Kind;

@@ -4,10 +4,11 @@ use schema::Format;
 
 use super::super::fields::{Field, Fields, Shortened, either, name};
 use super::file::{self, Files};
-use super::{PAYLOAD_WORDS, settings};
+use super::settings;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::schema::SCHEMA;
+use crate::grammar::word::PAYLOAD_WORDS;
 use crate::ir::Settings;
 use crate::name::SchemaName;
 use crate::source::{FileId, Spanned};

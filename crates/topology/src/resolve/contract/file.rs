@@ -10,8 +10,8 @@ use super::Project;
 use crate::diagnostic::Diagnostic;
 use crate::encoding;
 use crate::findings::Findings;
+use crate::limit;
 use crate::source::{FileId, Spanned};
-use crate::syntax::limit;
 
 /// The files that have been read, by path.
 pub(super) struct Files<'f, 'p> {

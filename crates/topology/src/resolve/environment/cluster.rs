@@ -3,12 +3,12 @@
 use std::num::NonZeroU32;
 
 use super::super::fields::{Field, Fields, Subject};
-use super::super::word::Provider;
 use super::credentials::CredentialsReader;
 use super::{security, template};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::{CLUSTER, EMBEDDED, EXTERNAL, KAFKA};
+use crate::grammar::word::Provider;
 use crate::ir::{Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCluster};
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};

@@ -1,11 +1,11 @@
 //! Resolves the `security` of an external cluster.
 
 use super::super::fields::{Field, Fields};
-use super::super::word::Mechanism;
 use super::credentials::{CERTIFICATE, CredentialsReader, conceal_secrets, refuse};
 use super::template;
 use crate::findings::Findings;
 use crate::grammar::environment::SECURITY;
+use crate::grammar::word::Mechanism;
 use crate::ir::{Sasl, SaslMechanism, Security, SecurityProtocol, TokenSource};
 use crate::source::Spanned;
 

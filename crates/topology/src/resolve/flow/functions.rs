@@ -14,8 +14,8 @@ use super::super::fields::Field;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::Functions;
+use crate::limit;
 use crate::source::Location;
-use crate::syntax::limit;
 
 /// The most files that are followed from one `functions` file.
 const MAX_FILES: usize = 256;

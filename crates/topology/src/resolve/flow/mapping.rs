@@ -6,11 +6,11 @@ use schema::avro::NamedKind;
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, list};
+use crate::case::snake_case;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
 use crate::ir::{FieldMapping, Mapping, Operation, Payload, Schema};
-use crate::rust::ident::snake_case;
 use crate::rust::record::{self, RecordField};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;

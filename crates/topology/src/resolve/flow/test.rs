@@ -6,12 +6,12 @@
 use std::time::Duration;
 
 use super::super::fields::{Field, Fields, list};
-use super::super::word::Word;
 use super::super::{time, unit};
 use super::Scope;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::test::{EXPECTED, GIVEN, LETTER, REJECTED, TEST, WAIT};
+use crate::grammar::word::Word;
 use crate::ir::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, GivenRecord, Operation, Payload, Reading, Stage, Step,
     Test, TestPartitions, Then, TopicId,
@@ -29,11 +29,6 @@ struct Crash;
 impl Word for Crash {
     const NOUN: &'static str = "a test step";
     const WORDS: &'static [(&'static str, Self)] = &[("crash", Self)];
-}
-
-impl Word for TestPartitions {
-    const NOUN: &'static str = "a test partitioning mode";
-    const WORDS: &'static [(&'static str, Self)] = &[("1", Self::One), ("declared", Self::Declared)];
 }
 
 /// What the steps of a test depend on.

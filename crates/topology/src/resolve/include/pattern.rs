@@ -8,7 +8,7 @@ use std::io;
 
 use glob::{MatchOptions, Pattern};
 
-use crate::load::{DirectoryEntry, ProjectFiles};
+use crate::files::{DirectoryEntry, ProjectFiles};
 
 const OPTIONS: MatchOptions =
     MatchOptions { case_sensitive: true, require_literal_separator: true, require_literal_leading_dot: true };

@@ -2,14 +2,14 @@
 
 use super::super::fields::{Field, Fields, Shortened, either};
 use super::super::unit;
-use super::super::word::{Cleanup, Word};
 use super::{bounds, check_config_key, non_empty, pattern, quantity};
-use crate::access::{Operation, Resource};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::policy::{PATTERN_WORDS, VALUE_RULE};
+use crate::grammar::word::Cleanup;
 use crate::ir::{Constraint, Guarantee, Medium, Property, Start, Then, ValueRule};
-use crate::lint::refusal;
+use crate::kafka::acl::{Operation, Resource};
+use crate::kafka::topic_config::refusal;
 use crate::syntax::Kind;
 
 /// The number that a value stands for: a duration in milliseconds, a size in bytes, or infinity for `forever`.
@@ -141,9 +141,4 @@ impl Property {
     pub(crate) fn magnitude(&self, text: &str) -> Option<f64> {
         magnitude(if matches!(self, Self::Config(_)) && text == "-1" { "forever" } else { text })
     }
-}
-
-impl Word for Resource {
-    const NOUN: &'static str = "a resource type";
-    const WORDS: &'static [(&'static str, Self)] = Self::KEYS;
 }

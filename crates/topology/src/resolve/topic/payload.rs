@@ -3,11 +3,12 @@
 use indexmap::IndexSet;
 use schema::avro::NamedKind;
 
-use super::super::contract::{Contracts, PAYLOAD_WORDS};
+use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::STRATEGIES;
+use crate::grammar::word::PAYLOAD_WORDS;
 use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SchemaKind, SubjectNameStrategy};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;

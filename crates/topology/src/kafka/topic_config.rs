@@ -5,16 +5,16 @@ use std::fmt;
 
 /// A setting of a topic.
 #[derive(Debug)]
-pub(super) struct Setting {
-    pub(super) key: &'static str,
-    pub(super) kind: Kind,
+pub(crate) struct Setting {
+    pub(crate) key: &'static str,
+    pub(crate) kind: Kind,
     /// The value of a topic that does not set it, as Kafka writes it; a broker may have another one.
-    pub(super) default: &'static str,
+    pub(crate) default: &'static str,
 }
 
 /// What values a setting takes. Ranges include both ends.
 #[derive(Debug)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Boolean,
     Int(i64, i64),
     /// A range and one value outside of it.
@@ -27,10 +27,17 @@ pub(super) enum Kind {
     Replicas,
 }
 
+/// Settings of Kafka 3 that Kafka 4 has no more.
+pub(crate) const REMOVED: [&str; 3] =
+    ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
+
+/// What vendors put before their own settings; only they know them.
+pub(crate) const VENDORS: [&str; 3] = ["confluent.", "redpanda.", "automq."];
+
 const INT: i64 = i32::MAX as i64;
 
 /// In the order of their keys.
-pub(super) static SETTINGS: [Setting; 33] = [
+static SETTINGS: [Setting; 33] = [
     setting("cleanup.policy", Kind::Words(&["compact", "delete"]), "delete"),
     setting("compression.gzip.level", Kind::IntOr(1, 9, -1), "-1"),
     setting("compression.lz4.level", Kind::Int(1, 17), "9"),
@@ -71,13 +78,34 @@ const fn setting(key: &'static str, kind: Kind, default: &'static str) -> Settin
 }
 
 /// The setting of this key.
-pub(super) fn find(key: &str) -> Option<&'static Setting> {
+pub(crate) fn find(key: &str) -> Option<&'static Setting> {
     SETTINGS.binary_search_by(|setting| setting.key.cmp(key)).ok().map(|position| &SETTINGS[position])
+}
+
+/// The names of all topic settings.
+pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
+    SETTINGS.iter().map(|setting| setting.key)
+}
+
+/// Why no version of Kafka accepts this value for a setting that topics have.
+pub(crate) fn refusal(key: &str, value: &str) -> Option<String> {
+    let setting = find(key).filter(|setting| !setting.kind.allows(value) && !is_of_kafka_3(key, value))?;
+    Some(format!("`{value}` is not {}", setting.kind))
+}
+
+/// Whether only an external cluster can have this setting: it is a vendor's, or Kafka 4 no longer accepts it.
+pub(crate) fn needs_external_cluster(key: &str, value: &str) -> bool {
+    REMOVED.contains(&key) || is_of_kafka_3(key, value) || VENDORS.iter().any(|vendor| key.starts_with(vendor))
+}
+
+/// Kafka 4 raised the minimum segment size from 14 bytes to 1 MiB.
+pub(crate) fn is_of_kafka_3(key: &str, value: &str) -> bool {
+    key == "segment.bytes" && value.parse().is_ok_and(|bytes: u32| (14..1 << 20).contains(&bytes))
 }
 
 impl Kind {
     /// Whether Kafka takes this text.
-    pub(super) fn allows(&self, text: &str) -> bool {
+    pub(crate) fn allows(&self, text: &str) -> bool {
         let whole = || text.trim().parse::<i64>().ok();
         let mut words = text.split(',').map(str::trim);
         match self {
@@ -95,7 +123,7 @@ impl Kind {
     }
 
     /// The words that it is limited to.
-    pub(super) fn words(&self) -> &'static [&'static str] {
+    pub(crate) fn words(&self) -> &'static [&'static str] {
         match self {
             Self::Word(words) | Self::Words(words) => words,
             Self::Boolean => &["true", "false"],

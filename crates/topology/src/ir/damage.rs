@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Topic;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::Topic;
 use crate::source::{FileId, Location};
 
 /// The codes that report the absence of a declaration or of a reference.
@@ -18,7 +18,7 @@ const ABSENCES: [&str; 8] = [
     "policy::no-match",
     "access::unmatched-pattern",
     "access::unused-principal",
-    crate::compatibility::STARTS_OVER,
+    crate::rule::STARTS_OVER,
 ];
 
 /// The parts of a topology that differ from what its manifest was meant to declare.
@@ -89,7 +89,7 @@ impl Damage {
         if finding.severity < Severity::Error {
             return self.affects(finding);
         }
-        finding.code == crate::POLICY_VIOLATION && self.may_cause(finding)
+        finding.code == crate::rule::POLICY_VIOLATION && self.may_cause(finding)
     }
 
     /// Whether a broken key may be the cause of a policy violation: it decides whether the policy applies, or it was meant to set the

@@ -11,10 +11,10 @@ use schema::avro::{FixedLogical, Logical, NamedKind, Symbol, Type};
 use schema::protobuf::{FieldDescriptor, Kind, MessageDescriptor};
 
 use super::not_null;
+use crate::case::snake_case;
 use crate::expression::Expression;
 use crate::expression::paths::{Role, paths};
 use crate::ir::{Payload, SchemaKind, Topology};
-use crate::rust::ident::snake_case;
 use crate::rust::{RustType, record};
 
 /// A row, or one of its fields.

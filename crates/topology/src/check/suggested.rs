@@ -9,7 +9,7 @@ use crate::diagnostic::{Diagnostic, Fix};
 use crate::source::{Location, Sources};
 
 /// The fix that replaces the misspelt word of a finding: the text at its primary label, or the key in front of that text.
-pub(crate) fn suggested(finding: &Diagnostic, sources: &Sources) -> Option<Fix> {
+pub(super) fn fix(finding: &Diagnostic, sources: &Sources) -> Option<Fix> {
     let (replacement, _) = finding.help.as_deref()?.strip_prefix("did you mean `")?.split_once("`?")?;
     let Location { file, span } = finding.labels.first()?.location;
     let text = &sources.get(file).text;

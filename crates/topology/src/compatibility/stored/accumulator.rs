@@ -10,17 +10,8 @@ use std::collections::BTreeMap;
 use codec::state_schema::{self, Accumulator, Definition};
 use schema::avro::{NamedKind, Type};
 
-use super::{Aggregate, Function, Outcome, Payload, Processor, StageId, Topology};
+use crate::ir::{Aggregate, Function, Outcome, Payload, Processor, StageId, StoredAccumulator, Topology};
 use crate::rust::record;
-
-/// The state of an aggregation whose results or compared inputs have a schema.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoredAccumulator {
-    /// What its changelog records about its functions.
-    pub accumulator: Accumulator,
-    /// For each function, the schema of its values if that is Avro.
-    pub values: Vec<Option<Definition>>,
-}
 
 impl Topology {
     /// `None` if no change of a schema affects the stage.

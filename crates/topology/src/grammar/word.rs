@@ -5,10 +5,15 @@ use schema::compatibility::{Level, Policy};
 
 use crate::diagnostic::Severity;
 use crate::ir::{
-    Coordination, Database, Emit, Guarantee, JoinKind, Lateness, Medium, Mode, Required, RuleKind, RuleMode,
-    SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, Then,
+    Action, Coordination, Database, Emit, Guarantee, InternalKind, JoinKind, Lateness, Medium, Mode, Required,
+    RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy,
+    TaintEffect, TestPartitions, Then,
 };
+use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
+
+/// Words that `key` and `value` of a topic give another meaning.
+pub(crate) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "none"];
 
 /// A set of words of which one is chosen.
 pub(crate) trait Word: Clone + 'static {
@@ -76,7 +81,7 @@ impl Word for Cleanup {
     const WORDS: &'static [(&'static str, Self)] = &[("delete", Self::Delete), ("compact", Self::Compact)];
 }
 
-impl Word for crate::cost::Provider {
+impl Word for crate::pricing::Provider {
     const NOUN: &'static str = "a provider with known prices";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("aws-msk", Self::AwsMsk),
@@ -245,4 +250,54 @@ impl Word for Required {
     const NOUN: &'static str = "a key that a policy can require";
     const WORDS: &'static [(&'static str, Self)] =
         &[("owner", Self::Owner), ("doc", Self::Doc), ("protected", Self::Protected)];
+}
+
+impl Word for TestPartitions {
+    const NOUN: &'static str = "a test partitioning mode";
+    const WORDS: &'static [(&'static str, Self)] = &[("1", Self::One), ("declared", Self::Declared)];
+}
+
+impl Word for Resource {
+    const NOUN: &'static str = "a resource type";
+    const WORDS: &'static [(&'static str, Self)] = Self::KEYS;
+}
+
+impl Word for Operation {
+    const NOUN: &'static str = "an ACL operation";
+    const WORDS: &'static [(&'static str, Self)] = Self::KEYS;
+}
+
+impl Word for Pattern {
+    const NOUN: &'static str = "a pattern type";
+    const WORDS: &'static [(&'static str, Self)] = &[("literal", Self::Literal), ("prefixed", Self::Prefixed)];
+}
+
+impl Word for Action {
+    const NOUN: &'static str = "an action that can be delegated";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        ("override", Self::Override),
+        ("grant", Self::Grant),
+        ("write", Self::Write),
+        ("define_environments", Self::DefineEnvironments),
+        ("set_policies", Self::SetPolicies),
+    ];
+}
+
+impl Word for InternalKind {
+    const NOUN: &'static str = "a kind of internal topic";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        (Self::DeadLetter.key(), Self::DeadLetter),
+        (Self::Retry.key(), Self::Retry),
+        (Self::Repartition.key(), Self::Repartition),
+        (Self::Changelog.key(), Self::Changelog),
+    ];
+}
+
+impl Word for TaintEffect {
+    const NOUN: &'static str = "a taint effect";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        (Self::NoSchedule.as_str(), Self::NoSchedule),
+        (Self::PreferNoSchedule.as_str(), Self::PreferNoSchedule),
+        (Self::NoExecute.as_str(), Self::NoExecute),
+    ];
 }

@@ -1,0 +1,55 @@
+//! The definition of a rule, and the codes that get special treatment outside the module that reports them.
+//!
+//! Rules are declared beside their checks; `explain` collects them.
+
+use crate::diagnostic::{Diagnostic, Severity};
+
+/// The explanation of one code.
+#[derive(Clone, Copy, Debug)]
+pub struct Rule {
+    /// The code, such as `topic::too-many-replicas`.
+    pub code: &'static str,
+    /// The severity.
+    pub severity: Severity,
+    /// What it finds, as one sentence.
+    pub summary: &'static str,
+    /// Why that matters, as sentences.
+    pub why: &'static str,
+    /// A minimal example that triggers the finding: part of a manifest, an Avro schema, or a JSON Schema (which starts
+    /// with its `$schema`). Empty if there is no such example.
+    pub example: &'static str,
+    /// The corrected example.
+    pub fix: &'static str,
+}
+
+impl Rule {
+    /// A finding of this rule.
+    pub(crate) fn finding(&self, message: impl Into<String>) -> Diagnostic {
+        match self.severity {
+            Severity::Advice => Diagnostic::advice(self.code, message),
+            Severity::Warning => Diagnostic::warning(self.code, message),
+            Severity::Error => Diagnostic::error(self.code, message),
+        }
+    }
+}
+
+/// The code of a policy violation.
+pub const POLICY_VIOLATION: &str = "policy::violation";
+
+/// The code for a service that would lose its committed offsets.
+pub const STARTS_OVER: &str = "service::starts-over";
+
+/// The code for a change from or to a key or value type without a schema.
+pub const PRIMITIVE_CHANGED: &str = "topic::format-changed";
+
+/// The code for a stage whose existing state is incompatible.
+pub const STATE_CHANGED: &str = "flow::state-changed";
+
+/// The code for a lower partition count.
+pub const FEWER_PARTITIONS: &str = "topic::fewer-partitions";
+
+/// Whether `allow` can suppress a finding. The errors that it can suppress are harmless for an empty topic or rebuilt state, which
+/// lint cannot see.
+pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
+    severity != Severity::Error || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS].contains(&code)
+}

@@ -1,0 +1,43 @@
+//! The layers of `topology`. The comments name the eight groups of its `lib.rs`.
+
+use super::Layered;
+
+pub(super) const CRATE: Layered = Layered {
+    source: "crates/topology/src",
+    layers: &[
+        // Source
+        &["source", "limit", "files", "name", "case", "alias"],
+        &["diagnostic", "template", "verbatim"],
+        &["rule", "encoding"],
+        // Syntax
+        &["findings"],
+        &["syntax"],
+        &["yaml"],
+        // Intermediate representation
+        &["kafka", "pricing", "setting_kind", "expression"],
+        &["platform", "secret"],
+        &["ir"],
+        &["rust"],
+        // Resolution
+        &["grammar"],
+        &["resolve"],
+        // Analysis
+        &["access", "cost", "graph", "effective"],
+        // Lint
+        &["lint"],
+        &["allowance"],
+        &["compatibility"],
+        &["explain"],
+        &["load"],
+        &["check"],
+        // Import
+        &["import"],
+        &["convert"],
+        // Editor
+        &["json_schema", "editor"],
+        &["fix"],
+        // The fixtures of unit tests
+        &["testing"],
+    ],
+    restrictions: &[],
+};
